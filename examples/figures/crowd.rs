@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use anyhow::{Context, Error, Result, ensure};
+use anyhow::{Context, Error, Result, bail, ensure};
 use distchat_tests::{Chat, Lan, binary, gauge, is, is_message, skip};
 
 /// For how long no connection may have been opened before the hosts count as idle.
@@ -13,6 +13,8 @@ const SETTLE: Duration = Duration::from_secs(20);
 const MEASURE: Duration = Duration::from_secs(60);
 /// How many messages are posted in the second minute, each by another host.
 const MESSAGES: u32 = 6;
+/// Each author is this many hosts after the previous one, so that the authors are spread over the crowd.
+const AUTHOR_STRIDE: usize = 7;
 const PATIENCE: Duration = Duration::from_secs(300);
 
 /// Measures the start, the idle time, single messages, and a newcomer.
@@ -75,7 +77,7 @@ fn talk(chats: &[Chat]) -> Result<()> {
     let began = Instant::now();
     let before = unicast_bytes(chats)?;
     let mut times = Vec::new();
-    for (n, author) in (1..=MESSAGES).zip(chats.iter().cycle().step_by(7)) {
+    for (n, author) in (1..=MESSAGES).zip(chats.iter().cycle().step_by(AUTHOR_STRIDE)) {
         let text = format!("message {n}, which is about as long as a line of a chat usually is");
         let marks: Vec<_> = chats.iter().map(Chat::mark).collect();
         let start = Instant::now();
@@ -105,17 +107,24 @@ fn unicast_bytes(chats: &[Chat]) -> Result<u64> {
     for chat in chats {
         let read = |name: &str| std::fs::read_to_string(format!("/proc/{}/net/{name}", chat.pid()));
         let tables = read("netstat")? + &read("snmp")?;
-        // A line of names is followed by a line of values.
-        let cells = || tables.lines().zip(tables.lines().skip(1)).flat_map(|(a, b)| a.split(' ').zip(b.split(' ')));
-        let count = |name: &str| -> Result<u64> {
-            let (_, value) =
-                cells().find(|(heading, _)| *heading == name).with_context(|| format!("Linux counts no {name}"))?;
-            Ok(value.parse()?)
-        };
+        let count = |name: &str| network_counter(&tables, name);
         bytes +=
             count("InOctets")? + ETHERNET_HEADER * count("InSegs")? - count("InMcastOctets")? - count("InBcastOctets")?;
     }
     Ok(bytes)
+}
+
+/// Reads a counter from tables of `/proc/net`, in which each line of names is followed by a line of values.
+fn network_counter(tables: &str, name: &str) -> Result<u64> {
+    let mut lines = tables.lines();
+    while let Some(names) = lines.next() {
+        let Some(column) = names.split(' ').position(|heading| heading == name) else { continue };
+        let values = lines.next().unwrap_or_default();
+        if let Some(value) = values.split(' ').nth(column) {
+            return Ok(value.parse()?);
+        }
+    }
+    bail!("Linux counts no {name}")
 }
 
 /// Counts the peers that have been in this state, over all hosts.

@@ -9,7 +9,7 @@
 //! * [`Terminal`] is the program on a terminal of its own, with keys to press and a [`Screen`] to read;
 //! * [`escapes`] and [`tame`] check every byte that a program writes to its terminal;
 //! * [`picture`] draws a screen as SVG;
-//! * [`Lan`] is a network of machines whose cables can be pulled, [`Link`] a connection that can be held up half-way;
+//! * [`Lan`] is a network of machines whose cables can be pulled, [`TcpProxy`] a connection that can be held up half-way;
 //! * [`Internet`] has sites behind [`Nat`] routers, and a server for a [`Relay`];
 //! * [`SmallDisk`] is a disk that can be filled, [`faults`] has one that fails, and computes what a power cut leaves of
 //!   it;
@@ -67,8 +67,8 @@ pub use launch::{Finished, Launch};
 pub use log::Mark;
 pub use machine::Machine;
 pub use process::Chat;
-pub use relay::tcp::Link;
-pub use relay::udp::Packets;
+pub use relay::tcp::TcpProxy;
+pub use relay::udp::UdpProxy;
 pub use screen::Screen;
 #[cfg(unix)]
 pub use terminal::{Signal, Terminal};

@@ -135,9 +135,9 @@ impl Figures {
             total.seconds += played.ended - played.began;
         }
 
-        let course = || results.course.iter().filter(|total| storm.contains(total.at));
-        let first = course().next().copied().unwrap_or_default();
-        let last = course().next_back().copied().unwrap_or_default();
+        let storm_totals = || results.total_samples.iter().filter(|total| storm.contains(total.at));
+        let first = storm_totals().next().copied().unwrap_or_default();
+        let last = storm_totals().next_back().copied().unwrap_or_default();
         let said = last.acknowledged - first.acknowledged;
         let delivered = said * (args.hosts as u64 - 1);
         let mut figures = Self {
@@ -152,8 +152,8 @@ impl Figures {
             faults,
             rate: said as f64 / (last.at - first.at).max(0.1),
             storm_gossip: (last.gossip - first.gossip) as f64 / delivered.max(1) as f64,
-            busy: Spread::of(course().map(|total| total.busy)),
-            disk: Spread::of(course().map(|total| total.disk)),
+            busy: Spread::of(storm_totals().map(|total| total.busy)),
+            disk: Spread::of(storm_totals().map(|total| total.disk)),
             requirements: Vec::new(),
             full: seconds >= LONG_ENOUGH || args.minutes * 60. >= LONG_ENOUGH,
         };

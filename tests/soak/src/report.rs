@@ -56,7 +56,7 @@ fn page(args: &Args, results: &SoakResults, figures: &Figures) -> String {
         };
         add_line!(page, "| {} | {} | {} | {status} |", requirement.name, requirement.wanted, requirement.found);
     }
-    course(&mut page, args, results, figures);
+    overview(&mut page, args, results, figures);
     faults(&mut page, figures);
     growth(&mut page, args, figures);
     for (name, title) in [("memory", "Memory"), ("latency", "Latency"), ("lag", "Lag"), ("rate", "Messages")] {
@@ -80,7 +80,7 @@ fn page(args: &Args, results: &SoakResults, figures: &Figures) -> String {
     page
 }
 
-fn course(page: &mut String, args: &Args, results: &SoakResults, figures: &Figures) {
+fn overview(page: &mut String, args: &Args, results: &SoakResults, figures: &Figures) {
     let seconds = |spread: &Spread| {
         let Spread { count, p50, p99, max } = spread;
         format!("p50 {}, p99 {}, longest {}; {count} measured", time(*p50), time(*p99), time(*max))
@@ -209,7 +209,7 @@ fn time(seconds: f64) -> String {
 }
 
 fn plots(args: &Args, results: &SoakResults) -> [(&'static str, Plot); 4] {
-    let end = results.course.last().map_or(1., |total| total.at.max(1.));
+    let end = results.total_samples.last().map_or(1., |total| total.at.max(1.));
     let plot = |title: &str, unit, scale, series| Plot {
         title: title.to_owned(),
         unit,
@@ -325,10 +325,10 @@ fn lag(results: &SoakResults) -> Vec<Series> {
 }
 
 fn rate(results: &SoakResults) -> Vec<Series> {
-    let every = results.course.len().div_ceil(POINTS).max(1);
-    let course: Vec<_> = results.course.iter().step_by(every).collect();
+    let every = results.total_samples.len().div_ceil(POINTS).max(1);
+    let plotted: Vec<_> = results.total_samples.iter().step_by(every).collect();
     let mut points = Vec::new();
-    for pair in course.windows(2) {
+    for pair in plotted.windows(2) {
         let seconds = pair[1].at - pair[0].at;
         if seconds > 0. {
             let messages = pair[1].acknowledged - pair[0].acknowledged;

@@ -93,7 +93,7 @@ impl GossipCost {
 pub(crate) struct SoakResults {
     pub(crate) rooms: Vec<String>,
     pub(crate) samples: Vec<Sample>,
-    pub(crate) course: Vec<Total>,
+    pub(crate) total_samples: Vec<Total>,
     pub(crate) latencies: Vec<Latency>,
     pub(crate) played: Vec<PlayedFault>,
     /// What the harness failed to do.
@@ -223,7 +223,7 @@ impl Run<'_> {
         let union = self.ledger.union();
         let up = self.storm.hosts.iter().filter(|host| host.is_up()).count();
         let lag = self.storm.hosts.iter().map(|host| lacking(&union, &host.status().held)).max().unwrap_or_default();
-        let busy = self.recorder.course.last().map_or(0., |total| total.busy);
+        let busy = self.recorder.total_samples.last().map_or(0., |total| total.busy);
         eprintln!(
             "soak: {:.0} s, {} of {} messages, {up} of {} hosts up, the furthest behind by {lag}, processors {:.0} % busy",
             self.ledger.now(),
@@ -446,8 +446,8 @@ impl Run<'_> {
         results.acknowledged = self.ledger.acknowledged();
         results.latencies = self.ledger.latencies(0);
         results.interrupted = self.stop.load(Ordering::Relaxed);
-        results.samples = self.recorder.all;
-        results.course = self.recorder.course;
+        results.samples = self.recorder.host_samples;
+        results.total_samples = self.recorder.total_samples;
         results.played = played;
         results.troubles = troubles;
         Ok(results)

@@ -1,4 +1,4 @@
-//! The state of everything, every few seconds, and the raw files that contain it next to the report.
+//! Samples the hosts and the machine every few seconds, and writes the samples as CSV files next to the report.
 
 use std::{
     collections::BTreeMap,
@@ -51,9 +51,9 @@ pub(crate) struct Recorder {
     totals: BufWriter<File>,
     latencies: BufWriter<File>,
     written_latencies: usize,
-    before: CpuTimes,
-    pub(crate) all: Vec<Sample>,
-    pub(crate) course: Vec<Total>,
+    previous_cpu: CpuTimes,
+    pub(crate) host_samples: Vec<Sample>,
+    pub(crate) total_samples: Vec<Total>,
 }
 
 impl Recorder {
@@ -72,13 +72,13 @@ impl Recorder {
             totals: file("totals.csv", "seconds,acknowledged,gossip_received,processors_busy,waiting_for_disks")?,
             latencies: file("latencies.csv", "seconds,latency_ms,undisturbed")?,
             written_latencies: 0,
-            before: proc::machine(),
-            all: Vec::new(),
-            course: Vec::new(),
+            previous_cpu: proc::machine(),
+            host_samples: Vec::new(),
+            total_samples: Vec::new(),
         })
     }
 
-    /// Takes a sample of everything, and asks the hosts for what the next one needs.
+    /// Samples each host and the machine, and asks the hosts for new reports, which the next sample will use.
     ///
     /// # Errors
     /// If the sample cannot be written.
@@ -93,18 +93,18 @@ impl Recorder {
             let Usage { rss, descriptors, cpu } = sample.usage.unwrap_or_default();
             let Sample { host: number, pid, held, lag, .. } = sample;
             writeln!(self.samples, "{at:.1},{number},{pid},{rss},{descriptors},{cpu:.2},{held},{lag},{well}")?;
-            self.all.push(sample);
+            self.host_samples.push(sample);
             host.ask();
         }
         let now = proc::machine();
-        let all = (now.all - self.before.all).max(0.01);
-        let idle = now.idle - self.before.idle;
-        let disk = now.disk - self.before.disk;
-        self.before = now;
+        let all = (now.all - self.previous_cpu.all).max(0.01);
+        let idle = now.idle - self.previous_cpu.idle;
+        let disk = now.disk - self.previous_cpu.disk;
+        self.previous_cpu = now;
         let acknowledged = ledger.acknowledged();
         let total = Total { at, acknowledged, gossip, busy: 1. - (idle + disk) / all, disk: disk / all };
         writeln!(self.totals, "{at:.1},{acknowledged},{gossip},{:.3},{:.3}", total.busy, total.disk)?;
-        self.course.push(total);
+        self.total_samples.push(total);
         self.write_latencies(&ledger.latencies(self.written_latencies))?;
         self.samples.flush()?;
         self.totals.flush()?;

@@ -8,14 +8,14 @@ use std::{
 };
 
 /// A TCP relay with an address of its own. It forwards connections to a program, but lets only a limited number of
-/// bytes come back until [`Link::open`] is called.
-pub struct Link {
+/// bytes come back until [`TcpProxy::open`] is called.
+pub struct TcpProxy {
     address: SocketAddr,
     gate: Arc<Gate>,
     relay: Option<JoinHandle<()>>,
 }
 
-impl Link {
+impl TcpProxy {
     /// Creates a relay to a program that listens at this loopback address. At first, `bytes` bytes may come from the
     /// program.
     pub fn new(to: SocketAddr, bytes: usize) -> Self {
@@ -59,7 +59,7 @@ impl Link {
     }
 }
 
-impl Drop for Link {
+impl Drop for TcpProxy {
     fn drop(&mut self) {
         self.gate.update(|state| state.closed = true);
         // The relay is waiting for a connection. This one lets it see that it must end.
@@ -150,7 +150,7 @@ fn relay(listener: &TcpListener, to: SocketAddr, gate: &Arc<Gate>) {
         copies.push(thread::spawn(move || copy(far, near, |bytes| outbound_gate.pass(bytes))));
     }
     for copy in copies {
-        // A panic needs no report here, for the same reason as in `Link::drop`.
+        // A panic needs no report here, for the same reason as in `TcpProxy::drop`.
         let _ = copy.join();
     }
 }

@@ -18,7 +18,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const LONGEST: usize = 65_536;
 
 /// A UDP relay with an address of its own, which forwards packets to a program and back.
-pub struct Packets {
+pub struct UdpProxy {
     address: SocketAddr,
     control: Arc<RelayControl>,
     relay: Option<JoinHandle<()>>,
@@ -32,7 +32,7 @@ struct RelayControl {
     heard: Mutex<[Vec<u8>; 2]>,
 }
 
-impl Packets {
+impl UdpProxy {
     /// Creates a relay to a program that listens at this loopback address.
     pub fn new(to: SocketAddr) -> Self {
         assert!(to.ip().is_loopback(), "{to} is outside this computer");
@@ -67,7 +67,7 @@ impl Packets {
     }
 }
 
-impl Drop for Packets {
+impl Drop for UdpProxy {
     fn drop(&mut self) {
         self.control.over.store(true, Ordering::Relaxed);
         if let Some(relay) = self.relay.take() {
@@ -131,7 +131,7 @@ fn relay(near: &UdpSocket, to: SocketAddr, control: &Arc<RelayControl>) {
         let _ = far.send_to(packet, to);
     }
     for back in back {
-        // A panic needs no report here, for the same reason as in `Packets::drop`.
+        // A panic needs no report here, for the same reason as in `UdpProxy::drop`.
         let _ = back.join();
     }
 }

@@ -11,7 +11,7 @@ use crate::{
     files::eventually,
     hostile::tcp,
     private::{author, greet, removal::members, room_of, run, texts, wait_event},
-    via::{assert_has, told},
+    via::{assert_has, run_plain},
     years::{attempt, get, share},
 };
 
@@ -114,7 +114,7 @@ fn used_profile_is_set_aside_only_if_the_link_succeeds() {
     assert_eq!(author(&launch), used);
 
     let (_offering, code) = offer(ann.launch(), &["--yes"]);
-    assert_has(&told(&launch, &["link", &code, "--set-aside"], "", 0), "--name ann-before-link");
+    assert_has(&run_plain(&launch, &["link", &code, "--set-aside"], "", 0), "--name ann-before-link");
     assert_eq!(author(&launch), ann.author());
     assert_eq!(author(&lan.host(1).chat("ann-before-link")), used);
 }
@@ -216,5 +216,5 @@ fn second_device_accepts_an_invitation_that_the_first_has_got() {
     drop(ann);
     run(&laptop, &["accept", "p/team"]);
     wait_event(&bob, "replaced");
-    assert_has(&told(bob.launch(), &["accept", "p/team"], "", 2), "you have no invitation to this room");
+    assert_has(&run_plain(bob.launch(), &["accept", "p/team"], "", 2), "you have no invitation to this room");
 }

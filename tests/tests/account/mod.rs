@@ -7,7 +7,7 @@ mod retiring;
 
 use distchat_tests::{Chat, Launch};
 
-use crate::{private::wait_event, years::whole};
+use crate::{private::wait_event, years::whole_history};
 
 /// Lets Ann remove Eve, and Bob follow.
 fn remove_eve(ann: &Chat, bob: &Chat) {
@@ -19,7 +19,7 @@ fn remove_eve(ann: &Chat, bob: &Chat) {
 
 /// Returns the texts that `p/team` shows, with those of its earlier rooms.
 fn shown(launch: &Launch) -> Vec<String> {
-    whole(launch, "p/team").iter().map(|line| line["text"].as_str().unwrap().to_owned()).collect()
+    whole_history(launch, "p/team").iter().map(|line| line["text"].as_str().unwrap().to_owned()).collect()
 }
 
 fn has(texts: &[String], text: &str) -> bool {

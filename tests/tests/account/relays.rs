@@ -9,7 +9,7 @@ use crate::{
     common::{ask_until, talk},
     private::{greet, run, texts, wait_event},
     relay::finding,
-    via::{Relay, assert_has, remote, the, told},
+    via::{Relay, assert_has, first_of_kind, remote, run_plain},
     years::{attempt, files},
 };
 
@@ -36,7 +36,7 @@ fn member_is_told_and_invited_after_35_days() {
     let [ann, bob] = [ann, bob].map(|chat| chat.launch().clone().clock("+35d"));
     run(&ann, &["send", "p/team", "a month on"]);
     assert_has(&finding(&bob, "moved-on").unwrap().to_string(), "removed eve");
-    assert_has(&told(&bob, &["send", "p/team", "back again"], "", 0), "removed eve");
+    assert_has(&run_plain(&bob, &["send", "p/team", "back again"], "", 0), "removed eve");
     run(&bob, &["accept", "p/team"]);
     assert!(run(&bob, &["history", "p/team", "--sync"]).iter().any(|line| line["text"] == "a month on"));
 }
@@ -118,7 +118,7 @@ fn members_are_asked_when_the_relay_moves_with_its_key() {
     let old = Relay::start();
     let ann = remote("ann");
     let bob = remote("bob");
-    told(&bob, &["accept"], &old.team(&ann), 0);
+    run_plain(&bob, &["accept"], &old.team(&ann), 0);
     let host = Machine::loopback();
     let key = files(old.machine.directory()).into_iter().find(|file| file.ends_with("relay.cbor")).unwrap();
     let copy = host.directory().join(key.strip_prefix(old.machine.directory()).unwrap());
@@ -129,7 +129,7 @@ fn members_are_asked_when_the_relay_moves_with_its_key() {
     let new = Chat::start(launch.options(["relay", "--public", &free.to_string()]));
     let address = wait_event(&new, "relay")["address"].as_str().unwrap().to_owned();
     assert_ne!(address, old.address);
-    let place = the(&run(&ann, &["via", "p/team", &address]), "via")["relay"].clone();
+    let place = first_of_kind(&run(&ann, &["via", "p/team", &address]), "via")["relay"].clone();
 
     let bob = bob.room("p/team").start();
     bob.wait_for("the question", PATIENCE, |event| event["relay"] == place);

@@ -18,7 +18,7 @@ use crate::{
         removal::{invitation, members, nicks, offline},
         run, wait_event,
     },
-    via::{assert_has, the, told},
+    via::{assert_has, first_of_kind, run_plain},
     years::{attempt, line},
 };
 
@@ -50,7 +50,7 @@ fn killed_removal_finishes_at_the_next_start() {
     }
     replace(&killed, ann.launch());
 
-    assert_has(&told(ann.launch(), &remove, "", 8), "eve has already been removed from p/team");
+    assert_has(&run_plain(ann.launch(), &remove, "", 8), "eve has already been removed from p/team");
     assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
     ann.restart_as(|launch| launch.without_rooms().room("p/team"));
     assert_eq!(wait_event(&eve, "moved_on")["invited"], false);
@@ -127,16 +127,16 @@ fn each_warning_names_its_own_room_and_all_can_be_accepted() {
         run(ann.launch(), &["remove", room, &eve.author(), "--yes"]);
         bob.wait_for(room, PATIENCE, |event| is(event, "invited") && event["replaces"] == room);
     }
-    let warning = told(bob.launch(), &["send", "p/ops", "hello"], "", 0);
+    let warning = run_plain(bob.launch(), &["send", "p/ops", "hello"], "", 0);
     let command = warning.split('`').find(|part| part.starts_with("distchat accept")).unwrap();
     let arguments: Vec<&str> = command.split(' ').skip(1).collect();
     run(bob.launch(), &arguments);
     assert_eq!(rooms.map(|room| secret(&ann, room) == secret(&bob, room)), [false, true, false]);
 
-    assert_has(&told(ann.launch(), &["contacts"], "", 0), "not in the new p/team yet: bob");
+    assert_has(&run_plain(ann.launch(), &["contacts"], "", 0), "not in the new p/team yet: bob");
     run(bob.launch(), &["accept", "--all"]);
     assert_eq!(rooms.map(|room| secret(&ann, room)), rooms.map(|room| secret(&bob, room)));
-    eventually("nobody is awaited", || !told(ann.launch(), &["contacts"], "", 0).contains("not in the new"));
+    eventually("nobody is awaited", || !run_plain(ann.launch(), &["contacts"], "", 0).contains("not in the new"));
 }
 
 #[test]
@@ -147,8 +147,8 @@ fn blocked_member_stays_behind_and_is_named() {
         let [ann, _bob, _dan, _eve] = members(&machine, ["ann", "bob", "dan", "eve"]);
         ann.ask("/block dan", "contact");
         let printed = run(ann.launch(), command);
-        assert_eq!(nicks(&the(&printed, "moved")["members"]), ["bob"]);
-        let excluded = &the(&printed, "excluded")["members"];
+        assert_eq!(nicks(&first_of_kind(&printed, "moved")["members"]), ["bob"]);
+        let excluded = &first_of_kind(&printed, "excluded")["members"];
         assert!(nicks(excluded) == ["dan"] && excluded[0]["reason"] == "blocked", "{excluded}");
     }
 }
@@ -172,7 +172,7 @@ fn commands_say_what_they_leave_out_and_what_else_they_affect() {
         (&["forget", "p/team-old"], 2, "p/team then no longer shows"),
         (&["forget", "p/team-old"], 2, "the invitation for bob"),
     ] {
-        assert_has(&told(ann.launch(), command, "n\n", code), notice);
+        assert_has(&run_plain(ann.launch(), command, "n\n", code), notice);
     }
 }
 
@@ -192,7 +192,7 @@ fn accepting_all_does_not_follow_the_removed() {
         run(eve.launch(), &["move", "p/team", label, "--yes"]);
     }
     wait_invitations(&bob, 2);
-    told(bob.launch(), &["accept", "--all"], "", 8);
+    run_plain(bob.launch(), &["accept", "--all"], "", 8);
     assert_eq!(invitation(bob.launch()), invitation(ann.launch()));
 }
 

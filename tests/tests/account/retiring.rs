@@ -7,7 +7,7 @@ use crate::{
         removal::{invitation, members, nicks},
         run, texts, wait_event,
     },
-    via::the,
+    via::first_of_kind,
     years::{attempt, get, is_on_disk, share},
 };
 
@@ -20,7 +20,7 @@ fn retirement_follows_a_removal_first() {
     wait_event(&bob, "invited");
     bob.stop();
     let printed = run(bob.launch(), &["retire", "--yes"]);
-    assert_eq!(nicks(&the(&printed, "moved")["members"]), ["ann"]);
+    assert_eq!(nicks(&first_of_kind(&printed, "moved")["members"]), ["ann"]);
     assert_eq!(wait_event(&ann, "invited")["replaces"], "p/team");
     assert_eq!(attempt(ann.launch(), &["accept", "--all"]).code, Some(8), "the new key is not confirmed");
     let moved_on = wait_event(&ann, "moved_on");
@@ -60,7 +60,7 @@ fn retirement_goes_on_from_the_lost_devices_room_or_fails_with_a_remedy() {
     // The desk can get the new room's secret only until Bob hears of the retirement, so both outcomes are possible.
     let retired = attempt(&desk, &["retire", "--yes"]);
     let printed: Vec<_> = retired.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect();
-    assert_eq!(nicks(&the(&printed, "moved")["members"]), ["bob"]);
+    assert_eq!(nicks(&first_of_kind(&printed, "moved")["members"]), ["bob"]);
     if retired.code != Some(0) {
         crate::via::assert_has(&retired.stderr.concat(), "ask a member there to `remove`");
         run(bob.launch(), &["remove", "p/team", &old, "--yes"]);

@@ -11,7 +11,7 @@ use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, clock::Clock, is
 use serde_json::{Value, json};
 
 use crate::{
-    cli::daemon::Raw,
+    cli::daemon::RawSocket,
     files::eventually,
     private::{
         removal::{invitation, members, offline},
@@ -110,7 +110,7 @@ fn file_moves_only_past_what_was_read_and_other_files_are_kept() {
 #[test]
 fn waiting_request_holds_up_no_other() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (mut raw, _) = Raw::attach(ann.launch());
+    let (mut raw, _) = RawSocket::attach(ann.launch());
     let request = |cursor: &Value, wait_ms: u64| -> Value {
         json!({"id": 1, "do": "arrivals", "room": "general", "cursor": cursor, "wait_ms": wait_ms, "at_most": 1})
     };

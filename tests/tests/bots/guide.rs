@@ -10,8 +10,8 @@ use distchat_tests::{Chat, Machine, binary::workspace, is, skip};
 use crate::{
     files::eventually,
     private::{greet, removal::offline, run, team, wait_event},
-    team::{GENERAL, found},
-    years::whole,
+    team::{GENERAL, create_team},
+    years::whole_history,
 };
 
 /// Dropping it kills the bot.
@@ -33,7 +33,7 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
 
     let chats = ["ann", "bob", "eve", "bot"].map(|name| machine.chat(name).room(name).start());
     if room == GENERAL {
-        found(&chats.each_ref(), "");
+        create_team(&chats.each_ref(), "");
     } else {
         team(&chats.each_ref());
         greet(&chats.each_ref());
@@ -51,7 +51,7 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
         said.unwrap()["id"].as_str().unwrap().to_owned()
     };
     let answered = || -> Vec<String> {
-        let lines = whole(ann.launch(), room);
+        let lines = whole_history(ann.launch(), room);
         lines.iter().filter_map(|line| line["reply_to"].as_str()).map(str::to_owned).collect()
     };
     let wait_answer = |what: &str, id: String| {

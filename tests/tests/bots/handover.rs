@@ -5,7 +5,7 @@ use std::{thread, time::Duration};
 
 use distchat_tests::{Chat, Machine, PATIENCE, is};
 
-use crate::cli::daemon::Raw;
+use crate::cli::daemon::RawSocket;
 use crate::private::{team, texts};
 
 /// Lets the chats say numbers in turn, until the sender of `stop` is dropped. Returns what they said.
@@ -50,7 +50,7 @@ fn daemon_gets_the_node_back_and_no_line_is_lost_or_doubled() {
         daemon.restart();
         wait_reconnected(mark);
         assert_eq!(ann.clone().options(["daemon"]).refused().code, Some(3));
-        let (_, hello) = Raw::attach(&ann);
+        let (_, hello) = RawSocket::attach(&ann);
         assert_eq!(hello["pid"], daemon.pid());
         drop(talking);
         (daemon, talk.join().unwrap())

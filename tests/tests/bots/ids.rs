@@ -3,10 +3,10 @@
 use distchat_tests::Machine;
 use serde_json::{Value, json};
 
-use crate::cli::daemon::Raw;
+use crate::cli::daemon::RawSocket;
 use crate::private::{greet, run};
 
-fn ask(raw: &mut Raw, room: &str, mut request: Value) -> Value {
+fn ask(raw: &mut RawSocket, room: &str, mut request: Value) -> Value {
     request["id"] = 1.into();
     request["room"] = room.into();
     raw.ask(request)
@@ -16,7 +16,7 @@ fn ask(raw: &mut Raw, room: &str, mut request: Value) -> Value {
 fn id_stands_for_a_key_and_a_wrong_time_is_refused() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").start();
-    let (mut raw, _) = Raw::attach(ann.launch());
+    let (mut raw, _) = RawSocket::attach(ann.launch());
     raw.ask(json!({"id": 1, "do": "create-forgetting", "label": "ops", "lifetime": "7d"}));
     let said = ask(&mut raw, "p/ops", json!({"do": "post-texts", "texts": vec!["a"; 20]}));
     let keys = said["answer"]["messages"].as_array().unwrap().iter().map(|message| &message["key"]);
@@ -81,7 +81,7 @@ fn messages_of_a_request_are_marked_until_it_is_accepted() {
     greet(&[&ann, &bob]);
     let mut watchers =
         [(false, "/update/event/message/message"), (true, "/update/line/change/added")].map(|(lines, at)| {
-            let (mut raw, _) = Raw::attach(ann.launch());
+            let (mut raw, _) = RawSocket::attach(ann.launch());
             raw.ask(json!({"id": 1, "do": "watch", "updates": true, "lines": lines}));
             (raw, at)
         });

@@ -3,15 +3,15 @@
 use distchat_tests::{Chat, Machine, is};
 use serde_json::json;
 
-use crate::cli::daemon::Raw;
+use crate::cli::daemon::RawSocket;
 
 #[test]
 #[ignore = "slow"]
 fn lines_that_arrive_during_the_start_are_printed_once() {
     let machine = Machine::loopback();
     let (mut ann, bob) = crate::common::pair(&machine, &["general"]);
-    let (mut at_ann, _) = Raw::attach(ann.launch());
-    let (mut at_bob, _) = Raw::attach(bob.launch());
+    let (mut at_ann, _) = RawSocket::attach(ann.launch());
+    let (mut at_bob, _) = RawSocket::attach(bob.launch());
     let rooms: Vec<_> = (0..8).map(|n| format!("p/r{n}")).collect();
     for room in &rooms {
         at_bob.ask(json!({"id": 1, "do": "create-forgetting", "label": room[2..], "lifetime": "7d"}));

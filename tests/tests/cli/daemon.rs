@@ -388,7 +388,7 @@ fn lines_typed_before_the_room_opens_are_kept() {
     let launch = machine.chat("ann").room("general");
     let listener = listen(&launch);
     let mut ann = Terminal::start(launch.clone(), SIZE);
-    let mut node = Raw::serve(&listener);
+    let mut node = RawSocket::serve(&listener);
     let mut asked = node.line().unwrap();
     while asked["do"] != "open" {
         node.answer(&asked, "answer", json!("done"));
@@ -499,10 +499,10 @@ fn listen(launch: &Launch) -> UnixListener {
     UnixListener::bind(launch.profile_dir().join("socket")).unwrap()
 }
 
-/// A program that speaks the protocol without any of our code.
-pub(crate) struct Raw(BufReader<UnixStream>);
+/// One end of a connection on a profile's socket. It speaks the protocol without any of our code.
+pub(crate) struct RawSocket(BufReader<UnixStream>);
 
-impl Raw {
+impl RawSocket {
     pub(crate) fn attach(launch: &Launch) -> (Self, Value) {
         let stream = UnixStream::connect(launch.profile_dir().join("socket")).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
@@ -570,7 +570,7 @@ fn the_socket_is_for_this_user_and_speaks_json() {
     assert_eq!(fs::metadata(&socket).unwrap().permissions().mode() & 0o777, 0o600);
     assert_eq!(fs::metadata(launch.profile_dir()).unwrap().permissions().mode() & 0o777, 0o700);
 
-    let (mut raw, hello) = Raw::attach(&launch);
+    let (mut raw, hello) = RawSocket::attach(&launch);
     assert_eq!(hello["distchat"], 1);
     assert_eq!(hello["face"], "daemon");
     assert_eq!(hello["profile"], "ann");
@@ -585,7 +585,7 @@ fn the_socket_is_for_this_user_and_speaks_json() {
     assert_eq!(raw.line().unwrap()["problem"]["code"], "question");
 
     // A client that sends too much is disconnected, and no other client notices.
-    let (mut rude, _) = Raw::attach(&launch);
+    let (mut rude, _) = RawSocket::attach(&launch);
     let sent = rude.0.get_mut().write_all(&vec![b'x'; 4 << 20]);
     assert!(sent.is_err() || rude.line().is_none());
     assert_eq!(raw.ask(json!({"id": 10, "do": "watch"}))["answer"], "done");
@@ -608,7 +608,7 @@ fn a_search_does_not_wait_until_a_busy_node_has_indexed_everything() {
     let listener = listen(&launch);
     // A node whose index grows with each new message, and is not complete for long.
     let node = thread::spawn(move || {
-        let mut client = Raw::serve(&listener);
+        let mut client = RawSocket::serve(&listener);
         let mut searches = 0;
         while let Some(asked) = client.line() {
             let mut answer = json!("done");

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::{
     private::{run, texts},
-    via::told,
+    via::run_plain,
     web::Server,
 };
 
@@ -87,12 +87,12 @@ fn hook_stores_before_ok_and_refuses_with_a_cause() {
     }
     assert!(refusal.unwrap().contains("retry-after: "));
     say(&other, "not slowed");
-    told(&ann, &["hook", "remove", "ci"], "", 2);
+    run_plain(&ann, &["hook", "remove", "ci"], "", 2);
     run(&ann, &["hook", "remove", "builds", "ci"]);
     expect(&url, "late", "404", "no such");
     run(&ann, &["hook", "remove", "ci"]);
     assert!(TcpStream::connect(address(&url)).is_err());
-    told(&ann, &["hook", "remove", "ci"], "", 8);
+    run_plain(&ann, &["hook", "remove", "ci"], "", 8);
 }
 
 #[test]
@@ -100,13 +100,13 @@ fn hook_stores_before_ok_and_refuses_with_a_cause() {
 fn url_outlasts_a_taken_port_and_a_handover() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann");
-    let added = told(&ann, &["hook", "add", "builds", "ci"], "", 0);
+    let added = run_plain(&ann, &["hook", "add", "builds", "ci"], "", 0);
     assert!(added.contains("distchat is not running"), "{added}");
     let url = added.lines().next().unwrap();
     let taken = TcpListener::bind(address(url)).unwrap();
     let mut daemon = ann.clone().options(["daemon"]).start();
     daemon.wait_told("cannot be served", PATIENCE);
-    told(&ann, &["hook", "add", "builds", "second"], "", 6);
+    run_plain(&ann, &["hook", "add", "builds", "second"], "", 6);
     drop(taken);
     wait_listening(url);
     say(url, "one");
@@ -121,7 +121,7 @@ fn url_outlasts_a_taken_port_and_a_handover() {
     say(url, "three");
 
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    told(&ann, &["hook", "listen", &taken.local_addr().unwrap().to_string()], "", 6);
+    run_plain(&ann, &["hook", "listen", &taken.local_addr().unwrap().to_string()], "", 6);
     say(url, "four");
     say(run(&ann, &["hook", "listen", "0"])[0]["url"].as_str().unwrap(), "five");
     assert_eq!(texts(&ann, "builds").len(), 5);
@@ -129,8 +129,8 @@ fn url_outlasts_a_taken_port_and_a_handover() {
     daemon.stop();
     let backup = machine.directory().join("backup").display().to_string();
     run(&ann, &["backup", &backup]);
-    assert!(told(&machine.chat("copy"), &["restore", &backup], "", 0).contains("ci in builds"));
-    assert!(told(&ann, &["retire"], "n\n", 2).contains("ci in builds"));
+    assert!(run_plain(&machine.chat("copy"), &["restore", &backup], "", 0).contains("ci in builds"));
+    assert!(run_plain(&ann, &["retire"], "n\n", 2).contains("ci in builds"));
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn hook_follows_its_room_and_never_its_alias() {
     say(&new, "in the team");
     run(&ann, &["team", "archive", "acme/ops"]);
     expect(&new, "late", "410", "archived");
-    assert!(told(&ann, &["hook", "list"], "", 0).contains("archived"));
+    assert!(run_plain(&ann, &["hook", "list"], "", 0).contains("archived"));
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn hook_does_not_post_to_the_removed() {
     crate::private::team(&[&ann, &bob, &eve]);
     // Ann must know Eve by name to remove her, and Bob to invite him.
     crate::private::greet(&[&ann, &bob, &eve]);
-    assert!(told(bob.launch(), &["hook", "add", "ci", "p/team"], "", 2).contains("comes first"));
+    assert!(run_plain(bob.launch(), &["hook", "add", "ci", "p/team"], "", 2).contains("comes first"));
     let url = add(bob.launch(), "p/team", "ci");
     run(ann.launch(), &["remove", "p/team", "eve", "--yes"]);
     crate::private::wait_event(&bob, "moved_on");

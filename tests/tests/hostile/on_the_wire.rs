@@ -3,21 +3,21 @@
 use std::net::SocketAddr;
 
 use distchat_crdt::{RoomId, RoomName};
-use distchat_tests::{Chat, Link, Machine, Mark, PATIENCE, Packets, is};
+use distchat_tests::{Chat, Machine, Mark, PATIENCE, TcpProxy, UdpProxy, is};
 
 use crate::hostile::{agree, tcp};
 
 const ROOM: &str = "the-back-room-of-the-tavern";
 
 /// Starts two chats on machines of their own. They know each other only through a relay that the attacker controls.
-fn apart() -> (Chat, Chat, Link) {
+fn apart() -> (Chat, Chat, TcpProxy) {
     let ann = Machine::loopback().chat("ann").nick("annabelle").room(ROOM).start();
-    let link = Link::new(tcp(&ann), usize::MAX);
-    let address = format!("/ip4/127.0.0.1/tcp/{}", link.address().port());
+    let proxy = TcpProxy::new(tcp(&ann), usize::MAX);
+    let address = format!("/ip4/127.0.0.1/tcp/{}", proxy.address().port());
     let bob = Machine::loopback().chat("bob").nick("robert").room(ROOM).options(["--connect", &address]).start();
     ann.wait_peers(1);
     bob.wait_peers(1);
-    (ann, bob, link)
+    (ann, bob, proxy)
 }
 
 fn bytes_of(hex: &str) -> Vec<u8> {
@@ -25,18 +25,18 @@ fn bytes_of(hex: &str) -> Vec<u8> {
 }
 
 /// Like [`apart`], but over QUIC.
-fn apart_by_quic() -> (Chat, Chat, Packets) {
+fn apart_by_quic() -> (Chat, Chat, UdpProxy) {
     const ANYWHERE: &str = "/ip4/127.0.0.1/udp/0/quic-v1";
     let ann = Machine::loopback().chat("ann").nick("annabelle").room(ROOM).listen(ANYWHERE).start();
     let listen = ann.ready("listen");
     let port = listen[0].as_str().and_then(|address| address.split('/').nth(4)?.parse().ok()).expect("a port");
-    let packets = Packets::new(SocketAddr::from(([127, 0, 0, 1], port)));
-    let address = format!("/ip4/127.0.0.1/udp/{}/quic-v1", packets.address().port());
+    let proxy = UdpProxy::new(SocketAddr::from(([127, 0, 0, 1], port)));
+    let address = format!("/ip4/127.0.0.1/udp/{}/quic-v1", proxy.address().port());
     let bob = Machine::loopback().chat("bob").nick("robert").room(ROOM).listen(ANYWHERE);
     let bob = bob.options(["--connect", &address]).start();
     ann.wait_peers(1);
     bob.wait_peers(1);
-    (ann, bob, packets)
+    (ann, bob, proxy)
 }
 
 /// Lets the two talk to each other. Returns everything that nobody else may read of it.
@@ -69,9 +69,9 @@ fn assert_unreadable(heard: &[Vec<u8>; 2], secrets: &[Vec<u8>]) {
 
 #[test]
 fn traffic_is_encrypted_over_tcp() {
-    let (ann, bob, link) = apart();
+    let (ann, bob, proxy) = apart();
     let secrets = talk(&ann, &bob);
-    let heard = link.heard();
+    let heard = proxy.heard();
     // This shows that the attacker does see the data: a connection begins in the clear.
     assert!(heard.iter().all(|bytes| contains(bytes, b"/multistream/1.0.0")));
     assert_unreadable(&heard, &secrets);
@@ -80,9 +80,9 @@ fn traffic_is_encrypted_over_tcp() {
 #[test]
 #[ignore = "slow"]
 fn traffic_is_encrypted_over_quic() {
-    let (ann, bob, packets) = apart_by_quic();
+    let (ann, bob, proxy) = apart_by_quic();
     let secrets = talk(&ann, &bob);
-    let heard = packets.heard();
+    let heard = proxy.heard();
     // The packets that begin a connection have a long header, which contains the version (RFC 9000, section 17.2).
     assert!(heard.iter().all(|bytes| bytes[0] & 0x80 != 0 && bytes[1..5] == [0, 0, 0, 1]));
     assert_unreadable(&heard, &secrets);
@@ -108,13 +108,13 @@ fn contains(bytes: &[u8], part: &[u8]) -> bool {
 #[test]
 #[ignore = "slow"]
 fn tampered_byte_only_ends_the_connection() {
-    let (ann, bob, link) = apart();
+    let (ann, bob, proxy) = apart();
     ann.say_and_wait("before");
     bob.wait_text("before");
     for number in 0..3 {
-        let calls = link.calls();
+        let calls = proxy.calls();
         let mark = bob.mark();
-        link.change_one();
+        proxy.change_one();
         ann.say_and_wait(&format!("line {number}"));
         // The message may have passed in front of the changed byte, so its arrival does not show a new connection.
         let mut ended = false;
@@ -123,21 +123,21 @@ fn tampered_byte_only_ends_the_connection() {
             ended && is(event, "peer") && event["state"] == "connected" && !event["author"].is_null()
         });
         bob.wait_text(&format!("line {number}"));
-        assert!(link.calls() > calls, "by the same connection");
+        assert!(proxy.calls() > calls, "by the same connection");
     }
     have_heard_all(&ann, &bob, 4);
 }
 
 #[test]
 fn tampered_packets_count_as_lost() {
-    let (ann, bob, packets) = apart_by_quic();
+    let (ann, bob, proxy) = apart_by_quic();
     ann.say_and_wait("before");
     bob.wait_text("before");
     for number in 0..5 {
-        packets.change(3);
+        proxy.change(3);
         ann.say_and_wait(&format!("line {number}"));
         bob.wait_text(&format!("line {number}"));
     }
-    assert!(packets.unchanged() < 3, "some were changed");
+    assert!(proxy.unchanged() < 3, "some were changed");
     have_heard_all(&ann, &bob, 6);
 }

@@ -6,18 +6,18 @@ use distchat_tests::{Chat, Launch, Machine, PATIENCE};
 use serde_json::{Value, json};
 
 use crate::{
-    cli::daemon::Raw,
+    cli::daemon::RawSocket,
     devices::link,
     files::eventually,
     private::{greet, run},
-    team::{GENERAL, found},
+    team::{GENERAL, create_team},
 };
 
 fn ask(launch: &Launch, verb: &str, mut request: Value) -> Value {
     request["id"] = 1.into();
     request["do"] = verb.into();
     request["teams"] = true.into();
-    let (mut raw, _) = Raw::attach(launch);
+    let (mut raw, _) = RawSocket::attach(launch);
     let answer = raw.ask(request);
     assert!(answer["problem"].is_null(), "{answer}");
     answer["answer"].clone()
@@ -93,7 +93,7 @@ fn devices_share_the_level_and_what_is_unread() {
     }
     let key = items(&desk)[0]["line"]["key"].clone();
 
-    let (mut released, _) = Raw::attach(desk.launch());
+    let (mut released, _) = RawSocket::attach(desk.launch());
     released.ask(json!({"id": 1, "do": "watch", "updates": true, "alerts": true, "lines": true}));
     change(&desk, json!({"notify": {"room": "general", "level": "none"}}));
     change(&desk, json!({"read": {"room": "general", "up_to": key}}));
@@ -112,7 +112,7 @@ fn devices_share_the_level_and_what_is_unread() {
 fn inbox_has_disappearing_messages_and_those_from_before_a_removal() {
     let machine = Machine::loopback();
     let [mut ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).start());
-    found(&[&ann, &eve], "");
+    create_team(&[&ann, &eve], "");
     ann.kill9();
     run(eve.launch(), &["team", "room", "acme/brief", "--keep", "1d"]);
     for room in [GENERAL, "acme/brief"] {

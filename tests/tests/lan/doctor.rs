@@ -35,7 +35,7 @@ impl Diagnosis {
 
     /// Returns the only finding with this code.
     #[track_caller]
-    pub(super) fn the(&self, code: &str) -> &Value {
+    pub(super) fn expect_finding(&self, code: &str) -> &Value {
         let matching: Vec<_> = self.findings.iter().filter(|finding| finding["code"] == code).collect();
         assert_eq!(matching.len(), 1, "one {code} in {self:#?}");
         matching[0]
@@ -44,8 +44,8 @@ impl Diagnosis {
     /// Checks that this problem was found, on this interface and in this direction, and that its cause contains these
     /// words.
     #[track_caller]
-    pub(super) fn names(&self, code: &str, interface: &str, direction: &str, cause: &str) {
-        let finding = self.the(code);
+    pub(super) fn assert_explains(&self, code: &str, interface: &str, direction: &str, cause: &str) {
+        let finding = self.expect_finding(code);
         assert_eq!(finding["interface"].as_str(), Some(interface), "{self:#?}");
         assert_eq!(finding["direction"].as_str(), Some(direction), "{self:#?}");
         assert!(finding["cause"].as_str().unwrap().contains(cause), "{cause:?} in {finding:#}");
@@ -54,7 +54,7 @@ impl Diagnosis {
 
     /// Checks that exactly these problems were found, and the exit code.
     #[track_caller]
-    pub(super) fn only(&self, exit: i32, codes: &[&str]) {
+    pub(super) fn assert_problems(&self, exit: i32, codes: &[&str]) {
         let wrong: Vec<_> = self
             .findings
             .iter()
@@ -93,18 +93,18 @@ fn doctor_with_address(lan: &Lan) -> Launch {
 fn a_healthy_lan_has_nothing_to_complain_of() {
     let Some((lan, _bob)) = lan() else { return };
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WELL, &[]);
-    assert_eq!(found.the("multicast-passes")["interface"], "eth0");
-    assert_eq!(found.the("peer")["peer"], lan.address(1));
-    found.the("clock");
-    found.the("transfer");
+    found.assert_problems(WELL, &[]);
+    assert_eq!(found.expect_finding("multicast-passes")["interface"], "eth0");
+    assert_eq!(found.expect_finding("peer")["peer"], lan.address(1));
+    found.expect_finding("clock");
+    found.expect_finding("transfer");
 
     // A running node of the same profile is no obstacle, and keeps running.
     let ann = doctor(&lan).start();
     ann.wait_peers(1);
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WELL, &[]);
-    found.the("profile-in-use");
+    found.assert_problems(WELL, &[]);
+    found.expect_finding("profile-in-use");
     ann.say_and_wait("still here");
     let met: BTreeSet<_> =
         ann.events().iter().filter_map(|event| event["peer_id"].as_str().map(str::to_owned)).collect();
@@ -117,8 +117,13 @@ fn own_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
     let found = Diagnosis::of(doctor_with_address(&lan));
-    found.only(APART, &["multicast-in-blocked"]);
-    found.names("multicast-in-blocked", "eth0", "in", "this machine's own firewall drops incoming UDP to port 5353");
+    found.assert_problems(APART, &["multicast-in-blocked"]);
+    found.assert_explains(
+        "multicast-in-blocked",
+        "eth0",
+        "in",
+        "this machine's own firewall drops incoming UDP to port 5353",
+    );
 }
 
 #[test]
@@ -127,8 +132,13 @@ fn own_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "out", DISCOVERY);
     let found = Diagnosis::of(doctor_with_address(&lan));
-    found.only(APART, &["multicast-out-blocked"]);
-    found.names("multicast-out-blocked", "eth0", "out", "this machine's own firewall drops outgoing UDP to port 5353");
+    found.assert_problems(APART, &["multicast-out-blocked"]);
+    found.assert_explains(
+        "multicast-out-blocked",
+        "eth0",
+        "out",
+        "this machine's own firewall drops outgoing UDP to port 5353",
+    );
 }
 
 #[test]
@@ -137,9 +147,9 @@ fn peer_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "in", DISCOVERY);
     let found = Diagnosis::of(doctor_with_address(&lan));
-    found.only(APART, &["multicast-peer-in-blocked"]);
+    found.assert_problems(APART, &["multicast-peer-in-blocked"]);
     let cause = format!("the firewall of {} drops incoming UDP to port 5353 on eth0", lan.address(1));
-    found.names("multicast-peer-in-blocked", "eth0", "out", &cause);
+    found.assert_explains("multicast-peer-in-blocked", "eth0", "out", &cause);
 
     // Without its address, the peer is known only by its mDNS queries. If it has just started, the doctor may also have
     // heard its announcement, and then knows more.
@@ -147,9 +157,9 @@ fn peer_firewall_dropping_incoming_mdns_is_diagnosed() {
     let deaf = found.findings.iter().any(|finding| finding["code"] == "peer-deaf");
     let (code, cause) =
         if deaf { ("peer-deaf", "its queries arrive on eth0") } else { ("multicast-peer-in-blocked", &*cause) };
-    found.only(APART, &[code]);
-    found.names(code, "eth0", "out", cause);
-    assert_eq!(found.the(code)["peer"], lan.address(1));
+    found.assert_problems(APART, &[code]);
+    found.assert_explains(code, "eth0", "out", cause);
+    assert_eq!(found.expect_finding(code)["peer"], lan.address(1));
 }
 
 #[test]
@@ -158,9 +168,9 @@ fn peer_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "out", DISCOVERY);
     let found = Diagnosis::of(doctor_with_address(&lan));
-    found.only(APART, &["multicast-peer-out-blocked"]);
+    found.assert_problems(APART, &["multicast-peer-out-blocked"]);
     let cause = format!("the firewall of {} drops outgoing UDP to port 5353 on eth0", lan.address(1));
-    found.names("multicast-peer-out-blocked", "eth0", "in", &cause);
+    found.assert_explains("multicast-peer-out-blocked", "eth0", "in", &cause);
 }
 
 #[test]
@@ -171,8 +181,8 @@ fn multicast_lost_between_clients_is_diagnosed() {
     lan.firewall(1, "in", &format!("ip saddr {} ip daddr {{ 224.0.0.251, 10.77.0.255 }}", lan.address(0)));
     lan.firewall(1, "in", "meta nfproto ipv6");
     let found = Diagnosis::of(doctor_with_address(&lan));
-    found.only(APART, &["multicast-lost"]);
-    found.names("multicast-lost", "eth0", "out", "client isolation");
+    found.assert_problems(APART, &["multicast-lost"]);
+    found.assert_explains("multicast-lost", "eth0", "out", "client isolation");
 }
 
 #[test]
@@ -181,8 +191,8 @@ fn blocked_mdns_is_only_a_warning_if_broadcasts_pass() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", "udp dport 5353");
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WARNINGS, &["multicast-in-blocked"]);
-    found.names("multicast-in-blocked", "eth0", "in", "10.77.0.2 is found all the same");
+    found.assert_problems(WARNINGS, &["multicast-in-blocked"]);
+    found.assert_explains("multicast-in-blocked", "eth0", "in", "10.77.0.2 is found all the same");
 }
 
 #[test]
@@ -193,8 +203,8 @@ fn blockage_is_only_a_warning_while_the_chats_are_connected() {
     let ann = doctor_with_address(&lan).start();
     ann.wait_peers(1);
     let found = Diagnosis::of(doctor_with_address(&lan));
-    found.only(WARNINGS, &["multicast-in-blocked"]);
-    found.names("multicast-in-blocked", "eth0", "in", "connected with 10.77.0.2 all the same");
+    found.assert_problems(WARNINGS, &["multicast-in-blocked"]);
+    found.assert_explains("multicast-in-blocked", "eth0", "in", "connected with 10.77.0.2 all the same");
 }
 
 #[test]
@@ -204,8 +214,8 @@ fn another_subnet_on_the_link_is_no_firewall() {
     lan.move_to(1, "10.77.2.1");
     let _bob = on_4001(lan.host(1).chat("bob")).start();
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WELL, &[]);
-    assert_eq!(found.the("transfer")["peer"], "10.77.2.1");
+    found.assert_problems(WELL, &[]);
+    assert_eq!(found.expect_finding("transfer")["peer"], "10.77.2.1");
 }
 
 #[test]
@@ -215,7 +225,7 @@ fn connections_that_make_no_progress_are_reported() {
     // Like a tunnel that loses long packets.
     lan.firewall(1, "in", "meta length > 1300");
     let found = Diagnosis::of(doctor(&lan));
-    found.only(APART, &["transfer-stalled"]);
+    found.assert_problems(APART, &["transfer-stalled"]);
 }
 
 #[test]
@@ -226,7 +236,7 @@ fn connections_that_keep_dropping_are_reported() {
     let chain = "add table inet filter; add chain inet filter in { type filter hook input priority 0; }";
     lan.nft(1, &format!("{chain}; add rule inet filter in tcp dport 4001 ct bytes > 100000 reject with tcp reset\n"));
     let found = Diagnosis::of(doctor(&lan));
-    found.only(APART, &["transfer-dropped"]);
+    found.assert_problems(APART, &["transfer-dropped"]);
 }
 
 #[test]
@@ -235,14 +245,14 @@ fn own_firewalled_port_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WARNINGS, &["tcp-in-blocked"]);
-    found.names("tcp-in-blocked", "eth0", "in", "on this machine or on the way, blocks port 4001");
+    found.assert_problems(WARNINGS, &["tcp-in-blocked"]);
+    found.assert_explains("tcp-in-blocked", "eth0", "in", "on this machine or on the way, blocks port 4001");
 
     // The same with the port of a running node.
     let ann = doctor(&lan).start();
     ann.wait_peers(1);
     let found = Diagnosis::of(lan.host(0).chat("second"));
-    found.names("tcp-in-blocked", "eth0", "in", "on this machine or on the way, blocks port 4001");
+    found.assert_explains("tcp-in-blocked", "eth0", "in", "on this machine or on the way, blocks port 4001");
 }
 
 #[test]
@@ -251,13 +261,13 @@ fn firewalled_peer_ports_are_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WARNINGS, &["peer-port-closed"]);
-    found.names("peer-port-closed", "eth0", "out", "there or on the way, drops packets to that port");
+    found.assert_problems(WARNINGS, &["peer-port-closed"]);
+    found.assert_explains("peer-port-closed", "eth0", "out", "there or on the way, drops packets to that port");
 
     lan.firewall(1, "in", "udp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
-    found.only(APART, &["peer-unreachable"]);
-    found.names("peer-unreachable", "eth0", "out", "get no answer: a firewall drops them");
+    found.assert_problems(APART, &["peer-unreachable"]);
+    found.assert_explains("peer-unreachable", "eth0", "out", "get no answer: a firewall drops them");
 }
 
 #[test]
@@ -266,13 +276,13 @@ fn peer_ports_without_listener_are_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.refusing_firewall(1, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WARNINGS, &["peer-port-closed"]);
-    found.names("peer-port-closed", "eth0", "out", "nothing listens");
+    found.assert_problems(WARNINGS, &["peer-port-closed"]);
+    found.assert_explains("peer-port-closed", "eth0", "out", "nothing listens");
 
     lan.refusing_firewall(1, "in", "udp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
-    found.only(APART, &["peer-unreachable"]);
-    found.names("peer-unreachable", "eth0", "out", "nothing listens on");
+    found.assert_problems(APART, &["peer-unreachable"]);
+    found.assert_explains("peer-unreachable", "eth0", "out", "nothing listens on");
 }
 
 #[test]
@@ -285,8 +295,8 @@ fn a_second_interface_swallows_multicasts() {
          route add 224.0.0.0/4 dev dummy0",
     );
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WARNINGS, &["multicast-elsewhere"]);
-    found.names("multicast-elsewhere", "dummy0", "out", "which swallows them");
+    found.assert_problems(WARNINGS, &["multicast-elsewhere"]);
+    found.assert_explains("multicast-elsewhere", "dummy0", "out", "which swallows them");
     // It is only a warning: this program still finds its peer.
     doctor(&lan).start().wait_peers(1);
 }
@@ -305,7 +315,7 @@ fn a_second_interface_swallows_the_network() {
     );
     let found = Diagnosis::of(doctor(&lan));
     assert_eq!(found.code, APART);
-    found.names("lan-elsewhere", "tun0", "out", "tun0, a VPN interface, has a route for the same network");
+    found.assert_explains("lan-elsewhere", "tun0", "out", "tun0, a VPN interface, has a route for the same network");
 }
 
 #[test]
@@ -313,8 +323,8 @@ fn a_second_interface_swallows_the_network() {
 fn empty_lan_is_reported() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WARNINGS, &["nobody-found"]);
-    let fix = found.the("nobody-found")["fix"].as_str().unwrap();
+    found.assert_problems(WARNINGS, &["nobody-found"]);
+    let fix = found.expect_finding("nobody-found")["fix"].as_str().unwrap();
     assert!(fix.contains("run `distchat doctor` there, too") && fix.contains("--connect"), "{fix}");
 }
 
@@ -323,7 +333,7 @@ fn missing_network_is_reported() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     let found = Diagnosis::of(lan.host(0).chat("ann"));
     assert_eq!(found.code, APART);
-    assert!(found.the("no-network")["cause"].as_str().unwrap().contains("only the loopback interface"));
+    assert!(found.expect_finding("no-network")["cause"].as_str().unwrap().contains("only the loopback interface"));
 }
 
 #[test]
@@ -334,8 +344,8 @@ fn wrong_clock_is_reported() {
     }
     let Some((lan, _bob)) = lan() else { return };
     let found = Diagnosis::of(doctor(&lan).clock("+365d"));
-    found.only(WARNINGS, &["clock"]);
-    let clock = found.the("clock");
+    found.assert_problems(WARNINGS, &["clock"]);
+    let clock = found.expect_finding("clock");
     let title = format!("this machine's clock is 365 days ahead of that of {}", lan.address(1));
     assert_eq!(clock["title"].as_str(), Some(title.as_str()));
     assert_eq!(clock["peer"].as_str(), Some(lan.address(1).as_str()));
@@ -350,9 +360,9 @@ fn profile_files_are_checked() {
     let profile = doctor(&lan).profile_dir();
     fs::set_permissions(profile.join("key"), fs::Permissions::from_mode(0o644)).unwrap();
     let found = Diagnosis::of(doctor(&lan));
-    found.only(WARNINGS, &["key-readable"]);
-    assert_eq!(found.the("key-readable")["cause"], "its mode is 644");
-    found.the("history");
+    found.assert_problems(WARNINGS, &["key-readable"]);
+    assert_eq!(found.expect_finding("key-readable")["cause"], "its mode is 644");
+    found.expect_finding("history");
     let mode = fs::metadata(profile.join("key")).unwrap().permissions().mode() & 0o777;
     assert_eq!(mode, 0o644, "it looks and does not touch");
 
@@ -364,7 +374,10 @@ fn profile_files_are_checked() {
     let _ = fs::remove_file(profile.join("history.sqlite3-wal"));
     let found = Diagnosis::of(doctor(&lan));
     assert_eq!(found.code, WARNINGS);
-    assert!(found.the("history-damaged")["cause"].as_str().unwrap().contains("moves it aside"), "{found:#?}");
+    assert!(
+        found.expect_finding("history-damaged")["cause"].as_str().unwrap().contains("moves it aside"),
+        "{found:#?}"
+    );
 }
 
 #[test]
@@ -373,14 +386,14 @@ fn absent_or_blocked_directory_is_reported() {
     let Some((lan, _bob)) = lan() else { return };
     let host: &Machine = lan.host(0);
     let found = Diagnosis::of(doctor(&lan).data_dir(host.directory().join("nowhere/yet")));
-    found.only(WELL, &[]);
-    found.the("data-dir-absent");
+    found.assert_problems(WELL, &[]);
+    found.expect_finding("data-dir-absent");
     assert!(!host.directory().join("nowhere").exists(), "it looks and does not make");
 
     fs::write(host.directory().join("file"), "").unwrap();
     let found = Diagnosis::of(doctor(&lan).data_dir(host.directory().join("file")));
-    found.only(APART, &["data-dir"]);
-    assert_eq!(found.the("data-dir")["cause"], "it is not a directory");
+    found.assert_problems(APART, &["data-dir"]);
+    assert_eq!(found.expect_finding("data-dir")["cause"], "it is not a directory");
 }
 
 #[test]
@@ -389,8 +402,8 @@ fn full_disk_is_reported() {
     let Some((lan, _bob)) = lan() else { return };
     let disk = Disk::mounted(lan.host(0).directory().join("disk"), "1m");
     let found = Diagnosis::of(doctor(&lan).data_dir(&disk.0));
-    found.only(APART, &["disk-full"]);
-    assert!(found.the("disk-full")["title"].as_str().unwrap().contains("1 MiB are free"), "{found:#?}");
+    found.assert_problems(APART, &["disk-full"]);
+    assert!(found.expect_finding("disk-full")["title"].as_str().unwrap().contains("1 MiB are free"), "{found:#?}");
 }
 
 /// A small disk in memory.
@@ -426,8 +439,8 @@ fn peer_of_another_version_is_reported() {
         stop.send(()).unwrap();
         found
     });
-    found.only(APART, &["other-version"]);
-    let finding = found.the("other-version");
+    found.assert_problems(APART, &["other-version"]);
+    let finding = found.expect_finding("other-version");
     assert_eq!(finding["interface"].as_str(), Some("eth0"));
     assert_eq!(finding["peer"].as_str(), Some(lan.address(1).as_str()));
     let cause = finding["cause"].as_str().unwrap();
@@ -493,7 +506,7 @@ fn remains_of_a_deleted_history_are_left_untouched() {
         if is_empty {
             fs::write(&history, "").unwrap();
         }
-        Diagnosis::of(ann.launch().clone()).the("history-damaged");
+        Diagnosis::of(ann.launch().clone()).expect_finding("history-damaged");
         assert!(fs::read(&log).is_ok_and(|now| now == left), "the log is as it was");
         ann.restart();
         ann.wait_told("was damaged", distchat_tests::PATIENCE);

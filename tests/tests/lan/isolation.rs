@@ -16,18 +16,23 @@ fn doctor_names_isolation_and_tells_it_from_a_firewall() {
     lan.isolate(&[0, 1], true);
     lan.ip(0, "neigh flush all");
     let found = doctor(0);
-    found.only(APART, &["peer-unreachable"]);
-    found.names("peer-unreachable", "eth0", "out", "the network keeps its clients apart (\"client isolation\"");
+    found.assert_problems(APART, &["peer-unreachable"]);
+    found.assert_explains(
+        "peer-unreachable",
+        "eth0",
+        "out",
+        "the network keeps its clients apart (\"client isolation\"",
+    );
 
     let _cid = lan.host(0).chat("cid").start();
     let mixed_up = Diagnosis::of(lan.host(0).chat("ann").options(["--connect", &lan.address(0)]));
-    assert!(mixed_up.the("address-own").to_string().contains(&lan.address(0)));
+    assert!(mixed_up.expect_finding("address-own").to_string().contains(&lan.address(0)));
 
     // This firewall causes the same error of the system: no route to host.
     let chain = "add table inet filter; add chain inet filter in { type filter hook input priority 0; }";
     lan.nft(1, &format!("{chain}; add rule inet filter in th dport 7650 reject with icmpx type host-unreachable\n"));
     let found = doctor(2);
-    assert!(!found.the("peer-unreachable").to_string().contains("isolation"), "{found:#?}");
+    assert!(!found.expect_finding("peer-unreachable").to_string().contains("isolation"), "{found:#?}");
 }
 
 #[test]

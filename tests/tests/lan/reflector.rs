@@ -71,16 +71,16 @@ fn doctor_finds_the_node_and_names_a_router_that_does_not_forward() {
     let Some((lan, _reflector)) = vlans(PRIVATE, |_| true) else { return };
     let _bob = user(&lan, 2).start();
     let found = Diagnosis::of(user(&lan, 1));
-    found.only(WELL, &[]);
-    assert_eq!(found.the("peer")["peer"], "192.168.2.12");
+    found.assert_problems(WELL, &[]);
+    assert_eq!(found.expect_finding("peer")["peer"], "192.168.2.12");
 
     lan.nft(
         ROUTER,
         "add table inet vlans; add chain inet vlans between { type filter hook forward priority 0; policy drop; }\n",
     );
     let found = Diagnosis::of(user(&lan, 1));
-    found.only(APART, &["peer-unreachable"]);
-    found.names("peer-unreachable", "eth0", "out", "does not forward between the two networks");
+    found.assert_problems(APART, &["peer-unreachable"]);
+    found.assert_explains("peer-unreachable", "eth0", "out", "does not forward between the two networks");
 }
 
 #[test]
@@ -94,8 +94,8 @@ fn doctor_finds_a_node_behind_a_caching_reflector() {
     talk(&ann, &bob, "by announcements alone");
     ann.stop();
     let found = Diagnosis::of(user(&lan, 1));
-    found.only(WELL, &[]);
-    assert_eq!(found.the("peer")["peer"], "192.168.2.12");
+    found.assert_problems(WELL, &[]);
+    assert_eq!(found.expect_finding("peer")["peer"], "192.168.2.12");
 }
 
 #[test]
@@ -106,8 +106,8 @@ fn public_address_is_not_dialled_on_a_reflectors_word() {
     let ann = user(&lan, 1).start();
     let bob = user(&lan, 2).start();
     let found = Diagnosis::of(user(&lan, 2));
-    found.only(WARNINGS, &["reflected-public"]);
-    assert!(found.the("reflected-public")["fix"].as_str().unwrap().contains("/connect 198.51.100.11"));
+    found.assert_problems(WARNINGS, &["reflected-public"]);
+    assert!(found.expect_finding("reflected-public")["fix"].as_str().unwrap().contains("/connect 198.51.100.11"));
     assert_eq!(lan.counted(1), 0);
     bob.send("/connect 198.51.100.11");
     talk(&ann, &bob, "by address");
@@ -119,5 +119,5 @@ fn router_that_reflects_only_queries_is_not_taken_for_a_deaf_node() {
     let is_query = |packet: &[u8]| packet[2] & 0x80 == 0;
     let Some((lan, _reflector)) = vlans(PRIVATE, is_query) else { return };
     let _bob = user(&lan, 2).start();
-    Diagnosis::of(user(&lan, 1)).only(WARNINGS, &["reflector-silent"]);
+    Diagnosis::of(user(&lan, 1)).assert_problems(WARNINGS, &["reflector-silent"]);
 }

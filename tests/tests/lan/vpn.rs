@@ -82,13 +82,18 @@ fn doctor_explains_the_vpn() {
     let _ann = lan.host(0).chat("ann").start();
     let doctor = |address| Diagnosis::of(lan.host(1).chat("bob").options(["--connect", address]));
     let found = doctor("100.64.0.1");
-    found.only(WELL, &[]);
-    assert!(found.the("vpn")["fix"].as_str().unwrap().contains("/connect 100.64.0.2"));
+    found.assert_problems(WELL, &[]);
+    assert!(found.expect_finding("vpn")["fix"].as_str().unwrap().contains("/connect 100.64.0.2"));
 
     let found = doctor("100.64.0.7");
-    found.only(APART, &["peer-unreachable"]);
-    found.names("peer-unreachable", "eth1", "out", "that machine is not in the VPN now");
+    found.assert_problems(APART, &["peer-unreachable"]);
+    found.assert_explains("peer-unreachable", "eth1", "out", "that machine is not in the VPN now");
 
     lan.ip(1, "link del eth1");
-    doctor("100.64.0.1").names("peer-unreachable", "eth0", "out", "no VPN interface of this machine leads there");
+    doctor("100.64.0.1").assert_explains(
+        "peer-unreachable",
+        "eth0",
+        "out",
+        "no VPN interface of this machine leads there",
+    );
 }

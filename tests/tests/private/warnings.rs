@@ -128,7 +128,7 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
     let gus = machine.chat("gus").start();
     let ana = machine.chat("ana").nick("Ana Lopez").start();
     let namesake = machine.chat("ruiz").nick("Ana Ruiz").start();
-    crate::team::found(&[&gus, &ana, &namesake], "");
+    crate::team::create_team(&[&gus, &ana, &namesake], "");
     let launch = gus.launch().clone().without_rooms().options(["--linger", "0"]);
     run(&launch, &["private", "plans"]);
     let start = |line: &str| Terminal::start_typed(launch.clone().plain().options(line.split(' ')), (200, 24));

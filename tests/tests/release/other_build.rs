@@ -322,7 +322,7 @@ fn typing_disturbs_neither_its_node_nor_its_peers() {
 fn shares_a_team_whichever_build_owns_it() {
     use crate::{
         private::room_of,
-        team::{GENERAL, found},
+        team::{GENERAL, create_team},
         years::is_on_disk,
     };
 
@@ -337,7 +337,7 @@ fn shares_a_team_whichever_build_owns_it() {
         let bob = machine.chat("bob").start();
         let eve = machine.chat("eve").start();
         let [owner, member] = if other_is_owner { [&ann, &bob] } else { [&bob, &ann] };
-        found(&[owner, member, &eve], "");
+        create_team(&[owner, member, &eve], "");
 
         owner.ask("/team remove acme eve --yes", "team_removed");
         owner.say("swordfish");
@@ -381,7 +381,7 @@ fn is_just_before_teams(launch: &Launch) -> bool {
 #[ignore = "`.ci/full` runs it with a release"]
 fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
     use crate::{
-        team::{GENERAL, found, invite},
+        team::{GENERAL, create_team, invite},
         years::{attempt, is_on_disk},
     };
 
@@ -392,7 +392,7 @@ fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
     }
     let ann = lan.host(0).chat("ann").start();
     let export = lan.host(0).directory().join("export").display().to_string();
-    found(&[&ann], "");
+    create_team(&[&ann], "");
     ann.say_and_wait("swordfish");
     succeeds(ann.launch().clone(), &["export", GENERAL, "-o", &export]);
     for command in [["accept", &invite(&ann)], ["import", &export]] {
@@ -426,7 +426,7 @@ fn release_without_teams_attaches_to_a_daemon_with_teams() {
     let lines = released.clone().room("general").start();
     let screen = sit(released.clone().room("general"), SIZE);
     screen.wait_text("1 peer · in sync");
-    crate::team::found(&[&bob], "");
+    crate::team::create_team(&[&bob], "");
     bob.ask(&format!("/team invite acme {}", daemon.author()), "team_invitation_sent");
     succeeds(this.clone(), &["accept", &crate::team::invite(&bob)]);
     succeeds(machine.chat("bob"), &["send", "acme/general", "--wait", "1", "lunch is swordfish"]);

@@ -14,7 +14,7 @@ use super::{
     files::{assert_covers, assert_replays, output, parse},
 };
 use crate::{
-    cli::daemon::Raw,
+    cli::daemon::RawSocket,
     devices::{wait_open, wait_standing},
     files::eventually,
     private::{room_of, texts},
@@ -108,7 +108,7 @@ fn inbox_keeps_what_is_read_and_unread() {
     let Some(lan) = host() else { return };
     let ann = next_day(&lan, "ann");
     let _daemon = ann.clone().options(["daemon"]).start();
-    let (mut socket, _) = Raw::attach(&ann);
+    let (mut socket, _) = RawSocket::attach(&ann);
     // The inbox lists only open rooms.
     for room in [GENERAL, "dm/bob"] {
         let reply = socket.ask(json!({"id": 1, "do": "open", "room": room}));

@@ -30,7 +30,7 @@ fn desktop(machine: &Machine) -> Launch {
 }
 
 /// Returns the arguments of each call of one of the desktop's programs.
-fn got(machine: &Machine, name: &str) -> Vec<String> {
+fn calls_of(machine: &Machine, name: &str) -> Vec<String> {
     let text = fs::read_to_string(machine.directory().join(format!("bin/{name}.got"))).unwrap_or_default();
     text.lines().map(str::to_owned).collect()
 }
@@ -67,7 +67,7 @@ fn double_click_starts_one_program_which_stays_until_it_is_stopped() {
         clicks.map(|thread| thread.join().unwrap())
     });
     assert!(first["process"].is_u64() && first == second, "{first} {second}");
-    let urls: [String; 2] = got(&machine, "xdg-open").try_into().unwrap();
+    let urls: [String; 2] = calls_of(&machine, "xdg-open").try_into().unwrap();
     for url in &urls {
         assert_signs_in_once(url);
     }
@@ -81,7 +81,7 @@ fn double_click_starts_one_program_which_stays_until_it_is_stopped() {
     let stopped = run(&ann, "service stop");
     assert!(stopped["process"].is_null() && stopped["url"].is_null());
     assert!(run(&ann, "id")["process"].is_null());
-    assert_eq!(got(&machine, "notify-send"), [""; 0]);
+    assert_eq!(calls_of(&machine, "notify-send"), [""; 0]);
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn open_uses_a_page_or_chat_and_gives_way_to_a_daemon() {
     let ann = desktop(&machine);
     let server = Server::start(ann.clone(), &["--port", "0"]);
     assert!(run(&ann, "open")["process"].is_null());
-    assert_signs_in_once(&got(&machine, "xdg-open")[0]);
+    assert_signs_in_once(&calls_of(&machine, "xdg-open")[0]);
     fails(&ann, "service stop", 3, "still serves the page");
     drop(server);
 
@@ -109,7 +109,7 @@ fn open_uses_a_page_or_chat_and_gives_way_to_a_daemon() {
     assert_eq!(run(&ann, "id")["process"], daemon.pid());
     assert_eq!(run(&ann, "send attic --linger 0 hello")["nick"], "Anna");
     assert_eq!(run(&ann, "open")["process"], process);
-    assert_signs_in_once(&got(&machine, "xdg-open")[1]);
+    assert_signs_in_once(&calls_of(&machine, "xdg-open")[1]);
     fails(&ann, "service stop", 3, &format!("`kill {}`", daemon.pid()));
 }
 
@@ -145,9 +145,9 @@ fn failures_reach_the_desktop_and_install_nothing() {
     ];
     for (before, (line, code, why)) in cases.into_iter().enumerate() {
         fails(&ann, line, code, why);
-        let shown = got(&machine, "notify-send");
+        let shown = calls_of(&machine, "notify-send");
         assert!(matches!(&shown[before..], [one] if one.contains(why)), "{shown:?}");
     }
-    assert_signs_in_once(got(&machine, "notify-send")[3].rsplit(' ').next().unwrap());
+    assert_signs_in_once(calls_of(&machine, "notify-send")[3].rsplit(' ').next().unwrap());
     assert!(run(&ann, "service remove")["process"].is_null());
 }

@@ -10,7 +10,7 @@ use std::{
 use distchat_tests::{Browser, Lan, Launch, binary, skip};
 use serde_json::{Value, json};
 
-use super::{desktop, fails, got, run, script};
+use super::{calls_of, desktop, fails, run, script};
 use crate::files::eventually;
 
 /// systemd takes over all processes in its control group, so it gets a new one, and sees no other.
@@ -137,11 +137,11 @@ fn starts_at_login_until_it_is_switched_off() {
     drop(session);
     let session = Session::log_in(&lan);
     let process = served(&session, &ann, unit);
-    assert_eq!(got(machine, "xdg-open"), [""; 0]);
+    assert_eq!(calls_of(machine, "xdg-open"), [""; 0]);
     let opened = run(&ann, "open --nick Ann");
     assert_eq!([&opened["url"], &opened["options"]], [&json!("http://127.0.0.1:7002/"), &installed["options"]]);
 
-    let mut page = Browser::open(machine, &got(machine, "xdg-open")[0], (1280, 800));
+    let mut page = Browser::open(machine, &calls_of(machine, "xdg-open")[0], (1280, 800));
 
     page.click("Settings");
     for on in [false, true] {

@@ -17,12 +17,12 @@ fn rooms_bring_their_history_forget_and_are_archived_for_all() {
     private::team(&[&ann, &eve]);
     eve.say("of old");
     ann.wait_text("of old");
-    found(&[&ann], "");
+    create_team(&[&ann], "");
     let cursor = tempfile::tempdir().unwrap();
     let cursor = cursor.path().join("cursor");
     let tail = |room| attempt(ann.launch(), &["tail", room, "--cursor", cursor.to_str().unwrap()]);
     assert_eq!(tail("p/team").code, Some(0));
-    assert_has(&told(ann.launch(), &["team", "room", "acme/dev", "--from", "p/team", "--yes"], "", 0), "read");
+    assert_has(&run_plain(ann.launch(), &["team", "room", "acme/dev", "--from", "p/team", "--yes"], "", 0), "read");
     eventually("a bot is told", || tail("p/team").stderr.concat().contains("continues as acme/dev"));
     assert_eq!(tail("acme/dev").code, Some(0));
     run(ann.launch(), &["team", "room", "acme/tmp", "--keep", "1d"]);
@@ -68,8 +68,8 @@ fn owner_leaves_only_after_handing_over() {
     wait_members(&bob, &["bob", "eve"]);
     post(&bob, SECRET);
     assert_kept(&eve, &ann);
-    assert_has(&told(bob.launch(), &["team", "remove", "acme", "eve", "--yes"], "", 0), "p/team");
-    let log = told(bob.launch(), &[], "/team log acme\n", 0);
+    assert_has(&run_plain(bob.launch(), &["team", "remove", "acme", "eve", "--yes"], "", 0), "p/team");
+    let log = run_plain(bob.launch(), &[], "/team log acme\n", 0);
     for line in ["ann made bob the owner", "ann left", "bob removed eve"] {
         assert_has(&log, line);
     }
@@ -93,7 +93,7 @@ fn retired_keys_are_out_and_the_new_key_owns_the_team() {
         let old = chat.author();
         chat.stop();
         let thief = super::intruder::Intruder::of(chat);
-        assert_has(&told(chat.launch(), &["retire", "--yes"], "", 0), advice);
+        assert_has(&run_plain(chat.launch(), &["retire", "--yes"], "", 0), advice);
         eventually("the old key is out", || members(bob.launch(), |member| member["author"] == old).is_empty());
         thief.assert_held_back(&bob);
     }
@@ -122,5 +122,5 @@ fn slips_lead_to_no_dead_end() {
     assert_refused(bob.launch(), &["team", "members", "tpyo"], "no team tpyo");
 
     assert_refused(bob.launch(), &["accept", &invite(&ann)], "was not used");
-    assert_has(&told(ann.launch(), &["team", "remove", "acme", "bob", "--yes"], "", 0), "still open");
+    assert_has(&run_plain(ann.launch(), &["team", "remove", "acme", "bob", "--yes"], "", 0), "still open");
 }

@@ -13,7 +13,7 @@ use crate::{
 fn newcomer_gets_rooms_pins_and_files_without_an_admin() {
     let machine = Machine::loopback();
     let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
-    let invitation = the(&run(ann.launch(), &["team", "invite", "acme"]), "team_invitation");
+    let invitation = first_of_kind(&run(ann.launch(), &["team", "invite", "acme"]), "team_invitation");
     ann.ask("/team room acme/dev", "joined");
     ann.say_and_wait("the rota");
     run(ann.launch(), &["pin", "acme/dev"]);
@@ -25,9 +25,9 @@ fn newcomer_gets_rooms_pins_and_files_without_an_admin() {
     ann.stop();
 
     let dan = machine.chat("dan");
-    told(&dan, &["accept"], invitation["invitation"].as_str().unwrap(), 0);
+    run_plain(&dan, &["accept"], invitation["invitation"].as_str().unwrap(), 0);
     assert_eq!(texts(&dan, GENERAL), texts(bob.launch(), GENERAL));
-    assert_eq!(the(&run(&dan, &["pins", "acme/dev"]), "pins")["messages"][0]["text"], "the rota");
+    assert_eq!(first_of_kind(&run(&dan, &["pins", "acme/dev"]), "pins")["messages"][0]["text"], "the rota");
     assert_eq!(get(&dan.options(["--linger", "30"]), "acme/dev", "plan.txt"), b"the plan");
 }
 
@@ -39,7 +39,7 @@ fn newcomer_waits_for_a_member_and_then_joins_unasked() {
     let invitation = invite(&ann);
     post(&ann, "welcome");
     ann.stop();
-    assert_has(&told(&machine.chat("dan"), &["accept"], &invitation, 7), "it is saved");
+    assert_has(&run_plain(&machine.chat("dan"), &["accept"], &invitation, 7), "it is saved");
 
     let dan = machine.chat("dan").start();
     wait_team(&dan, "standing", "joining");

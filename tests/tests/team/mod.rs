@@ -17,7 +17,7 @@ use crate::{
     common::ask_until,
     files::eventually,
     private::{greet, run},
-    via::{assert_has, the, told},
+    via::{assert_has, first_of_kind, run_plain},
     years::{attempt, is_on_disk},
 };
 
@@ -26,7 +26,7 @@ pub(crate) const GENERAL: &str = "acme/general";
 const SECRET: &str = "swordfish";
 
 /// Creates `acme` on the first chat, and lets the others join.
-pub(crate) fn found(chats: &[&Chat], options: &str) {
+pub(crate) fn create_team(chats: &[&Chat], options: &str) {
     assert_eq!(chats[0].ask(&format!("/team create acme {options}"), "joined")["room"], GENERAL);
     for chat in &chats[1..] {
         accept(chat, &invite(chats[0]));
@@ -36,7 +36,7 @@ pub(crate) fn found(chats: &[&Chat], options: &str) {
 
 fn team<const N: usize>(launches: [Launch; N]) -> [Chat; N] {
     let chats = launches.map(Launch::start);
-    found(&chats.each_ref(), "");
+    create_team(&chats.each_ref(), "");
     chats
 }
 
@@ -65,7 +65,7 @@ fn post(chat: &Chat, text: &str) {
 /// Returns the sorted names of the members that `wanted` accepts.
 #[track_caller]
 fn members(launch: &Launch, wanted: impl Fn(&Value) -> bool) -> Vec<String> {
-    let list = the(&run(launch, &["team", "members", "acme"]), "team_members");
+    let list = first_of_kind(&run(launch, &["team", "members", "acme"]), "team_members");
     let members = list["members"].as_array().unwrap().iter().filter(|member| wanted(member));
     let mut names: Vec<_> = members.map(|member| member["nick"].as_str().unwrap_or_default().to_owned()).collect();
     names.sort();
@@ -109,5 +109,5 @@ fn assert_kept(holder: &Chat, eve: &Chat) {
 
 #[track_caller]
 fn assert_refused(launch: &Launch, command: &[&str], why: &str) {
-    assert_has(&told(launch, command, "", 2), why);
+    assert_has(&run_plain(launch, command, "", 2), why);
 }

@@ -14,7 +14,7 @@ fn removal_holds_over_circuits() {
     let Some(net) = skip::internet_or_skip(&[(Symmetric, 1); 3]) else { return };
     let relay = net.relay(&[]);
     let [ann, bob, eve] = [(0, "ann"), (1, "bob"), (2, "eve")].map(|(at, name)| net.host(at).chat(name).start());
-    found(&[&ann, &bob, &eve], &format!("--via {}", relay.address));
+    create_team(&[&ann, &bob, &eve], &format!("--via {}", relay.address));
     // This room keeps them connected afterwards.
     relay.team(&[&bob, &eve]);
     talk(&bob, &eve, "in private");
@@ -33,7 +33,7 @@ fn removal_holds_over_circuits() {
 fn mailbox_alone_carries_a_removal_and_tells_the_removed() {
     let relay = Relay::start();
     let mut chats = ["ann", "bob", "eve"].map(|name| remote(name).start());
-    found(&chats.each_ref(), &format!("--via {}", relay.address));
+    create_team(&chats.each_ref(), &format!("--via {}", relay.address));
     for chat in &mut chats {
         chat.stop();
     }
@@ -63,7 +63,7 @@ fn mailbox_alone_carries_a_removal_and_tells_the_removed() {
 fn members_follow_the_relay_that_an_admin_sets() {
     let relay = Relay::start();
     let [mut ann, bob] = team_on(&Machine::loopback(), ["ann", "bob"]);
-    told(ann.launch(), &["team", "via", "acme", "-"], &relay.address, 0);
+    run_plain(ann.launch(), &["team", "via", "acme", "-"], &relay.address, 0);
     let place = ann.ask("/team via acme", "team_relay")["relay"].as_str().unwrap().to_owned();
     wait_team(&bob, "relay", place);
     let invitation = invite(&ann);

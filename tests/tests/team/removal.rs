@@ -143,7 +143,7 @@ fn bot_and_daemon_follow_untouched_and_ignore_what_a_lagging_member_brings() {
         assert_eq!(wait_line(chat, GENERAL, "deploy three")["after_removal"], true);
         let old = wait_line(chat, GENERAL, "deploy one");
         assert!(old["after_removal"].is_null() && old["pinned"].is_null(), "{old}");
-        assert_eq!(the(&run(chat.launch(), &["pins", GENERAL]), "pins")["messages"], json!([]));
+        assert_eq!(first_of_kind(&run(chat.launch(), &["pins", GENERAL]), "pins")["messages"], json!([]));
     }
     post(&bob, "the end");
     tail.wait_text("the end");
@@ -164,7 +164,10 @@ fn removals_of_two_admins_apart_both_hold() {
     }
     let [mut ann, mut bob, eve, fay] = chats;
     for (admin, who) in [(&ann, "eve"), (&bob, "fay")] {
-        the(&run(admin.launch(), &["team", "remove", "acme", who, "--yes", "--linger", "0"]), "team_undelivered");
+        first_of_kind(
+            &run(admin.launch(), &["team", "remove", "acme", who, "--yes", "--linger", "0"]),
+            "team_undelivered",
+        );
     }
 
     ann.restart();

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::cli::daemon::Raw;
+use crate::cli::daemon::RawSocket;
 
 /// Whether a line names the room anywhere but in the state's field `teams`, which earlier releases skip.
 fn names_room(mut line: Value) -> bool {
@@ -17,7 +17,7 @@ fn names_room(mut line: Value) -> bool {
 fn client_sees_team_rooms_only_if_it_asks() {
     let [ann] = team_on(&Machine::loopback(), ["ann"]);
     for asks in [false, true] {
-        let (mut raw, hello) = Raw::attach(ann.launch());
+        let (mut raw, hello) = RawSocket::attach(ann.launch());
         assert_eq!(hello["level"], 2);
         assert!(!names_room(hello));
         let mut ask = |mut request: Value| {

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use distchat_tests::{Link, Machine, Screen, skip};
+use distchat_tests::{Machine, Screen, TcpProxy, skip};
 
 use super::{SIZE, bar, enter, sit, transcript, wait_company, wait_texts, write_down};
 
@@ -43,13 +43,13 @@ fn status_bar_shows_sync_progress() {
     let address = bob.ready("listen")[0].as_str().expect("it listens somewhere").to_owned();
     let port = address.split('/').nth(4).and_then(|port| port.parse().ok()).expect("a TCP port");
     // A message takes some 250 bytes, so about half of them come through.
-    let link = Link::new(SocketAddr::from((Ipv4Addr::LOCALHOST, port)), 250 * LINES / 2);
+    let proxy = TcpProxy::new(SocketAddr::from((Ipv4Addr::LOCALHOST, port)), 250 * LINES / 2);
     let ann = sit(Machine::loopback().chat("ann").options(["--memory"]), SIZE);
-    enter(&ann, &format!("/connect /ip4/127.0.0.1/tcp/{}", link.address().port()));
+    enter(&ann, &format!("/connect /ip4/127.0.0.1/tcp/{}", proxy.address().port()));
     let screen = ann.wait("the progress", |screen| caught_up(screen).is_some_and(|held| held > 0));
     let held = caught_up(&screen).unwrap();
     assert!(held < LINES, "{held}");
-    link.open();
+    proxy.open();
     ann.wait("all", |screen| screen.contains("│ line 6000.") && bar(screen).contains("2 online · in sync"));
 }
 

@@ -16,14 +16,14 @@ fn messages_wait_at_the_relay() {
     let relay = Relay::start();
     let ann = remote("ann");
     let bob = remote("bob");
-    assert_has(&told(&bob, &["accept", NO_HURRY], &relay.team(&ann), 0), ": connected");
-    assert_eq!(the(&run(&bob, &["send", "p/team", "to all", NO_HURRY]), "deposited")["relay"], relay.place());
+    assert_has(&run_plain(&bob, &["accept", NO_HURRY], &relay.team(&ann), 0), ": connected");
+    assert_eq!(first_of_kind(&run(&bob, &["send", "p/team", "to all", NO_HURRY]), "deposited")["relay"], relay.place());
     // Ann has not heard of Bob yet.
-    assert_has(&told(&ann, &["send", "dm/bob", "to you", NO_HURRY], "", 0), "has it, encrypted");
-    assert_has(&told(&ann, &["history", "p/team", "--sync", NO_HURRY], "", 0), "to all");
+    assert_has(&run_plain(&ann, &["send", "dm/bob", "to you", NO_HURRY], "", 0), "has it, encrypted");
+    assert_has(&run_plain(&ann, &["history", "p/team", "--sync", NO_HURRY], "", 0), "to all");
     let wait = ["send", "p/team", "anybody?", "--wait", "1", "--timeout", "0.2"];
-    assert_has(&told(&ann, &wait, "", 7), "stored here and at the relay");
-    assert_has(&told(&bob, &["history", "dm/ann", "--sync"], "", 0), "to you");
+    assert_has(&run_plain(&ann, &wait, "", 7), "stored here and at the relay");
+    assert_has(&run_plain(&bob, &["history", "dm/ann", "--sync"], "", 0), "to you");
 }
 
 #[test]
@@ -67,13 +67,13 @@ fn clock_that_differs_from_the_relays_is_reported() {
     let relay = Relay::start();
     let ann = remote("ann");
     run(&ann, &["private", "team", "--keep", "1h", "--via", &relay.address]);
-    assert!(!told(&ann, &["send", "p/team", "in time"], "", 0).contains("clock"));
+    assert!(!run_plain(&ann, &["send", "p/team", "in time"], "", 0).contains("clock"));
     for (offset, direction, sign) in [("-2h", "behind", 1), ("+2h", "ahead of", -1)] {
         let bob = remote("bob").clock(offset);
         let warning = format!("minutes {direction} that of the relay");
-        assert_has(&told(&bob, &["accept", &invitation(&ann)], "", 0), &warning);
-        assert_has(&told(&bob, &["send", "p/team", "out of time"], "", 0), &warning);
-        let offset_ms = the(&run(&bob, &["via", "p/team"]), "via")["clock_offset_ms"].as_i64().unwrap();
+        assert_has(&run_plain(&bob, &["accept", &invitation(&ann)], "", 0), &warning);
+        assert_has(&run_plain(&bob, &["send", "p/team", "out of time"], "", 0), &warning);
+        let offset_ms = first_of_kind(&run(&bob, &["via", "p/team"]), "via")["clock_offset_ms"].as_i64().unwrap();
         assert!(offset_ms.abs_diff(sign * 7_200_000) < 60_000, "{offset_ms}");
         bob.start().wait_for("the warning", distchat_tests::PATIENCE, |event| event["code"] == "relay-clock");
     }
@@ -84,13 +84,13 @@ fn clock_that_differs_from_the_relays_is_reported() {
 fn commands_say_that_the_relay_is_down() {
     let mut relay = Relay::start();
     let ann = remote("ann");
-    told(&ann, &["private", "team", "--keep", "7d", "--via", "-"], &relay.address, 0);
-    the(&run(&ann, &["send", "p/team", "early", "--linger=0"]), "deposited");
+    run_plain(&ann, &["private", "team", "--keep", "7d", "--via", "-"], &relay.address, 0);
+    first_of_kind(&run(&ann, &["send", "p/team", "early", "--linger=0"]), "deposited");
     relay.process.kill9();
-    assert_has(&told(&ann, &["send", "p/team", "late", "--linger=0"], "", 0), "the relay does not have it yet");
-    assert_has(&told(&ann, &["history", "p/team", "--sync", "--linger=0"], "", 7), "its relay sends nothing");
-    assert_has(&told(&ann, &["invite", "p/team"], "", 0), "may not work");
-    assert_eq!(the(&run(&ann, &["via", "p/team", "--linger=0"]), "via")["state"], "unreachable");
+    assert_has(&run_plain(&ann, &["send", "p/team", "late", "--linger=0"], "", 0), "the relay does not have it yet");
+    assert_has(&run_plain(&ann, &["history", "p/team", "--sync", "--linger=0"], "", 7), "its relay sends nothing");
+    assert_has(&run_plain(&ann, &["invite", "p/team"], "", 0), "may not work");
+    assert_eq!(first_of_kind(&run(&ann, &["via", "p/team", "--linger=0"]), "via")["state"], "unreachable");
 }
 
 #[test]
@@ -105,20 +105,20 @@ fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
     run(&ann, &["remove", "p/team", "eve", "--yes"]);
     let new = relay.new_token();
     run(&cat, &["via", "p/team", "off", "--linger=0"]);
-    assert_has(&told(&cat, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
-    assert_has(&told(&bob, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
+    assert_has(&run_plain(&cat, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
+    assert_has(&run_plain(&bob, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
     // The invitation that has waited has the old token.
-    assert_eq!(the(&run(&bob, &["accept"]), "via")["state"], "connected");
-    assert!(the(&run(&bob, &["via", "p/team"]), "relay_proposed")["declined"] == true);
-    assert_has(&told(&bob, &["via", "p/team", "yes"], "", 2), "this address was replaced");
+    assert_eq!(first_of_kind(&run(&bob, &["accept"]), "via")["state"], "connected");
+    assert!(first_of_kind(&run(&bob, &["via", "p/team"]), "relay_proposed")["declined"] == true);
+    assert_has(&run_plain(&bob, &["via", "p/team", "yes"], "", 2), "this address was replaced");
     assert!(invitation(&bob).ends_with(&new));
     let history = rusqlite::Connection::open(bob.profile_dir().join("history.sqlite3")).unwrap();
     assert!(!history.prepare("SELECT 1 FROM message WHERE own = 1 AND kind = 15").unwrap().exists([]).unwrap());
 
-    assert!(!told(&ann, &["via", "p/team", &new, "--linger=0"], "", 0).contains("replaced"));
+    assert!(!run_plain(&ann, &["via", "p/team", &new, "--linger=0"], "", 0).contains("replaced"));
     let outdated = ["via", "p/team", &relay.address, "--linger=0"];
-    assert_has(&told(&ann, &outdated, "", 2), "this address was replaced");
-    assert_has(&told(&eve, &outdated, "", 2), "nothing was changed");
+    assert_has(&run_plain(&ann, &outdated, "", 2), "this address was replaced");
+    assert_has(&run_plain(&eve, &outdated, "", 2), "nothing was changed");
     assert_eq!(invitation(&ann), invitation(&bob));
 }
 
@@ -137,7 +137,7 @@ fn nick_is_deposited_again_before_it_expires() {
     execute(ann.profile_dir().join("history.sqlite3"), "UPDATE mailbox SET nick_ms = 0");
     run(&ann, &["send", "p/team", "a month later"]);
     run(&bob, &["accept", &invitation]);
-    assert_eq!(the(&run(&bob, &["history", "p/team"]), "message")["nick"], "ann");
+    assert_eq!(first_of_kind(&run(&bob, &["history", "p/team"]), "message")["nick"], "ann");
 }
 
 #[test]
@@ -165,24 +165,24 @@ fn members_are_asked_and_can_change_their_mind() {
     let plain = team(&[&ann, &bob]);
     greet(&[&ann, &bob]);
     assert_eq!(ann.ask("/peers", "peers")["peers"][0]["route"], "direct");
-    told(bob.launch(), &["via", "p/team", "yes"], "", 8);
-    told(bob.launch(), &["via", "general", &relay.address], "", 2);
-    assert_has(&told(ann.launch(), &["via", "p/team", "-"], &relay.address, 0), ": connected");
+    run_plain(bob.launch(), &["via", "p/team", "yes"], "", 8);
+    run_plain(bob.launch(), &["via", "general", &relay.address], "", 2);
+    assert_has(&run_plain(ann.launch(), &["via", "p/team", "-"], &relay.address, 0), ": connected");
     let first = text(&wait_event(&bob, "relay_proposed")["id"]);
     bob.stop();
     let bob = bob.launch().clone().start();
     assert_eq!(wait_event(&bob, "relay_proposed")["relay"], relay.place());
-    assert_has(&told(bob.launch(), &["via", "p/team"], "", 0), "A relay sees");
-    the(&run(bob.launch(), &["invite", "p/team"]), "relay_doubt");
+    assert_has(&run_plain(bob.launch(), &["via", "p/team"], "", 0), "A relay sees");
+    first_of_kind(&run(bob.launch(), &["invite", "p/team"]), "relay_doubt");
     assert_eq!(bob.ask("/via p/team no", "relay_answered")["declined"], true);
     assert_eq!(invitation(bob.launch()), plain);
-    assert_eq!(the(&run(bob.launch(), &["via", "p/team", "yes"]), "via")["state"], "connected");
+    assert_eq!(first_of_kind(&run(bob.launch(), &["via", "p/team", "yes"]), "via")["state"], "connected");
 
     let new = relay.new_token();
     ann.ask(&format!("/via {new}"), "relay_set");
     bob.wait_for("the new token", distchat_tests::PATIENCE, |event| event["new_token"] == true);
-    assert_has(&told(bob.launch(), &["via", "p/team", "yes", &first], "", 8), "another proposal");
-    assert_has(&told(bob.launch(), &["via", "p/team", "yes"], "", 0), "has a new address");
+    assert_has(&run_plain(bob.launch(), &["via", "p/team", "yes", &first], "", 8), "another proposal");
+    assert_has(&run_plain(bob.launch(), &["via", "p/team", "yes"], "", 0), "has a new address");
     assert_eq!(invitation(bob.launch()), format!("{plain}@{new}"));
     assert!(bob.ask("/via p/team off", "via")["relay"].is_null());
     assert!(!format!("{:?}{:?}", bob.all_events(), bob.stderr()).contains(relay.secret()));

@@ -15,7 +15,7 @@ fn mailed_invitation_keeps_its_relay() {
         whole.replace('~', "%7E").replace('@', "%40").replace(':', "%3A"),
         whole.replacen(':', &format!("<mailto:{mailbox}>:"), 1),
     ] {
-        assert_has(&told(&remote("bob"), &["accept"], &mail, 0), ": connected");
+        assert_has(&run_plain(&remote("bob"), &["accept"], &mail, 0), ": connected");
     }
     assert_eq!(remote("bob").start().ask(&format!("/join {whole}"), "via")["relay"], relay.place());
 }
@@ -29,10 +29,10 @@ fn damaged_invitation_joins_nothing_and_is_not_repeated() {
     let at = whole.find('@').unwrap();
     let cut = &whole[..whole.len() - 1];
     for damaged in [&whole[..=at], &whole[..at + 10], cut, &whole.replace('@', " at ")] {
-        assert_has(&told(&bob, &["accept"], damaged, 2), "cut off or has a typo");
-        assert_has(&told(&bob, &["--linger=0"], &format!("/join {damaged}\nfor the team\n"), 1), "cut off");
+        assert_has(&run_plain(&bob, &["accept"], damaged, 2), "cut off or has a typo");
+        assert_has(&run_plain(&bob, &["--linger=0"], &format!("/join {damaged}\nfor the team\n"), 1), "cut off");
     }
-    told(&bob, &["--room", &whole[..at + 10]], "", 2);
+    run_plain(&bob, &["--room", &whole[..at + 10]], "", 2);
     for (command, why) in [
         (&["--room", &whole][..], "distchat accept"),
         (&["accept", &relay.address], "only a relay's address"),
@@ -41,9 +41,9 @@ fn damaged_invitation_joins_nothing_and_is_not_repeated() {
         (&["via", &relay.address], "<ROOM>"),
         (&["--connect", &relay.address], "--connect"),
     ] {
-        let said = told(&bob, command, "", 2);
+        let said = run_plain(&bob, command, "", 2);
         assert!(said.contains(why) && !said.contains(relay.secret()), "{said}");
     }
-    assert!(!told(&bob, &["rooms", "--linger=0"], "", 0).contains("team"));
-    assert_has(&told(&bob, &["send", "general", &relay.address, "--linger=0"], "", 0), "has a relay's address");
+    assert!(!run_plain(&bob, &["rooms", "--linger=0"], "", 0).contains("team"));
+    assert_has(&run_plain(&bob, &["send", "general", &relay.address, "--linger=0"], "", 0), "has a relay's address");
 }

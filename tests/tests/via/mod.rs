@@ -45,7 +45,10 @@ impl Relay {
 
     /// Makes `p/team`, and returns its invitation.
     pub(crate) fn team(&self, launch: &Launch) -> String {
-        assert_eq!(the(&run(launch, &["private", "team", "--via", &self.address]), "via")["state"], "connected");
+        assert_eq!(
+            first_of_kind(&run(launch, &["private", "team", "--via", &self.address]), "via")["state"],
+            "connected"
+        );
         invitation(launch)
     }
 }
@@ -65,14 +68,14 @@ fn text(value: &Value) -> String {
 
 /// Returns the first object of this kind, which must be there.
 #[track_caller]
-pub(crate) fn the(objects: &[Value], kind: &str) -> Value {
+pub(crate) fn first_of_kind(objects: &[Value], kind: &str) -> Value {
     let Some(object) = objects.iter().find(|object| is(object, kind)) else { panic!("no {kind} in {objects:#?}") };
     object.clone()
 }
 
 /// Runs a command as a person does, checks its exit code, and returns all that it says.
 #[track_caller]
-pub(crate) fn told(launch: &Launch, command: &[&str], input: &str, exit: i32) -> String {
+pub(crate) fn run_plain(launch: &Launch, command: &[&str], input: &str, exit: i32) -> String {
     let Finished { code, stdout, stderr } =
         launch.clone().without_rooms().plain().options(command).run(input.as_bytes());
     let said = [stdout, stderr].concat().join("\n");

@@ -18,8 +18,8 @@ fn relay_serves_metrics_and_logs_no_token() {
     assert_has(&metrics, "# TYPE distchat_relay_stored_bytes gauge");
     assert!(metrics.contains("distchat_relay_deposits_total "));
     assert!(!metrics.contains("relay_deposits_total 0"));
-    assert_eq!(told(&owner, &["relay", "--address"], "", 0), relay.address);
-    told(&owner, &["relay"], "", 3);
+    assert_eq!(run_plain(&owner, &["relay", "--address"], "", 0), relay.address);
+    run_plain(&owner, &["relay"], "", 3);
     relay.process.wait_told("only this machine", PATIENCE);
     relay.process.sigterm();
     assert_eq!(relay.process.wait_exit(PATIENCE).code(), Some(0));
@@ -33,12 +33,12 @@ fn relay_serves_metrics_and_logs_no_token() {
 #[test]
 fn wrong_options_start_no_relay() {
     let owner = remote("owner");
-    told(&owner, &["relay", "--address"], "", 8);
-    told(&owner, &["relay", "--new-token"], "", 8);
-    assert_has(&told(&owner, &["relay"], "", 2), "--public");
+    run_plain(&owner, &["relay", "--address"], "", 8);
+    run_plain(&owner, &["relay", "--new-token"], "", 8);
+    assert_has(&run_plain(&owner, &["relay"], "", 2), "--public");
     for wrong in
         ["--max-tags=2000", "--max-connections=0", "--max-stored=much", "--max-stored=4", "--keep=soon", "--memory"]
     {
-        told(&owner, &["relay", "--public", "127.0.0.1", wrong], "", 2);
+        run_plain(&owner, &["relay", "--public", "127.0.0.1", wrong], "", 2);
     }
 }

@@ -10,7 +10,7 @@ use distchat_tests::{
 
 use super::{
     PeriodClock, assert_refused, files, forgetting_team, get, is_on_disk, line, say_after_jump, search_hits, share,
-    size, whole,
+    size, whole_history,
 };
 use crate::{
     common::ask_until,
@@ -145,7 +145,7 @@ fn successor_inherits_the_lifetime_and_a_silent_member() {
     bob.ask("/accept", "joined");
     bob.say("zqafter");
     ann.wait_text("zqafter");
-    eventually("the old line", || whole(bob.launch(), "p/team").len() == 2);
+    eventually("the old line", || whole_history(bob.launch(), "p/team").len() == 2);
     time.set(280);
     for launch in [ann.launch(), bob.launch()] {
         eventually("both are erased", || !is_on_disk(launch, "zqbefore") && !is_on_disk(launch, "zqafter"));

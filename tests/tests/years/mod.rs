@@ -37,13 +37,13 @@ fn assert_refused(launch: &Launch, words: &[&str], why: &str) {
 
 /// Returns the lines of a room with those of its earlier rooms.
 #[track_caller]
-pub(crate) fn whole(launch: &Launch, room: &str) -> Vec<Value> {
+pub(crate) fn whole_history(launch: &Launch, room: &str) -> Vec<Value> {
     run(launch, &["history", room, "--earlier", "-n", "10000"])
 }
 
 #[track_caller]
 pub(crate) fn line(launch: &Launch, room: &str, text: &str) -> Option<Value> {
-    whole(launch, room).into_iter().find(|line| line["text"] == text)
+    whole_history(launch, room).into_iter().find(|line| line["text"] == text)
 }
 
 #[track_caller]

@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Machine, is_message};
 
-use super::{assert_refused, attempt, get, is_on_disk, line, search_hits, share, whole};
+use super::{assert_refused, attempt, get, is_on_disk, line, search_hits, share, whole_history};
 use crate::{
     devices::link,
     files::eventually,
@@ -54,7 +54,7 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     bob.wait_text("ahoy three");
 
     let launch = bob.launch();
-    let mut lines = whole(launch, "p/team");
+    let mut lines = whole_history(launch, "p/team");
     lines.retain(|line| ["ahoy", "too "].iter().any(|start| line["text"].as_str().unwrap().starts_with(start)));
     let shown: Vec<_> = lines.iter().map(|line| (line["text"].as_str().unwrap(), line["earlier"].as_str())).collect();
     let first = Some("p/team-old");
@@ -81,7 +81,7 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     ann.ask(&format!("/invite {}", dan.author()), "invitation_sent");
     follow(&dan);
     dan.wait_text("ahoy three");
-    assert_eq!(whole(dan.launch(), "p/team").len(), 1);
+    assert_eq!(whole_history(dan.launch(), "p/team").len(), 1);
     assert_refused(dan.launch(), &["get", "p/team", "first.bin"], "first.bin");
     let topic = || dan.launch().clone().without_rooms().room("p/team").plain().run(b"/topic\n").stderr.concat();
     eventually("the topic", || topic().contains("whales"));
@@ -224,7 +224,7 @@ fn device_that_is_linked_after_a_move_shows_the_same_earlier_lines() {
     link(ann.launch(), &laptop);
     let laptop = laptop.start();
     eventually("the old room", || texts(laptop.launch(), "p/team-old").contains(&"too late".to_owned()));
-    let ids = |launch| -> Vec<_> { whole(launch, "p/team").iter().map(|line| line["id"].clone()).collect() };
+    let ids = |launch| -> Vec<_> { whole_history(launch, "p/team").iter().map(|line| line["id"].clone()).collect() };
     assert!(line(laptop.launch(), "p/team", &format!("hello from {}", eve.author())).is_some());
     assert!(line(laptop.launch(), "p/team", "too late").is_none());
     assert!(ids(laptop.launch()).iter().all(|id| ids(ann.launch()).contains(id)));
