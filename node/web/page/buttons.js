@@ -1,4 +1,4 @@
-// Has the program carry out what a button stands for.
+// Asks the program to carry out what a button stands for.
 
 import { call } from "./connection.js";
 

@@ -416,7 +416,7 @@ export class Chat {
     if (this.#members) showMembers(this, this.#members);
   }
 
-  /** Has the program push what belongs around the current room, now and whenever it changes. */
+  /** Asks the program to push what belongs around the current room, now and whenever it changes. */
   #follow() {
     void call("show", { room: this.room || null, visible: !document.hidden }).catch(tryLater);
   }

@@ -17,7 +17,7 @@ use super::guests::MAX_UPLOAD;
 /// How many lines are loaded at once.
 pub(super) const PAGE: usize = 100;
 /// How many matches are marked in a hit, of which the page shows only a part.
-const MARKS: usize = 32;
+const MAX_MATCHES: usize = 32;
 /// The lengths to which a reaction and a quote are cut.
 const REACTION_LENGTH: usize = 12;
 const QUOTE_LENGTH: usize = 200;
@@ -44,11 +44,14 @@ impl TryFrom<String> for HexKey {
 
 /// Makes visible what could reorder or hide text. Line breaks and tabs stay.
 pub(super) fn escaped(text: &str) -> String {
-    let part = |part: &str| match part.strip_suffix(['\n', '\t']) {
-        Some(start) => format!("{}{}", visible(start), part.get(start.len()..).unwrap_or_default()),
-        None => visible(part).into_owned(),
-    };
-    text.split_inclusive(['\n', '\t']).map(part).collect()
+    let mut escaped = String::new();
+    for part in text.split_inclusive(['\n', '\t']) {
+        let content = part.strip_suffix(['\n', '\t']).unwrap_or(part);
+        let separator = part.get(content.len()..).unwrap_or_default();
+        escaped.push_str(&visible(content));
+        escaped.push_str(separator);
+    }
+    escaped
 }
 
 /// A line as a search finds it.
@@ -83,15 +86,18 @@ impl Bot {
 pub(super) struct Line {
     #[serde(flatten)]
     pub(super) excerpt: Excerpt,
-    /// Of the text, or of a file's caption, unless that is plain.
+    /// The formatting of the text, or of a file's caption. Plain text has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     markup: Option<Vec<Block>>,
     action: bool,
     deleted: bool,
     edited: bool,
     pinned: bool,
+    /// Whether the author has retired their key, and the line may be newer than that. A thief may have written it.
     retired: bool,
+    /// Whether it was written in the `earlier` room after the move, so that removed members may read it.
     exposed: bool,
+    /// Whether it may have been written after its author left or was removed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     after_removal: bool,
     /// The room in which it was written, if the user has moved on from that.
@@ -115,7 +121,7 @@ pub(super) struct Line {
     settled: bool,
 }
 
-/// Has neither nick nor text if the line is not here, or is muted.
+/// The line that a reply answers. Nick and text are missing if that line is not here, or is muted.
 #[derive(Serialize)]
 struct Quote {
     key: HexKey,
@@ -233,7 +239,7 @@ pub(super) struct Found {
 
 impl Found {
     pub(super) fn new(words: &str, Results { found, more }: Results) -> Self {
-        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()).marking(words));
+        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()).with_matches(words));
         Self { hits: hits.collect(), indexing: found.indexing.is_some(), more }
     }
 }
@@ -251,13 +257,13 @@ impl Hit {
         Self { room: room.clone(), line: Excerpt::new(line), matches: Vec::new() }
     }
 
-    fn marking(self, words: &str) -> Self {
+    fn with_matches(self, words: &str) -> Self {
         let text = match &self.line.bot {
             Some(bot) => &bot.text,
             None => &self.line.text,
         };
         let utf16_offset = |bytes| text.get(..bytes).unwrap_or_default().encode_utf16().count();
-        let ranges = matches(words, text).into_iter().take(MARKS);
+        let ranges = matches(words, text).into_iter().take(MAX_MATCHES);
         let matches = ranges.map(|range| (utf16_offset(range.start), utf16_offset(range.end)));
         Self { matches: matches.collect(), ..self }
     }
@@ -265,20 +271,24 @@ impl Hit {
 
 impl Caller {
     pub(super) async fn read(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
-        Ok(self.shown(&self.web.room(room).lines(page).await?))
+        let lines = self.web.room(room).lines(page).await?;
+        Ok(self.lines_for_page(&lines))
     }
 
-    pub(super) fn shown(&self, lines: &[distchat_node::Line]) -> Vec<Line> {
+    /// Converts lines for this caller's page, and leaves out those that are dated in the future.
+    pub(super) fn lines_for_page(&self, lines: &[distchat_node::Line]) -> Vec<Line> {
         lines.iter().filter(|line| !line.future).map(|line| Line::new(line, self.user.audience())).collect()
     }
 }
 
+// `without stubs` tells the macro to generate no Rust methods for sending these calls, because only the page sends them.
 operations! {
     impl Caller, without stubs;
 
     /// Returns the newest lines, or those before or after a key.
     #[operation("lines", Read, page = Guests)]
     fn lines(&self, room: RoomName, before: Option<Key>, after: Option<Key>) -> Lines {
+        // Lines beyond the horizon are dated in the future, and must not fill the newest page.
         let horizon = self.web.node.room_info(&room).map(|info| Key::last_of(info.horizon));
         let page = match (after, before.or(horizon)) {
             (Some(after), _) => Page::After(after, PAGE),
@@ -292,14 +302,16 @@ operations! {
     /// Returns these lines as they are now.
     #[operation("refresh", Read, page = Guests)]
     fn refresh(&self, room: RoomName, keys: Vec<HexKey>) -> Vec<Line> {
-        self.read(&room, Page::These(keys.iter().take(PAGE).map(|key| key.0).collect())).await
+        let keys = keys.iter().take(PAGE).map(|HexKey(key)| *key).collect();
+        self.read(&room, Page::These(keys)).await
     }
 
-    /// Has the node fetch a file, within a guest's limit.
+    /// Asks the node to fetch a file, within a guest's limit.
     #[operation("fetch", Idempotent, page = Guests)]
     fn fetch(&self, room: RoomName, key: Key) {
         let room = self.web.room(&room);
-        let size = room.files_among(vec![key]).await?.pop().ok_or(FileError::Unknown)?.file.size;
+        let mut files = room.files_among(vec![key]).await?;
+        let size = files.pop().ok_or(FileError::Unknown)?.file.size;
         if self.user.guest().is_some() && size > MAX_UPLOAD {
             return Err(Problem::new("file-too-large", "this file is too large for guests to get: ask the host to get it first"));
         }
@@ -308,6 +320,7 @@ operations! {
 
     #[operation("search", Read, page = Owner)]
     fn search(&self, words: String, #[serde(default)] current: Option<RoomName>, before: Option<Key>) -> Found {
-        Ok(Found::new(&words, search_page(&self.web.node, current.as_ref(), &words, before).await?))
+        let results = search_page(&self.web.node, current.as_ref(), &words, before).await?;
+        Ok(Found::new(&words, results))
     }
 }

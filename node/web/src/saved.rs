@@ -120,13 +120,15 @@ fn open(path: &Path) -> Result<(File, Option<Content>), Problem> {
 fn read(path: &Path) -> std::io::Result<Option<Content>> {
     match std::fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        read => Ok(Some(serde_json::from_slice(&read?)?)),
+        Err(error) => Err(error),
+        Ok(json) => Ok(Some(serde_json::from_slice(&json)?)),
     }
 }
 
 fn write(path: &Path, content: &Content) -> std::io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
-    file.write_all(&serde_json::to_vec(content)?)?;
+    let json = serde_json::to_vec(content)?;
+    file.write_all(&json)?;
     file.as_file().sync_all()?;
     file.persist(path)?;
     Ok(())

@@ -152,9 +152,9 @@ impl Screen {
     }
 
     /// Waits until a part has changed. Cancel safe.
-    pub(super) async fn changed(&mut self) -> Push {
+    pub(super) async fn next_push(&mut self) -> Push {
         let about = OptionFuture::from(self.about.as_mut().map(Watched::changed));
-        let owner = OptionFuture::from(self.owner.as_mut().map(OwnerParts::changed));
+        let owner = OptionFuture::from(self.owner.as_mut().map(OwnerParts::next_push));
         tokio::select! {
             Some(about) = about => Push::About { room: self.room.clone(), about },
             Some(push) = owner => push,
@@ -196,7 +196,7 @@ impl OwnerParts {
         self.teams.poll();
     }
 
-    async fn changed(&mut self) -> Push {
+    async fn next_push(&mut self) -> Push {
         loop {
             let event = async {
                 tokio::time::sleep_until(self.events_due).await;
@@ -237,7 +237,7 @@ impl OwnerParts {
     fn follow_all(&mut self, first: &Notification) {
         self.follow(first);
         for _ in 1..UPDATES {
-            let Some(Some(next)) = self.events.next().now_or_never() else { break };
+            let Some(next) = self.events.next().now_or_never().flatten() else { break };
             self.follow(&next);
         }
         self.events_due = Instant::now() + GATHER;

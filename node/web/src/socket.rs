@@ -182,7 +182,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                     Push::Reload { room: None }.encode()
                 }
             },
-            push = screen.changed() => push.encode(),
+            push = screen.next_push() => push.encode(),
         };
         if !send(&mut socket, Message::Text(text), heard).await {
             return;

@@ -17,6 +17,16 @@ fn send(phone: &mut Browser, text: &str) {
     phone.click("Send");
 }
 
+/// Repeats the host's search until it finds this many lines. New lines are indexed in the background.
+fn wait_for_hits(host: &mut Browser, words: &str, count: usize) {
+    loop {
+        let result = calls::call(host, json!({"do": "search", "words": words}));
+        if result["answer"]["hits"].as_array().is_some_and(|hits| hits.len() >= count) {
+            return;
+        }
+    }
+}
+
 #[test]
 #[ignore = "slow"]
 fn page_terminal_and_guest_talk_and_exchange_an_image() {
@@ -76,6 +86,7 @@ fn page_terminal_and_guest_talk_and_exchange_an_image() {
         members.as_array().unwrap().iter().filter(|member| member["nick"] == "Cem (guest)").collect();
     assert_eq!(guests.len(), 1, "{members}");
     assert_eq!(guests[0]["forked"], false, "{members}");
+    // Cem has posted a name, a photo and the four texts above.
     assert_eq!(guests[0]["messages"], 6, "{members}");
 }
 
@@ -232,7 +243,7 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
     ann.say("/mute Cem (guest)");
     ann.wait_visible(".muted");
     calls::connect(&mut ann);
-    while calls::call(&mut ann, json!({"do": "search", "words": "lunch"}))["answer"]["hits"][3].is_null() {}
+    wait_for_hits(&mut ann, "lunch", 4);
 
     calls::connect(&mut cem);
     let mut search =
@@ -258,7 +269,8 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
 
     cem.fill("#words", "lunch");
     cem.press_in("#words", "Enter");
-    cem.expect_count(".hit", 2);
+    cem.wait_any(".hit");
+    assert_eq!(cem.run_with("common.count", json!([".hit"])), 2);
     assert_accessible(&mut cem);
 
     cem.click_text_in(".hit", "<b>here</b>");

@@ -13,6 +13,7 @@ export async function enter(room) {
 
 /** Fails on any finding of axe-core in either theme, and on any element that a user's text has made. */
 export async function audit() {
+  // This call only loads axe-core into the page.
   await violations();
   for (const theme of ["dark", "light"]) {
     await page.evaluate((theme) => {

@@ -15,7 +15,7 @@ async function png(name, width, height) {
   return { name, mimeType: "image/png", buffer: Buffer.from(base64, "base64") };
 }
 
-const shows = (name) => page.locator(".stage").getByAltText(name).waitFor();
+const waitForImageInViewer = (name) => page.locator(".stage").getByAltText(name).waitFor();
 
 export async function copyCellsWithTheirImage() {
   await page.evaluate(async () => {
@@ -63,10 +63,10 @@ export async function tapWideImage() {
 
 export async function browseByKeysAndButton() {
   await page.keyboard.press("ArrowLeft");
-  await shows("icon.png");
+  await waitForImageInViewer("icon.png");
   await page.keyboard.press("ArrowLeft");
   await click("Next image");
-  await shows("wide.png");
+  await waitForImageInViewer("wide.png");
 }
 
 export async function swipeToTallImage() {
@@ -74,7 +74,7 @@ export async function swipeToTallImage() {
   for (const [type, x] of [["touchStart", 280], ["touchMove", 200], ["touchMove", 100], ["touchEnd"]]) {
     await input.send("Input.dispatchTouchEvent", { type, touchPoints: x ? [{ x, y: 350 }] : [] });
   }
-  await shows("tall.png");
+  await waitForImageInViewer("tall.png");
 }
 
 export async function downloadAndCloseViewer() {

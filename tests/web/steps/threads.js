@@ -9,15 +9,15 @@ async function send(box, text) {
   await page.press(box, "Enter");
 }
 
-async function holds(box, text) {
+async function waitForDraft(box, text) {
   await page.waitForFunction(([box, text]) => document.querySelector(box)?.value === text, [box, text]);
 }
 
 /** Sends a text, dismisses the error, and waits until the text is back in its box. */
-async function refuses(box, text, why) {
+async function expectRefusal(box, text, why) {
   await send(box, text);
   await at(".error", why).click();
-  await holds(box, text);
+  await waitForDraft(box, text);
 }
 
 async function useToolOfAgenda(name) {
@@ -138,20 +138,20 @@ export async function linkTarget() {
 export async function tryCommandsInReplyAndEdit() {
   await say("agenda");
   await useToolOfAgenda("Reply");
-  await refuses("#text", "/delete", "in a reply");
+  await expectRefusal("#text", "/delete", "in a reply");
   await send("#text", "//pin it");
   await see("#log .text", /^.pin it$/);
   await press("ArrowUp");
-  await holds("#text", "//pin it");
-  await refuses("#text", "/delete", "while you edit");
+  await waitForDraft("#text", "//pin it");
+  await expectRefusal("#text", "/delete", "while you edit");
   await click("Cancel");
 }
 
 export async function tryCommandsInThread() {
   await useToolOfAgenda("Thread");
-  await refuses("#thread-text", "/delete", "in a reply");
-  await refuses("#thread-text", "/nonsense", "no command");
-  await holds("#text", "");
+  await expectRefusal("#thread-text", "/delete", "in a reply");
+  await expectRefusal("#thread-text", "/nonsense", "no command");
+  await waitForDraft("#text", "");
   await send("#thread-text", "/topic from a thread");
   await see("#topic", "from a thread");
   await send("#thread-text", "//delete");
@@ -165,7 +165,7 @@ export async function reloadWithDraftInThread() {
   await page.fill("#thread-text", "kept");
   await page.reload();
   await useToolOfAgenda("Thread");
-  await holds("#thread-text", "kept");
+  await waitForDraft("#thread-text", "kept");
 }
 
 export async function dropFileOnThread() {
@@ -186,9 +186,9 @@ export async function draftInRoomWithDisappearingMessages() {
   await page.fill("#thread-text", "fleeting");
   await click("Close the panel");
   await useToolOfAgenda("Thread");
-  await holds("#thread-text", "fleeting");
+  await waitForDraft("#thread-text", "fleeting");
   if (await page.evaluate(() => JSON.stringify([localStorage, sessionStorage]).includes("fleeting"))) {
-    throw new Error("stored");
+    throw new Error("the browser has stored the draft of a disappearing message");
   }
 }
 
@@ -208,7 +208,7 @@ export async function openThreadOnNarrowScreen() {
   await enter("brief");
   await useToolOfAgenda("Thread");
   await page.setViewportSize({ width: 390, height: 700 });
-  await refuses("#thread-text", "/nothing", "no command");
+  await expectRefusal("#thread-text", "/nothing", "no command");
 }
 
 export async function replyWhileOffline() {

@@ -42,26 +42,6 @@ pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is
         shown.extend(transcript);
     }
 
-    /// Returns the posts that a transcript shows before a post that their author had seen.
-    fn misordered_posts(transcript: &[usize], posts: &[Post]) -> Vec<usize> {
-        // The original design can show a post twice. Its first place counts.
-        let mut places: Vec<Option<usize>> = vec![None; posts.len()];
-        for (place, post) in transcript.iter().enumerate() {
-            places[*post].get_or_insert(place);
-        }
-        let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| places[*seen] > places[*post]);
-        transcript.iter().copied().filter(is_early).collect()
-    }
-
-    /// Counts the messages of a lesson's long history that no node and no packet has any more.
-    fn lost_history(model: &dyn Model, nodes: &[Node], recording: &Recording) -> usize {
-        let first_states = recording.nodes.iter().filter_map(|changes| changes.first());
-        let at_start = first_states.map(|(_, node)| node.transcript.earlier).max().unwrap_or(0);
-        let on_nodes = nodes.iter().map(|node| node.transcript.earlier).max().unwrap_or(0);
-        let in_packets = model.carried_history(recording);
-        at_start.saturating_sub(on_nodes.max(in_packets))
-    }
-
     let is_lost =
         |post: &usize| posts[*post].acknowledged.is_some() && !shown.contains(post) && !model.carries(*post, recording);
     let lost_posts = (0..posts.len()).filter(is_lost).count();
@@ -72,6 +52,26 @@ pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is
         misordered: misordered.len(),
         violations: recording.violations,
     }
+}
+
+/// Returns the posts that a transcript shows before a post that their author had seen.
+fn misordered_posts(transcript: &[usize], posts: &[Post]) -> Vec<usize> {
+    // The original design can show a post twice. Its first place counts.
+    let mut places: Vec<Option<usize>> = vec![None; posts.len()];
+    for (place, post) in transcript.iter().enumerate() {
+        places[*post].get_or_insert(place);
+    }
+    let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| places[*seen] > places[*post]);
+    transcript.iter().copied().filter(is_early).collect()
+}
+
+/// Counts the messages of a lesson's long history that no node and no packet has any more.
+fn lost_history(model: &dyn Model, nodes: &[Node], recording: &Recording) -> usize {
+    let first_states = recording.nodes.iter().filter_map(|changes| changes.first());
+    let at_start = first_states.map(|(_, node)| node.transcript.earlier).max().unwrap_or(0);
+    let on_nodes = nodes.iter().map(|node| node.transcript.earlier).max().unwrap_or(0);
+    let in_packets = model.carried_history(recording);
+    at_start.saturating_sub(on_nodes.max(in_packets))
 }
 
 fn agreement(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdue: bool) -> Agreement {

@@ -326,7 +326,7 @@ impl World {
                 continue;
             }
             if let Some(former) = known {
-                self.connected(at, former, false);
+                self.close_connection(at, former);
             }
             let soon = Duration::from_millis(self.random.between(1, 30));
             self.after(soon, SimEvent::Connected { at, other, up: true });

@@ -382,7 +382,8 @@ impl World {
             if matches!(output, Output::Verdict { verdict: Verdict::Accept, .. }) {
                 self.spread(me, ProcessId::of(&peer), frame.clone());
             }
-            self.output(me.host, output, false);
+            let is_say = false;
+            self.output(me.host, output, is_say);
         }
         self.schedule_tick(me.host);
     }

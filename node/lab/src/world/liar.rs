@@ -331,7 +331,8 @@ impl Liar {
             }
             Fault::BadSignature => {
                 let message = random.pick(&self.memory)?;
-                vec![Mischief::All(bad_signatures(message, false))]
+                let spares_newest = false;
+                vec![Mischief::All(bad_signatures(message, spares_newest))]
             }
             Fault::Backdated => vec![Mischief::All(self.forge.dated(room, Timestamp(random.between(1, 1 << 50))))],
             Fault::ForwardDated => {

@@ -1,6 +1,10 @@
 //! The world of one run: its time, the events to come, and the loop that lets them happen.
 //!
 //! The lessons run in it, and so does the simulator in `tests/simulator`.
+//!
+//! A *host* is a simulated computer. A *correct* host follows the protocol, and a *liar* breaks it on purpose. The *weather*
+//! is how the network loses, repeats and delays packets. At the *repair* the faults of network and hosts end, and the
+//! replicas must then converge.
 
 mod act;
 pub mod cheap;

@@ -57,10 +57,10 @@ function offer(before, room, takesCommands) {
   if (takesCommands && /^\/[a-z]*$/i.test(before)) return offerCommands(before, room);
   const isInCode = before.split("`").length % 2 === 0;
   if (isInCode) return null;
-  // Faces, times and ports have a capital, a sign or digits here, or no space before the colon.
+  // This must not match a smiley (:D), a time (10:30) or a port (:100).
   const emoji = /(?:^|\s)(:(?:[a-z][a-z0-9_-]+|[+-]1))$/.exec(before)?.[1];
   if (emoji) return offerEmoji(emoji, room);
-  // A name may have spaces in it. An address has a letter before its sign.
+  // A name may have spaces in it. An email address does not match, because a letter precedes its @.
   const name = /(?:^|[^\w/@.-])([@＠](?:[^@＠\s](?:[^@＠\n]{0,30}[^@＠\s])?)?)$/.exec(before)?.[1];
   return name ? offerNames(name, room) : null;
 }
@@ -76,7 +76,7 @@ export class Completion {
 
   /**
    * @param {HTMLTextAreaElement} input
-   * @param {string} id That of the list.
+   * @param {string} id The id of the list's element.
    */
   constructor(input, id) {
     this.#list.id = id;

@@ -63,7 +63,7 @@ export class DesktopSection {
     this.#quit,
   );
 
-  /** Has the next `refresh` ask again. Asking runs a program of the system, so it is not done all the time. */
+  /** Makes the next `refresh` ask again. Asking runs a program of the system, so it is not done all the time. */
   expire() {
     this.#isStale = true;
   }

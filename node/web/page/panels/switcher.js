@@ -9,7 +9,7 @@ import { badge, listedRooms } from "./sidebar.js";
 
 /** @typedef {{name: string, label?: string, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
 
-/** So many fit without scrolling. */
+/** This many matches fit without scrolling. */
 const SHOWN = 10;
 
 /** @type {(name: string, wanted: string) => number} */

@@ -53,8 +53,8 @@ operations! {
     fn thread(&self, room: RoomName, key: Key, before: Option<Key>) -> Thread {
         let distchat_node::Thread { key, root, replies, earlier, truncated, .. } =
             self.web.room(&room).thread(key, before, PAGE).await?;
-        let root = self.shown(root.as_slice()).pop();
-        let replies = self.shown(&replies);
+        let root = self.lines_for_page(root.as_slice()).pop();
+        let replies = self.lines_for_page(&replies);
         Ok(Thread { key: HexKey(key), root, replies, earlier, truncated })
     }
 

@@ -22,7 +22,8 @@ pub(crate) struct Devices {
 struct DeviceRow {
     text: String,
     id: Option<String>,
-    /// Of a clone: the warning, and for a page of release 0.6 the line that accepts it.
+    /// Set if the device runs a copy of the profile. It holds the warning, and the command with which a page of release
+    /// 0.6 accepts the copy.
     clone: Option<(String, String)>,
 }
 

@@ -240,11 +240,13 @@ impl Button {
                 Self::Rebind { contact: name, author: AuthorId::from_hex(&key)? }
             }
             Command::Private(private::PrivateAction::Remove { who, .. }) => {
-                Self::Remove { author: AuthorId::from_hex(who.first()?)? }
+                let key = who.first()?;
+                Self::Remove { author: AuthorId::from_hex(key)? }
             }
             Command::Team(action) => {
                 let team::TeamAction::Remove { team, who, .. } = *action else { return None };
-                Self::RemoveFromTeam { team, author: AuthorId::from_hex(who.first()?)? }
+                let key = who.first()?;
+                Self::RemoveFromTeam { team, author: AuthorId::from_hex(key)? }
             }
             _ => return None,
         })
