@@ -27,12 +27,12 @@ pub(crate) async fn run(history: &Path) -> Result<()> {
     ensure!(child.await??.success(), "the process that opens it has failed");
 
     let path = history.join("node0/history.sqlite3");
-    println!("{}", tokio::task::spawn_blocking(move || beside(&path)).await??);
+    println!("{}", tokio::task::spawn_blocking(move || measure_without_node(&path)).await??);
     Ok(())
 }
 
 /// Measures reading the file and counting its messages without a node.
-fn beside(path: &Path) -> Result<String> {
+fn measure_without_node(path: &Path) -> Result<String> {
     let start = Instant::now();
     let bytes = std::fs::read(path)?.len();
     let read = start.elapsed();
@@ -56,18 +56,18 @@ pub(crate) async fn child(history: &Path) -> Result<()> {
     let start = Instant::now();
     let room = node.open_room(&"general".parse()?).await?;
     let messages = room.messages(SCREEN).await?;
-    let screen = start.elapsed();
-    let print = room.fingerprint().await?;
-    let fingerprint = start.elapsed();
+    let until_screen = start.elapsed();
+    let fingerprint = room.fingerprint().await?;
+    let until_fingerprint = start.elapsed();
     let cpu = machine::cpu().saturating_sub(cpu);
-    ensure!(messages.len() as u64 == print.messages.min(SCREEN as u64), "the screen is not full");
+    ensure!(messages.len() as u64 == fingerprint.messages.min(SCREEN as u64), "the screen is not full");
     let last = messages.last().context("an empty screen")?;
     ensure!(!last.text.is_empty(), "an empty text");
     let loaded = machine::resident();
     tokio::time::sleep(IDLE).await;
     println!(
-        "  {} messages: node started in {started:.1?}, first screen {screen:.1?} after opening, fingerprint {fingerprint:.1?}, {cpu:.2?} of CPU",
-        print.messages,
+        "  {} messages: node started in {started:.1?}, first screen {until_screen:.1?} after opening, fingerprint {until_fingerprint:.1?}, {cpu:.2?} of CPU",
+        fingerprint.messages,
     );
     println!(
         "  memory: {} MB, {} MB before the node, {} MB when just opened",

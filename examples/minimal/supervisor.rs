@@ -25,7 +25,7 @@ pub(crate) async fn supervise(mut mailbox: Mailbox) -> Result<()> {
     let mut recent_crashes: Vec<Instant> = Vec::new();
     loop {
         // The task is awaited here and not spawned, so that it can borrow the mailbox.
-        // A panic may leave the history half changed. That is safe, because the history is dropped with the task.
+        // `AssertUnwindSafe` promises that nobody sees a history that a panic left half changed: it is dropped.
         let task = AssertUnwindSafe(room::run(&mut mailbox));
         let outcome = task.catch_unwind().await;
         if outcome.is_ok() {

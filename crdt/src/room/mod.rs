@@ -231,8 +231,9 @@ impl Room {
     /// The hybrid logical clock: a new message gets the present time, but at least one tick more than the messages that
     /// it follows.
     fn next_time(&self, clock: &Clock, prev: Option<Key>) -> Timestamp {
-        let newest_followed = self.index.last_to(&last_followed_key(clock));
-        let newest = newest_followed.max(prev).unwrap_or(Key::MIN);
+        let newest_followed = self.index.last_to(&last_followed_key(clock)).unwrap_or(Key::MIN);
+        let prev = prev.unwrap_or(Key::MIN);
+        let newest = newest_followed.max(prev);
         let after_newest = Timestamp(newest.time.0 + 1);
         Timestamp::from_millis(clock.stamp_ms).max(after_newest)
     }

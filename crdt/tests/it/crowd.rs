@@ -85,7 +85,10 @@ fn sync_that_overtakes_gossip_costs_no_further_hellos() {
     let bytes = world.hosts[0].stored[0].bytes().to_vec();
     world.input(15, Input::Frame { peer, ticket: 0, bytes });
     world.run_for(Duration::from_secs(18));
-    assert!(world.hosts[15].synced.len() <= 29 + 4, "{} sessions", world.hosts[15].synced.len());
+    let sessions = world.hosts[15].synced.len();
+    let first_meetings = 29;
+    let max_later_sessions = 4;
+    assert!(sessions <= first_meetings + max_later_sessions, "{sessions} sessions");
 }
 
 #[test]

@@ -87,7 +87,7 @@ impl Supervisor {
             self.shared.events.emit(Event::Warning { code: "history-damaged".into(), message });
             return Decision::GiveUp;
         }
-        slot.crashed(Instant::now())
+        slot.count_crash(Instant::now())
     }
 
     fn restart(&mut self, slot: Arc<Slot>, crash: &Crash, pause: Duration) {

@@ -312,7 +312,7 @@ impl Slot {
     }
 
     /// Counts a crash of the task, and decides what to do about it.
-    pub(crate) fn crashed(&self, now: Instant) -> Decision {
+    pub(crate) fn count_crash(&self, now: Instant) -> Decision {
         self.intensity.lock().unwrap_or_else(PoisonError::into_inner).crashed(now)
     }
 

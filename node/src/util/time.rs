@@ -20,7 +20,7 @@ pub(crate) fn ticker(period: Duration) -> Interval {
 }
 
 /// How long ago this computer was started, including the time asleep, which [`std::time::Instant`] does not count on Linux and
-/// macOS. Without it, the peers' clocks would be slow when the computer wakes up.
+/// macOS. The node's estimates of its peers' clocks advance with this time, and would otherwise lag after a sleep.
 #[cfg(any(target_os = "linux", target_vendor = "apple"))]
 pub(crate) fn since_boot() -> Option<Duration> {
     #[cfg(target_os = "linux")]

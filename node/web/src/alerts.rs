@@ -15,7 +15,7 @@ use super::lines::escaped;
 use super::submit::Button;
 
 /// How many lines that are dated in the future are counted.
-const FUTURE: usize = 200;
+const MAX_FUTURE_LINES: usize = 200;
 
 #[derive(Clone, PartialEq, Serialize)]
 pub(super) struct Alert {
@@ -172,8 +172,9 @@ async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
 
 async fn future(node: &Client, room: &RoomName) -> Option<alert::Alert> {
     let horizon = Key { time: node.room_info(room)?.horizon, id: MessageId([u8::MAX; 32]) };
-    let lines = node.room(room)?.lines(Page::After(horizon, FUTURE)).await.ok()?;
-    let summary = report::future(lines.iter().filter(|line| line.future && !line.muted), 0, clock::now_millis())?;
+    let lines = node.room(room)?.lines(Page::After(horizon, MAX_FUTURE_LINES)).await.ok()?;
+    let future_lines = lines.iter().filter(|line| line.future && !line.muted);
+    let summary = report::future(future_lines, 0, clock::now_millis())?;
     let why = "The sender's clock or this computer's is wrong, or was. Check the date and time on both. \
                Each message appears when this computer's clock reaches its time.";
     Some(alert::Alert::notice("clocks", room, summary, why.to_owned()))

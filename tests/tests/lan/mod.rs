@@ -1,39 +1,33 @@
 //! Nodes on a virtual LAN: how they meet, and what they do when the network fails.
 
 #[cfg(unix)]
-mod doctor;
-
-#[cfg(unix)]
 mod addresses;
-
-#[cfg(unix)]
-mod network_changes;
-
 mod chat;
 #[cfg(unix)]
 mod clocks;
 mod discovery;
+#[cfg(unix)]
+mod doctor;
+#[cfg(unix)]
+mod faults;
 #[cfg(target_os = "linux")]
 mod homes;
+#[cfg(unix)]
+mod identity;
 #[cfg(target_os = "linux")]
 mod isolation;
 mod itself;
 mod minimal;
+#[cfg(unix)]
+mod network_changes;
 #[cfg(target_os = "linux")]
 mod reflector;
+#[cfg(unix)]
+mod routed;
 mod slow_link;
 #[cfg(target_os = "linux")]
 mod vpn;
 mod wrong_clocks;
-
-#[cfg(unix)]
-mod identity;
-
-#[cfg(unix)]
-mod routed;
-
-#[cfg(unix)]
-mod faults;
 
 #[cfg(not(target_os = "linux"))]
 skipped!("skipped: needs the network namespaces of Linux": homes, isolation, reflector, vpn);

@@ -5,6 +5,11 @@ use distchat_tests::PATIENCE;
 use super::*;
 use crate::web::request;
 
+// Exit codes.
+const USAGE: i32 = 2;
+const IN_USE: i32 = 3;
+const NOT_FOUND: i32 = 8;
+
 #[test]
 #[ignore = "slow"]
 fn relay_serves_metrics_and_logs_no_token() {
@@ -19,7 +24,7 @@ fn relay_serves_metrics_and_logs_no_token() {
     assert!(metrics.contains("distchat_relay_deposits_total "));
     assert!(!metrics.contains("relay_deposits_total 0"));
     assert_eq!(run_plain(&owner, &["relay", "--address"], "", 0), relay.address);
-    run_plain(&owner, &["relay"], "", 3);
+    run_plain(&owner, &["relay"], "", IN_USE);
     relay.process.wait_told("only this machine", PATIENCE);
     relay.process.sigterm();
     assert_eq!(relay.process.wait_exit(PATIENCE).code(), Some(0));
@@ -33,12 +38,12 @@ fn relay_serves_metrics_and_logs_no_token() {
 #[test]
 fn wrong_options_start_no_relay() {
     let owner = remote("owner");
-    run_plain(&owner, &["relay", "--address"], "", 8);
-    run_plain(&owner, &["relay", "--new-token"], "", 8);
-    assert_has(&run_plain(&owner, &["relay"], "", 2), "--public");
+    run_plain(&owner, &["relay", "--address"], "", NOT_FOUND);
+    run_plain(&owner, &["relay", "--new-token"], "", NOT_FOUND);
+    assert_has(&run_plain(&owner, &["relay"], "", USAGE), "--public");
     for wrong in
         ["--max-tags=2000", "--max-connections=0", "--max-stored=much", "--max-stored=4", "--keep=soon", "--memory"]
     {
-        run_plain(&owner, &["relay", "--public", "127.0.0.1", wrong], "", 2);
+        run_plain(&owner, &["relay", "--public", "127.0.0.1", wrong], "", USAGE);
     }
 }

@@ -106,8 +106,8 @@ impl Gossip {
         Ok(())
     }
 
-    /// Receives a frame: decrypts it, and decides whether its room gets it. `entered_as` is the author as which the sender
-    /// has entered the room.
+    /// Receives a frame: decrypts it, and decides whether its room gets it. `entered_as` is the author whose key the sender
+    /// proved to own when it entered the room.
     pub(in crate::net) fn receive(
         &mut self,
         from: PeerId,

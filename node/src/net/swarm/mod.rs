@@ -74,7 +74,7 @@ use crate::util::time::ticker;
 const BATCH: usize = 256;
 /// How many frames are published at a time. The connections must then have their turn, because the queue for each peer
 /// ([`QUEUE`]) has no space for more.
-const PUBLISHED: usize = QUEUE / 4;
+const PUBLISH_BATCH: usize = QUEUE / 4;
 /// To how many peers gossip is forwarded because they may be the only link to others.
 const MAX_LINKS: usize = 32;
 /// How often the counters are logged, if they have changed.
@@ -353,7 +353,7 @@ impl NetworkTask {
 
     /// Publishes the waiting frames, as far as others would accept them now.
     async fn publish_due(&mut self, publications: &mut Publications) {
-        for _ in 0..PUBLISHED {
+        for _ in 0..PUBLISH_BATCH {
             if self.publish_next(publications).is_none() {
                 return;
             }
@@ -431,10 +431,10 @@ impl NetworkTask {
         for (peer, addresses) in neighbours {
             // Use only addresses that lead back to this machine. Loopback is preferred, because it works without any
             // network.
-            let loopback = addresses.iter().any(is_loopback);
+            let has_loopback = addresses.iter().any(is_loopback);
             for address in &addresses {
-                let ours = super::address::ip(address).is_some_and(|ip| own.contains(&ip));
-                if is_loopback(address) || (!loopback && ours) {
+                let is_own = super::address::ip(address).is_some_and(|ip| own.contains(&ip));
+                if is_loopback(address) || (!has_loopback && is_own) {
                     self.dialer.seen(now, AnnouncedBy::Machine, peer, address);
                 }
             }
@@ -449,7 +449,8 @@ impl NetworkTask {
         for peer in &members {
             self.swarm.behaviour_mut().chat.gossip.entered(*peer);
         }
-        // Peers that are not nearby may be the only connection to another network. A relay connects far ones to everybody.
+        // Peers that are not nearby may be the only connection to another network. Far peers, which were reached
+        // through a relay, are no such links: the relay connects them to everybody.
         let is_link = |peer: &PeerId| self.peers.address(peer).is_some_and(|address| !self.is_nearby(peer, &address));
         let links =
             members.into_iter().filter(|peer| !self.peers.is_far(peer)).filter(is_link).take(MAX_LINKS).collect();

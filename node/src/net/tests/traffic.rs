@@ -211,6 +211,7 @@ async fn the_longest_frames_arrive_one_behind_the_other() {
         input = room_b.next() => assert!(matches!(input, NetInput::Gossip { .. })),
         () = first => {}
     }
+    // This frame is one byte too long, and the only one that is dropped.
     a.net.publish(&room(1), &[0; MAX_GOSSIP + 1]);
     for n in 0..LONG {
         a.net.publish(&room(1), &[n; MAX_GOSSIP]);
@@ -253,7 +254,7 @@ async fn gossip_published_at_shutdown_goes_out() {
         for frame in &frames {
             b.net.publish(&room(1), frame);
         }
-        let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut room_a, 5));
+        let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut room_a, frames[0].len()));
         heard.sort();
         assert_eq!(heard.len(), frames.len(), "round {round}");
         assert!(heard == frames, "round {round}");
@@ -283,8 +284,8 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
     assert_eq!(room_b.up().await, a.id());
     room_a.up().await;
     let connect = vec![b.address()];
-    let (sleep, told) = tokio::sync::oneshot::channel::<()>();
-    let (wake, asleep) = std::sync::mpsc::sync_channel::<()>(1);
+    let (suspend, suspend_signal) = tokio::sync::oneshot::channel::<()>();
+    let (wake, wake_signal) = std::sync::mpsc::sync_channel::<()>(1);
     let sleeper = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let _node = runtime.block_on(async {
@@ -292,14 +293,14 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
             let mut room = node.join(1).await;
             // Gossip may come before the peer has identified itself.
             while !matches!(room.next().await, NetInput::PeerUp { .. }) {}
-            let _ = told.await;
+            let _ = suspend_signal.await;
             node
         });
         // Block until the test has ended, even if it fails.
-        let _ = asleep.recv();
+        let _ = wake_signal.recv();
     });
     room_b.up().await;
-    sleep.send(()).unwrap();
+    suspend.send(()).unwrap();
     // Publish until gossip reaches the other node.
     let known = async {
         let mut first = 0_u16;
@@ -316,7 +317,7 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
     for frame in &frames {
         b.net.publish(&room(1), frame);
     }
-    let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut room_a, 4));
+    let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut room_a, frames[0].len()));
     heard.sort();
     assert_eq!(heard.len(), frames.len());
     assert!(heard == frames);

@@ -14,7 +14,8 @@ use std::{
 
 use futures::{AsyncRead, AsyncWrite};
 
-/// This many bytes fill a packet, and are flushed at once. A long Noise message would be unreadable for long on a slow link.
+/// This many bytes fill a packet, and are flushed at once. Waiting for more would delay them on a slow link, because
+/// the peer can decrypt a Noise message only when all of it has arrived.
 const PACKET: usize = 1200;
 /// The same on a fast link: three of yamux's longest frames, which fit into one Noise message.
 const BURST: usize = 48 * 1024;

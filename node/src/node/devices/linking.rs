@@ -82,24 +82,25 @@ impl Builder {
         }
         check_unused(&config).await?;
         let data_dir = config.data_dir.clone();
-        let name = config.profile.clone();
-        let opening =
-            spawn_blocking(move || (Profile::open(data_dir.as_deref(), &name), account_file::device_name(&name)));
-        let (profile, name) = opening.await.map_err(|_| RoomError::Closed)?;
+        let profile_name = config.profile.clone();
+        let opening = spawn_blocking(move || {
+            (Profile::open(data_dir.as_deref(), &profile_name), account_file::device_name(&profile_name))
+        });
+        let (profile, device_name) = opening.await.map_err(|_| RoomError::Closed)?;
         let profile = profile.map_err(StartError::from)?;
 
         let node = Node::start(Config { memory: true, ..config }).await?;
         // A separate task shuts the temporary node down, even if the caller stops waiting.
-        let (done, ended) = tokio::sync::oneshot::channel::<()>();
-        let ending = node.clone();
-        let ending = tokio::spawn(async move {
-            ended.await.ok();
-            ending.shutdown().await;
+        let (stop, stop_signal) = tokio::sync::oneshot::channel::<()>();
+        let node_to_stop = node.clone();
+        let shutdown_task = tokio::spawn(async move {
+            stop_signal.await.ok();
+            node_to_stop.shutdown().await;
         });
-        let grant = fetch(&node.inner.shared.network, code, patience, &name, asking).await;
-        drop(done);
+        let grant = fetch(&node.inner.shared.network, code, patience, &device_name, asking).await;
+        drop(stop);
         let installed = spawn_blocking(move || install(&profile, &*grant?)).await;
-        ending.await.map_err(|_| RoomError::Closed)?;
+        shutdown_task.await.map_err(|_| RoomError::Closed)?;
         installed.map_err(|_| RoomError::Closed)?
     }
 }

@@ -118,7 +118,7 @@ impl RoomTask {
     /// must already see the message, and the name it was written under.
     async fn catch_up(&mut self) -> Result<(), RoomFailure> {
         let written = self.commits.written();
-        self.written(&written).await
+        self.on_written(&written).await
     }
 
     /// The receipt of a message: who has it on disk, of all who could. `None` if it is not here.

@@ -139,7 +139,7 @@ impl RoomTask {
         let last = self.commits.last();
         let settled = store_progress.wait_for(|written| written.through >= last || written.failed.is_some()).await;
         let settled = settled.map(|written| written.clone()).unwrap_or_default();
-        self.written(&settled).await
+        self.on_written(&settled).await
     }
 }
 

@@ -6,7 +6,7 @@
 //! 2. **Merge.** The [`Replica`] adds the message to the room's set. It does no I/O: it returns [`Output`]s, which
 //!    [`RoomTask::perform`] carries out.
 //! 3. **Store.** One of these outputs is a commit. The task hands it to the store, and goes on while the store writes.
-//! 4. **Tell.** When the commit is on disk, [`RoomTask::written`] passes that to the replica. Only then do subscribers see
+//! 4. **Tell.** When the commit is on disk, [`RoomTask::on_written`] passes that to the replica. Only then do subscribers see
 //!    the message, and only then is a message that was written here gossiped to peers.
 //!
 //! A crash loses nothing. What was acknowledged is on disk, and the mailbox belongs to the [`Slot`], which outlives the
@@ -131,7 +131,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
             changed = store_progress.changed() => {
                 if changed.is_ok() {
                     let written = store_progress.borrow_and_update().clone();
-                    task.written(&written).await?;
+                    task.on_written(&written).await?;
                 }
             }
             // The disk has failed or recovered. `update_pause`, below, acts on that.
@@ -219,7 +219,7 @@ impl RoomTask {
     }
 
     /// Tells the replica which commits are on disk. It answers with [`Output::Stored`] and [`Output::Publish`].
-    async fn written(&mut self, written: &Written) -> Result<(), RoomFailure> {
+    async fn on_written(&mut self, written: &Written) -> Result<(), RoomFailure> {
         // Commits before a failed one are on disk, so they are announced in any case.
         let outputs = self.replica.handle(self.shared.now(), Input::Committed { through: written.through });
         self.perform(outputs, Vec::new()).await?;

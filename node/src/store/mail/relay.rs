@@ -15,7 +15,7 @@ use crate::{
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 const RECENT_MS: u64 = 30 * DAY_MS;
 
-/// Older messages are not deposited.
+/// Returns the time from which a message counts as recent. Older messages are not deposited.
 pub(in crate::store) fn recent() -> Timestamp {
     Timestamp::from_millis(now_ms().saturating_sub(RECENT_MS))
 }
@@ -72,6 +72,7 @@ impl Store {
     pub(crate) async fn begin_mailbox(&self, room: RoomNo, mailbox: u64) -> Result<(), StoreError> {
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+            // The columns are `room`, `id`, `position` and `nick_ms`. Nothing is inserted if the room is gone.
             let begin = "INSERT OR REPLACE INTO mailbox SELECT no, ?, 0, ? FROM room WHERE no = ?";
             tx.execute(begin, [mailbox.cast_signed(), now_ms().cast_signed(), room.0])?;
             let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message

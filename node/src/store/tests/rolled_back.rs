@@ -73,50 +73,52 @@ impl RolledBackHistory {
 
 #[tokio::test]
 async fn rolled_back_transaction_is_no_damage() {
-    let left = RolledBackHistory::new().await;
-    let full_disk = &left.rolled_back[..left.rolled_back.len() - FRAME];
-    assert_eq!(state(&over(&left.log, full_disk)), LogState::Sound);
+    let history = RolledBackHistory::new().await;
+    let full_disk = &history.rolled_back[..history.rolled_back.len() - FRAME];
+    assert_eq!(state(&over(&history.log, full_disk)), LogState::Sound);
     // If only the sync failed, the end of the transaction is there. It could be one that was damaged.
-    let failed_sync = over(&left.log, &left.rolled_back);
+    let failed_sync = over(&history.log, &history.rolled_back);
     assert!(matches!(state(&failed_sync), LogState::Doubtful { .. }));
-    let (held, _) = left.held(&failed_sync).await;
+    let (held, _) = history.held(&failed_sync).await;
     assert_eq!(held, [true; 3]);
 
     // The power fails during the last commit, and one of its pages does not reach the disk.
-    let first = last_transaction(&left.log);
-    let frames = (left.log.len() - LOG_HEADER) / FRAME;
-    for below in [full_disk, &left.rolled_back] {
+    let first = last_transaction(&history.log);
+    let frames = (history.log.len() - LOG_HEADER) / FRAME;
+    for below in [full_disk, &history.rolled_back] {
         for page in first..frames {
-            let mut torn = over(&left.log, below);
-            let page = LOG_HEADER + page * FRAME..LOG_HEADER + (page + 1) * FRAME;
-            torn[page.clone()].copy_from_slice(&below[page]);
+            let mut torn = over(&history.log, below);
+            let bytes = LOG_HEADER + page * FRAME..LOG_HEADER + (page + 1) * FRAME;
+            torn[bytes.clone()].copy_from_slice(&below[bytes]);
             assert!(!matches!(state(&torn), LogState::Changed(_)), "{:?}", state(&torn));
         }
     }
-    let mut torn = over(&left.log, full_disk);
+    let mut torn = over(&history.log, full_disk);
     let last = LOG_HEADER + (frames - 1) * FRAME..LOG_HEADER + frames * FRAME;
     torn[last.clone()].copy_from_slice(&full_disk[last]);
-    assert_eq!(left.held(&torn).await, (vec![true, true, false], Vec::new()));
+    assert_eq!(history.held(&torn).await, (vec![true, true, false], Vec::new()));
 }
 
 /// The sync of a short transaction fails as well, and the test of the disk overwrites its first page.
 #[tokio::test]
 async fn two_rolled_back_transactions_are_no_damage() {
-    let left = RolledBackHistory::new().await;
-    let short = go_on(&left.path, &left.log, &[&[message(5, 0, 3_000_000, 0, b"refused")]], "").await;
-    let tested = go_on(&left.path, &left.log, &[], "CREATE TABLE tested (x)").await;
-    let log = over(&over(&tested, &short), &left.rolled_back);
+    let history = RolledBackHistory::new().await;
+    let short = go_on(&history.path, &history.log, &[&[message(5, 0, 3_000_000, 0, b"refused")]], "").await;
+    let tested = go_on(&history.path, &history.log, &[], "CREATE TABLE tested (x)").await;
+    let log = over(&over(&tested, &short), &history.rolled_back);
     assert!(matches!(state(&log), LogState::Doubtful { .. }));
-    let (held, _) = left.held(&log).await;
+    let (held, _) = history.held(&log).await;
     assert_eq!(held, [true; 3]);
 }
 
 #[tokio::test]
 async fn rollback_does_not_hide_later_messages() {
-    let left = RolledBackHistory::new().await;
-    let mut log = over(&left.log, &left.rolled_back);
-    log[LOG_HEADER + 24 + 2500] ^= 1;
-    let (held, told) = left.held(&log).await;
+    let history = RolledBackHistory::new().await;
+    let mut log = over(&history.log, &history.rolled_back);
+    let frame_header = 24;
+    let inside_first_page = LOG_HEADER + frame_header + 2500;
+    log[inside_first_page] ^= 1;
+    let (held, told) = history.held(&log).await;
     assert!(matches!(&told[..], [told] if told.contains("page 1 of its log was changed")), "{told:?}");
     assert_eq!(held, [true; 3]);
 }

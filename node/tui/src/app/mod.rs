@@ -272,8 +272,8 @@ impl App {
             }
             if let Some(room) = self.rooms.get_mut(at) {
                 // The status bar counts the members, so they must not wait for the next tick.
-                let has_other_peers = room.info.as_ref().map_or(0, |known| known.peers) != info.peers;
-                if has_other_peers && self.current.as_ref() == Some(&room.name) {
+                let peer_count_changed = room.info.as_ref().map_or(0, |known| known.peers) != info.peers;
+                if peer_count_changed && self.current.as_ref() == Some(&room.name) {
                     self.effects.push(Effect::Request(IoRequest::Members(room.name.clone())));
                 }
                 room.info = Some(info);

@@ -30,7 +30,8 @@ export function replyForm(chat, thread, replied, signal) {
   /** @param {Event} event */
   const submit = (event) => {
     event.preventDefault();
-    const typed = input.value.trim() && readTyped("reply", thread, input.value.trimEnd());
+    if (!input.value.trim()) return;
+    const typed = readTyped("reply", thread, input.value.trimEnd());
     if (!typed) return;
     input.value = "";
     completion.close();
