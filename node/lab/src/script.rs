@@ -83,7 +83,7 @@ impl Script {
 
         let mut actions = Vec::new();
         for (index, line) in lines.enumerate() {
-            let action = timed(line).map_err(|why| format!("action {}: {why}", index + 1))?;
+            let action = parse_timed_action(line).map_err(|why| format!("action {}: {why}", index + 1))?;
             actions.push(action);
         }
         if !actions.is_sorted_by_key(|(at, _)| *at) {
@@ -101,7 +101,7 @@ pub fn too_long() -> String {
     format!("the run is too long: it may have {MAX_ACTIONS} actions and {MAX_BYTES} bytes")
 }
 
-fn timed(line: &str) -> Result<(u64, LabAction), String> {
+fn parse_timed_action(line: &str) -> Result<(u64, LabAction), String> {
     let (at, action) = line.split_once(' ').unwrap_or_default();
     match at.parse::<u64>() {
         Ok(at) if at <= MAX_MINUTES * 60_000 => Ok((at, LabAction::parse(action)?)),

@@ -120,9 +120,9 @@ fn add<'a>(
     let account = &mut step.account;
     if author == account.me || account.rooms.conversation_with(author).is_none() {
         let name = new_conversation(step.context.keys, author, standing, people)?;
-        let places = if people.rooms_of(author).is_empty() { MAX_REQUESTS_FOR_STRANGERS } else { MAX_REQUESTS };
+        let max_requests = if people.rooms_of(author).is_empty() { MAX_REQUESTS_FOR_STRANGERS } else { MAX_REQUESTS };
         let requests = account.rooms.iter().filter(|entry| entry.standing() == Some(Standing::Request)).count();
-        if standing == Standing::Request && requests >= places {
+        if standing == Standing::Request && requests >= max_requests {
             return Err(PrivateError::TooManyRequests);
         }
         let wanted = wanted_alias(account, author, people);
@@ -155,10 +155,12 @@ fn new_conversation(
     }
 }
 
+/// Returns the contact to whom a nick is bound.
 fn holder<'a>(rooms: &'a Rooms, nick: &RoomName) -> Option<&'a Partner> {
     rooms.called(nick)?.partner.as_ref()
 }
 
+/// Returns who else goes by a nick, except the user and the author's former keys.
 fn namesakes(account: &Account, author: AuthorId, nick: &Alias, people: &People) -> Vec<AuthorId> {
     let mut all = people.called_in_rooms(nick);
     all.extend(holder(&account.rooms, nick).map(|holder| holder.author));
@@ -174,7 +176,7 @@ fn namesakes(account: &Account, author: AuthorId, nick: &Alias, people: &People)
 
 /// Returns the other authors whom the user may mean by a name.
 pub(crate) fn others_called(account: &Account, author: AuthorId, who: &str, people: &People) -> Vec<AuthorId> {
-    Alias::of_nick(bare(who)).map(|nick| namesakes(account, author, &nick, people)).unwrap_or_default()
+    Alias::of_nick(without_prefix(who)).map(|nick| namesakes(account, author, &nick, people)).unwrap_or_default()
 }
 
 /// Whom a name or a key means.
@@ -197,7 +199,7 @@ pub(crate) fn look_up(
     keys: &[AuthorId],
 ) -> Result<FoundPerson, PrivateError> {
     let found = |author| FoundPerson { author, is_notes: false, nick: None, is_claimed: false };
-    let who = bare(who);
+    let who = without_prefix(who);
     let nick = Alias::of_nick(who);
     let alias = nick.as_ref().map(Alias::name).or_else(|| RoomName::direct(who).ok());
     if let Some(alias) = &alias {
@@ -213,7 +215,7 @@ pub(crate) fn look_up(
         let contacts = account.rooms.iter().filter_map(|entry| Some(entry.partner.as_ref()?.author));
         let known = people.authors().chain(contacts).chain(keys.iter().copied()).chain(AuthorId::from_hex(who));
         let digits = who.to_ascii_lowercase();
-        return the_one(who, known.filter(|author| author.to_string().starts_with(&digits)).collect()).map(found);
+        return only_match(who, known.filter(|author| author.to_string().starts_with(&digits)).collect()).map(found);
     }
     let nick = nick.ok_or_else(|| unknown(who))?;
     let colleagues = people.called_in_rooms(&nick);
@@ -222,7 +224,7 @@ pub(crate) fn look_up(
     if called.len() > 1 {
         called.remove(&account.me);
     }
-    Ok(FoundPerson { nick: Some(nick), is_claimed, ..found(the_one(who, called)?) })
+    Ok(FoundPerson { nick: Some(nick), is_claimed, ..found(only_match(who, called)?) })
 }
 
 impl FoundPerson {
@@ -250,7 +252,7 @@ impl FoundPerson {
 /// Moves a name to another key. Only aliases change: history, trust and reading position stay with their keys.
 fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
     let me = step.account.me;
-    let name = Alias::of_nick(bare(nick)).ok_or_else(|| unknown(nick))?;
+    let name = Alias::of_nick(without_prefix(nick)).ok_or_else(|| unknown(nick))?;
     let holder = holder(&step.account.rooms, &name);
     let called = seen.people.called_in_rooms(&name);
     if name.is_notes() || holder.is_some_and(|holder| holder.author == me) {
@@ -291,7 +293,7 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     Ok(())
 }
 
-/// Frees the alias of a conversation, which gets the digits of its key behind it.
+/// Frees the alias of a conversation, by appending the digits of the partner's key to it.
 pub(super) fn displace(rooms: &mut Rooms, alias: &Alias) -> Option<()> {
     let room = rooms.find(alias).filter(|entry| entry.partner.is_some())?.topic();
     let mut entry = rooms.remove(room)?;
@@ -303,16 +305,16 @@ pub(super) fn displace(rooms: &mut Rooms, alias: &Alias) -> Option<()> {
 }
 
 /// Returns a name without what users put before it.
-fn bare(who: &str) -> &str {
+fn without_prefix(who: &str) -> &str {
     let who = who.trim().trim_start_matches('@');
     who.strip_prefix("dm/").unwrap_or(who)
 }
 
 pub(crate) fn unknown(who: &str) -> PrivateError {
-    PrivateError::UnknownPerson(bare(who).chars().take(MAX_SHOWN).collect())
+    PrivateError::UnknownPerson(without_prefix(who).chars().take(MAX_SHOWN).collect())
 }
 
-fn the_one(who: &str, mut authors: BTreeSet<AuthorId>) -> Result<AuthorId, PrivateError> {
+fn only_match(who: &str, mut authors: BTreeSet<AuthorId>) -> Result<AuthorId, PrivateError> {
     if authors.len() > 1 {
         let who = who.chars().take(MAX_SHOWN).collect();
         return Err(PrivateError::Ambiguous { who, authors: authors.into_iter().collect() });

@@ -14,6 +14,7 @@ use distchat_crdt::{AuthorId, KEY_LEN, Key, Timestamp};
 use super::names::Mark;
 use crate::model::kinds::AuthorTip;
 
+/// An encoded tip is an author, a message's key and its sequence number.
 const TIP_LEN: usize = 32 + KEY_LEN + 8;
 const TIPS_PER_MESSAGE: usize = 128;
 /// How many messages a cut has at most. A room with more authors moves without one.
@@ -97,6 +98,7 @@ impl Cut {
         }
     }
 
+    /// Whether the mover had a message, or its author wrote it before following the move.
     pub(crate) fn counts(&self, author: AuthorId, key: Key, seq: u64) -> bool {
         self.has(author, key, seq) || self.followed.get(&author).is_some_and(|followed| key.time < *followed)
     }
@@ -111,7 +113,7 @@ impl Cut {
         key.time > self.time && !self.has(author, key, seq)
     }
 
-    /// No later message counts.
+    /// Returns the time after which no message counts.
     pub(crate) fn end(&self) -> Timestamp {
         let tips = self.tips.values().flatten().map(|tip| tip.key.time);
         tips.chain(self.followed.values().copied()).fold(self.time, Ord::max).min(Timestamp::MAX)

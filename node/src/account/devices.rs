@@ -16,7 +16,7 @@ const MAX_DEVICES: usize = 256;
 const MAX_CLONES: usize = 16;
 const MAX_NAME: usize = 64;
 /// For how long a clone is reported after it was last seen.
-const CLONE_MS: u64 = 7 * DAY_MS;
+const CLONE_REPORTED_MS: u64 = 7 * DAY_MS;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -54,7 +54,7 @@ impl OtherDevice {
     }
 
     fn is_recent(&self, now_ms: u64) -> bool {
-        self.seen_ms.is_some_and(|seen| now_ms.saturating_sub(seen) < CLONE_MS)
+        self.seen_ms.is_some_and(|seen| now_ms.saturating_sub(seen) < CLONE_REPORTED_MS)
     }
 }
 
@@ -62,7 +62,7 @@ impl OtherDevice {
 pub(crate) enum DeviceInput {
     /// This profile needs an [identity](Devices::identity).
     Identify,
-    /// The same, to link another device.
+    /// This profile needs an identity and a group, to link another device.
     Grant,
     /// A peer with the user's key is here.
     Met(Identity),
@@ -154,6 +154,7 @@ impl Devices {
         all
     }
 
+    /// Lists a peer that has the user's key, either as a device or as a clone.
     fn meet(&mut self, Identity { id, group, name, was }: &Identity, now_ms: u64) {
         // A copy of this profile has its group, but must be accepted here, too.
         let is_related = match was {
@@ -178,6 +179,7 @@ impl Devices {
         };
     }
 
+    /// Makes a device of a clone. If the clone has this profile's id, this profile takes `new_id`.
     fn accept(&mut self, id: DeviceId, new_id: DeviceId) {
         let Some(clone) = self.clones.remove(&id) else { return };
         if self.id == Some(id) {

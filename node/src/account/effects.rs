@@ -33,8 +33,8 @@ pub(crate) struct Renamed {
     pub(crate) is_taken_over: bool,
 }
 
-/// Returns the effects of a change. `opens` is false if the command opens its room itself, to return it or the error.
-pub(super) fn between(before: &Account, after: &Account, opens: bool, now_ms: u64) -> Vec<Effect> {
+/// Returns the effects of a change. `opens_rooms` is false if the command opens its room itself, to return it or the error.
+pub(super) fn between(before: &Account, after: &Account, opens_rooms: bool, now_ms: u64) -> Vec<Effect> {
     let mut renamed = Vec::new();
     let mut effects = Vec::new();
     for new in affected_rooms(before, after) {
@@ -53,7 +53,7 @@ pub(super) fn between(before: &Account, after: &Account, opens: bool, now_ms: u6
 
         // No command opens a room that the user has skipped on the way to its successor.
         let is_skipped = old.is_none() && new.departure().is_some();
-        if !opens && !is_skipped {
+        if !opens_rooms && !is_skipped {
             continue;
         }
         if old.is_none()

@@ -16,7 +16,7 @@ use crate::model::{
     home::NetworkId,
 };
 
-/// How many of each are remembered. Beyond that, the oldest is forgotten.
+/// How many authors, networks and addresses are remembered. Beyond that, the oldest is forgotten.
 const MAX_AUTHORS: usize = 1024;
 const MAX_NETWORKS: usize = 64;
 const MAX_ADDRESSES: usize = 256;
@@ -108,7 +108,7 @@ impl PublicRoom {
     }
 }
 
-/// Returns whether the item is new.
+/// Appends an item if it is new, and drops the oldest beyond `at_most`. Returns whether it was new.
 fn remember<T: PartialEq>(list: &mut Vec<T>, item: T, at_most: usize) -> bool {
     let is_new = !list.contains(&item);
     if is_new {

@@ -22,7 +22,7 @@ use crate::model::{
     private::{Standing, Trust},
 };
 
-/// How many of those who are left out the text for older releases names.
+/// How many removed members the farewell text lists by name.
 const MAX_NAMED: usize = 20;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -217,7 +217,7 @@ pub(super) fn finish(account: &mut Account, tokens: &[PostToken]) {
     }
 }
 
-/// The entry of a blocked or verified contact stays, because the decision outlasts the messages.
+/// Forgets an erased room. A blocked or verified contact stays, because that decision outlasts the messages.
 fn forget(account: &mut Account, room: Topic) {
     let contact = account.rooms.get(room).and_then(RoomEntry::contact);
     if contact.is_some_and(|contact| contact.standing == Standing::Blocked || contact.trust != Trust::Unverified) {

@@ -1,4 +1,4 @@
-//! The invitations that wait for the user, and what the room of each is to those that they have.
+//! The invitations that wait for the user, and how their rooms relate to the user's rooms.
 
 use distchat_crdt::{AuthorId, Key, Topic, private, relay::RelayAddress};
 
@@ -86,7 +86,7 @@ pub(crate) struct Pending<'a> {
     pub(crate) relay: Option<RelayAddress>,
 }
 
-/// The oldest comes first. Those to rooms that their members have moved on from are left out.
+/// Returns the pending invitations, the oldest first, except those to rooms whose members have moved on.
 pub(crate) fn pending<'a>(account: &'a Account, seen: &'a Observed) -> Vec<Pending<'a>> {
     let received = seen
         .invitations
@@ -201,7 +201,7 @@ pub(super) fn note_before_leaving(entry: &mut RoomEntry, seen: &Observed) {
     entry.invited_before = entry.partner.is_none().then(|| before.collect());
 }
 
-/// Does the same for the rooms that were left on another device, or with an older release.
+/// Calls [`note_before_leaving`] for the rooms that were left on another device, or with an older release.
 pub(super) fn note_left_rooms(rooms: &mut Rooms, seen: &Observed) {
     for entry in rooms.iter_mut() {
         if entry.membership == Membership::Left && entry.invited_before.is_none() {

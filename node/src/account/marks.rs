@@ -47,7 +47,7 @@ impl From<StateError> for RoomError {
 /// Checks a change and applies it. Returns whether it made a difference.
 pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64) -> Result<bool, StateError> {
     let state = &mut stored.state;
-    let entries = match change {
+    let used_entries = match change {
         StateChange::Nick(nick) => {
             let nick = check_nick(nick)?;
             stored.configured_nick.take_if(|configured| configured != nick);
@@ -65,7 +65,7 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
     if change.room().is_some_and(RoomName::is_secret) {
         return Err(StateError::SecretName);
     }
-    if entries >= MAX_ENTRIES {
+    if used_entries >= MAX_ENTRIES {
         return Err(StateError::Full);
     }
     let mut has_changed = state.apply(change);
@@ -82,7 +82,7 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
     Ok(has_changed)
 }
 
-/// Returns how what is kept under aliases follows their rooms. A successor keeps the marks of its alias, and the earlier room must
+/// Returns the changes that carry marks over to new aliases. A successor keeps the marks of its alias, and the earlier room must
 /// not show who is muted either.
 pub(crate) fn after_renaming(state: &ProfileState, renamed: &[Renamed]) -> Vec<StateChange> {
     let conversations = renamed.iter().filter(|room| room.from.is_conversation());
@@ -114,7 +114,7 @@ pub(crate) fn inherited(mut state: ProfileState, nick: Option<String>) -> Profil
 }
 
 /// Whether the user has read a line that was written after they marked its room as unread. A device of 0.5 leaves the mark there.
-fn is_read_on(field: &Field, ledger: &Ledger) -> bool {
+fn has_read_past_unread_mark(field: &Field, ledger: &Ledger) -> bool {
     let (Field::Read(room) | Field::Unread(room)) = field else { return false };
     let Some(Value::Key(read)) = ledger.get(&Field::Read(room.clone())) else { return false };
     let mark = Field::Unread(room.clone());
@@ -217,7 +217,7 @@ impl Follower for Following<'_> {
 
     fn follow(&mut self, wanted: &FieldChanges<'_>, ledger: &Ledger) {
         for (field, value) in wanted {
-            let is_mark_outdated = is_read_on(field, ledger);
+            let is_mark_outdated = has_read_past_unread_mark(field, ledger);
             let value = if is_mark_outdated && !field.is_position() { None } else { *value };
             let Some(change) = self.change(field, value) else { continue };
 

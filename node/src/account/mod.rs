@@ -189,7 +189,7 @@ impl Account {
     }
 
     pub(crate) fn handle(&self, input: AccountInput, context: Context<'_>) -> Result<AccountChange, PrivateError> {
-        let opens = matches!(
+        let opens_rooms = matches!(
             input,
             AccountInput::Join(_)
                 | AccountInput::Agree(..)
@@ -201,7 +201,7 @@ impl Account {
         let mut step = Step { account: self.clone(), context, room: None, warnings: Vec::new() };
         step.apply(input)?;
         intents::withdraw_invitations(self, &mut step.account);
-        let mut effects = effects::between(self, &step.account, opens, step.context.now_ms);
+        let mut effects = effects::between(self, &step.account, opens_rooms, step.context.now_ms);
         effects.append(&mut step.warnings);
         Ok(AccountChange { account: step.account, room: step.room, effects })
     }

@@ -49,17 +49,20 @@ pub(crate) fn open(account: &Account, seen: &Observed) -> Vec<(Mark, Move)> {
 
 /// Returns the open moves of one room, the oldest first.
 pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], room: &RoomEntry) -> Vec<(Mark, Move)> {
-    let before: Vec<_> =
+    let earlier_moves: Vec<_> =
         account.rooms.predecessors(&room.name).flat_map(|predecessor| seen.moves_in(predecessor.topic())).collect();
     let is_for_room =
         |invitation: &&Pending<'_>| invitation.relation.and_then(Relation::replaced) == Some(room.topic());
     let pending: Vec<_> = pending.iter().filter(is_for_room).collect();
     // The move by which the user has come to this room.
-    let followed =
-        before.iter().copied().filter(|moved| moved.content.successor == room.name.mark).min_by_key(|moved| moved.key);
+    let followed = earlier_moves
+        .iter()
+        .copied()
+        .filter(|moved| moved.content.successor == room.name.mark)
+        .min_by_key(|moved| moved.key);
 
     let mut moves = Vec::new();
-    for claim in open_claims(account, seen, room, &before, &pending) {
+    for claim in open_claims(account, seen, room, &earlier_moves, &pending) {
         let successor = claim.moved.successor;
         let invitation = pending.iter().copied().find(|invitation| invitation.content.room.mark == successor);
         moves.push((successor, describe(&claim, seen, room, invitation, followed)));
@@ -67,15 +70,15 @@ pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], ro
     moves
 }
 
-/// `before` are the moves in the room's predecessors, and `pending` the invitations that would replace the room.
+/// `earlier_moves` are the moves in the room's predecessors, and `pending` the invitations that would replace the room.
 fn open_claims(
     account: &Account,
     seen: &Observed,
     room: &RoomEntry,
-    before: &[&ObservedMessage<Moved>],
+    earlier_moves: &[&ObservedMessage<Moved>],
     pending: &[&Pending<'_>],
 ) -> Vec<MoveClaim> {
-    let mut claims = posted_claims(account, seen, room, before);
+    let mut claims = posted_claims(account, seen, room, earlier_moves);
     for removal in bypassed_removals(account, seen, room) {
         if claims.iter().all(|claim| claim.moved.successor != removal.content.successor) {
             let is_rival = true;
@@ -135,11 +138,11 @@ fn posted_claims(
     account: &Account,
     seen: &Observed,
     room: &RoomEntry,
-    before: &[&ObservedMessage<Moved>],
+    earlier_moves: &[&ObservedMessage<Moved>],
 ) -> Vec<MoveClaim> {
     let mut claims = Vec::new();
-    for moved in seen.moves_in(room.topic()).chain(before.iter().copied()) {
-        let is_rival = before.iter().any(|other| other.content.successor == moved.content.successor);
+    for moved in seen.moves_in(room.topic()).chain(earlier_moves.iter().copied()) {
+        let is_rival = earlier_moves.iter().any(|other| other.content.successor == moved.content.successor);
         if is_open(account, seen, room, moved, is_rival) {
             claims.push(MoveClaim::posted(moved, is_rival));
         }
@@ -196,6 +199,7 @@ fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &RoomEntry
     earlier.iter().flat_map(|entry| seen.moves_in(entry.topic())).filter(is_unsettled).filter(removes_member).collect()
 }
 
+/// Derives a move from an invitation: whoever is in the replaced room and not invited is left out.
 fn implied_claim(account: &Account, seen: &Observed, invitation: &Pending<'_>) -> MoveClaim {
     let Pending { key, from, content, replaces, relation, .. } = *invitation;
     let mut left_out: Vec<AuthorId> = Vec::new();

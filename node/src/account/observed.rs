@@ -53,7 +53,8 @@ impl People {
         self.sightings.iter().filter(|(_, all)| all.iter().any(&matches)).map(|(author, _)| *author).collect()
     }
 
-    /// Leaves out conversations, which any stranger can begin under any name. So do the other methods that say "room".
+    /// Returns an author's rooms. Like the `_in_rooms` methods, this leaves out conversations, which any stranger
+    /// can begin under any name.
     pub(super) fn rooms_of(&self, author: AuthorId) -> BTreeSet<Topic> {
         self.of(author).filter(|sighting| !sighting.in_conversation).map(|sighting| sighting.room).collect()
     }
@@ -116,7 +117,7 @@ pub(crate) struct Invite {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Observed {
     pub(crate) people: People,
-    /// Sent and received ones.
+    /// The sent and received invitations to private rooms.
     pub(super) invitations: Vec<ObservedMessage<Invite>>,
     pub(super) team_invitations: Vec<ObservedMessage<distchat_crdt::team::Invitation>>,
     pub(super) moves: Vec<ObservedMessage<Moved>>,

@@ -14,7 +14,7 @@ use crate::model::private::{Standing, Succession};
 
 /// For how long a move is news: its room stays in the user's list, and those who stay behind can come to hear of it.
 const RECENT_MS: u64 = 30 * DAY_MS;
-/// How many of those are told. Anybody who has the room's name can come with any number of keys.
+/// How many authors who stay behind are told of a move. Anybody who has the room's name can come with any number of keys.
 const MAX_TOLD: usize = 1024;
 /// How many rooms with a relay get an envelope.
 const MAX_CARRIERS: usize = 8;
@@ -146,7 +146,8 @@ fn common_rooms(account: &Account, people: &People, to: AuthorId) -> BTreeSet<To
 /// The rooms that can carry an envelope, by their full names.
 #[derive(Debug, Default)]
 pub(crate) struct Carriers {
-    /// All of these get it, since the addressee may have left any one. They are known to have been in the first.
+    /// The rooms with a relay. All get the envelope, since the addressee may have left any one of them.
+    /// The addressee is known to have been in the first.
     pub(crate) relayed: Vec<RoomName>,
     pub(crate) others: Vec<RoomName>,
 }

@@ -20,7 +20,7 @@ use crate::model::private::{
 };
 
 /// For how long a former relay that does not answer is tried.
-const FORMER_MS: u64 = DAY_MS;
+const FORMER_RELAY_RETRY_MS: u64 = DAY_MS;
 
 #[derive(Clone, Debug)]
 pub(crate) enum RelayInput {
@@ -69,6 +69,7 @@ pub(crate) fn proposed(room: &RoomEntry, key: Key, seen: &Observed) -> Result<Op
     }
 }
 
+/// Whether choosing this relay, or none, calls for a new proposal to the members.
 fn is_news(room: &RoomEntry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
     match seen.proposal(&room.name) {
         Some(newest) => newest.content.relay != *relay,
@@ -102,8 +103,9 @@ fn choose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, an
     }
     let now_ms = step.context.now_ms;
     step.edit(room.topic(), |RoomEntry { via, .. }| {
-        via.former
-            .retain(|(former, at_ms)| Some(host(former)) != relay.as_ref().map(host) && now_ms < at_ms + FORMER_MS);
+        via.former.retain(|(former, at_ms)| {
+            Some(host(former)) != relay.as_ref().map(host) && now_ms < at_ms + FORMER_RELAY_RETRY_MS
+        });
         via.former.truncate(MAX_RELAYS);
         via.relay = relay;
         via.answered = answered;
@@ -194,7 +196,7 @@ pub(crate) fn former(account: &Account, now_ms: u64) -> Vec<(&RoomEntry, &RelayA
     let mut all = Vec::new();
     for entry in account.rooms.current().filter(is_posted) {
         for (relay, left_ms) in &entry.via.former {
-            if now_ms < left_ms + FORMER_MS {
+            if now_ms < left_ms + FORMER_RELAY_RETRY_MS {
                 all.push((entry, relay));
             }
         }

@@ -50,7 +50,7 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         step.account.rooms.remove(room.topic);
     }
     let is_new = step.account.rooms.get(room.topic).is_none();
-    for between in skipped(&step.account, room, seen).iter().rev() {
+    for between in skipped_rooms(&step.account, room, seen).iter().rev() {
         adopt(step, between, seen);
     }
     adopt(step, room, seen);
@@ -61,17 +61,17 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
 }
 
 /// Returns the rooms between a successor and the user's room, the latest first. They have messages, and the cuts.
-fn skipped(account: &Account, room: &SecretName, seen: &Observed) -> Vec<SecretName> {
+fn skipped_rooms(account: &Account, room: &SecretName, seen: &Observed) -> Vec<SecretName> {
     let mut pending = invitations::pending(account, seen);
     pending.retain(|invitation| matches!(invitation.relation, Some(Relation::Successor(_))));
-    let before = |room: &SecretName| {
+    let predecessor_of = |room: &SecretName| {
         let mark = pending
             .iter()
             .filter(|invitation| invitation.content.room == *room)
             .find_map(|invitation| invitation.content.replaces)?;
         pending.iter().map(|invitation| &invitation.content.room).find(|room| room.mark == mark).cloned()
     };
-    std::iter::successors(before(room), before).take(pending.len()).collect()
+    std::iter::successors(predecessor_of(room), predecessor_of).take(pending.len()).collect()
 }
 
 /// Gives a private room an alias, unless it has one.
@@ -85,7 +85,7 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         return;
     }
 
-    let replaces = replaced_by(&step.account, room, seen);
+    let replaces = predecessor_mark(&step.account, room, seen);
     let now_ms = step.context.now_ms;
     let rooms = &mut step.account.rooms;
     match Relation::of(rooms, room, replaces) {
@@ -111,14 +111,14 @@ pub(crate) fn alias_for(account: &Account, room: &SecretName, seen: &Observed) -
     if let Some(known) = account.rooms.get(room.topic) {
         return Some(known.alias.name());
     }
-    let relation = Relation::of(&account.rooms, room, replaced_by(account, room, seen))?;
+    let relation = Relation::of(&account.rooms, room, predecessor_mark(account, room, seen))?;
     let replaced_topic = relation.replaced()?;
     let replaced = account.rooms.get(replaced_topic)?;
     Some(replaced.alias.name())
 }
 
 /// Returns the room that this one continues, as a sent invitation or that room says.
-fn replaced_by(account: &Account, room: &SecretName, seen: &Observed) -> Option<Mark> {
+fn predecessor_mark(account: &Account, room: &SecretName, seen: &Observed) -> Option<Mark> {
     let pending = invitations::pending(account, seen);
     let mut to_room = pending.iter().filter(|invitation| invitation.content.room == *room);
     if let Some(mark) = to_room.find_map(|invitation| invitation.replaces) {
@@ -263,7 +263,7 @@ pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, seen: &Obse
     open_conversation(step, to, seen)?;
     let account = &step.account;
     let entry = account.rooms.get(room).ok_or(PrivateError::NoInvitation)?;
-    // Older releases recognise a successor only by this.
+    // Older releases recognise a successor only by its predecessor's mark.
     let private = account.rooms.predecessors(&entry.name).next().map(|old| old.name.mark);
     let public = entry.continues.as_ref().map(|(public, _)| private::Invitation::mark(public));
     let mut invited = Vec::new();

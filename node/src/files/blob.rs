@@ -28,7 +28,7 @@ use crate::model::file::FileError;
 const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
 const _: () = assert!(BLOCK_SIZE.bytes() as u64 == BLOCK);
 /// How much is read at once when a whole blob is read.
-const STEP: u64 = 64 * BLOCK;
+const SCAN_STEP_BYTES: u64 = 64 * BLOCK;
 /// How many bytes are reserved for the hashes of an encoded range.
 const PROOF_CAPACITY: usize = 8192;
 
@@ -143,7 +143,7 @@ impl Blob {
         let mut held = ByteRanges::empty();
         let mut at = 0;
         while at < self.content.size {
-            let range = at..self.content.size.min(at + STEP);
+            let range = at..self.content.size.min(at + SCAN_STEP_BYTES);
             let damaged = match self.encode_to(&self.medium, &range, io::sink()) {
                 Ok(()) => range.end..range.end,
                 Err(damaged) => damaged,

@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The quota of a profile in memory, and the limit of each file that it shares.
-const IN_MEMORY: u64 = 256_000_000;
+const MAX_BYTES_IN_MEMORY: u64 = 256_000_000;
 /// The folder of uploads that are not finished.
 const UPLOADS: &str = "uploads";
 
@@ -54,7 +54,7 @@ impl Catalog {
             }
         }
 
-        let quota = if folder.is_some() { quota } else { quota.min(IN_MEMORY) };
+        let quota = if folder.is_some() { quota } else { quota.min(MAX_BYTES_IN_MEMORY) };
         let catalog = Self { folder, quota, copies: copies.into(), changing: Mutex::default() };
         (catalog, warning)
     }
@@ -76,7 +76,7 @@ impl Catalog {
     }
 
     pub(super) fn max_upload(&self) -> u64 {
-        if self.folder.is_some() { MAX_FILE } else { IN_MEMORY }
+        if self.folder.is_some() { MAX_FILE } else { MAX_BYTES_IN_MEMORY }
     }
 
     pub(super) fn check_quota(&self, size: u64) -> Result<(), FileError> {
@@ -106,7 +106,7 @@ impl Catalog {
         copy.allocate()
     }
 
-    /// Evicts nothing unless that makes enough space.
+    /// Evicts copies ranked below `rank_ms` until `size` more bytes fit. Evicts none if they would still not fit.
     fn evict(&self, size: u64, rank_ms: u64) -> Result<(), FileError> {
         let all: Vec<Arc<FileCopy>> = lock(&self.copies).values().cloned().collect();
         let mut fetched: Vec<(CopyState, CopyId)> = all.iter().map(|copy| (copy.state(), copy.id)).collect();
@@ -125,22 +125,22 @@ impl Catalog {
         }
 
         for id in &evicted {
-            self.remove_now(id)?;
+            self.remove_while_locked(id)?;
         }
         Ok(())
     }
 
-    /// Blocks.
+    /// Removes a copy and its blob. Blocks.
     pub(super) fn remove(&self, id: &CopyId) -> Result<(), FileError> {
         let _changing = lock(&self.changing);
-        self.remove_now(id)
+        self.remove_while_locked(id)
     }
 
     /// Removes the copies of a room, and their folder. Blocks.
     pub(super) fn remove_room(&self, topic: Topic) -> Result<(), FileError> {
         let _changing = lock(&self.changing);
         for copy in &self.in_room(topic, None) {
-            self.remove_now(&copy.id)?;
+            self.remove_while_locked(&copy.id)?;
         }
         let Some(folder) = &self.folder else { return Ok(()) };
         match fs::remove_dir_all(folder.join(topic.to_string())) {
@@ -151,7 +151,7 @@ impl Catalog {
     }
 
     /// The caller holds the lock `changing`.
-    fn remove_now(&self, id: &CopyId) -> Result<(), FileError> {
+    fn remove_while_locked(&self, id: &CopyId) -> Result<(), FileError> {
         let copy = lock(&self.copies).remove(id);
         if let Some(copy) = copy {
             copy.remove()?;
@@ -173,7 +173,7 @@ impl Catalog {
         let role = if before == Some(CopyRole::Own) { CopyRole::Own } else { role };
         let is_new = before != Some(role);
         if is_new {
-            self.remove_now(&id)?;
+            self.remove_while_locked(&id)?;
         }
         if is_new && role != CopyRole::Own {
             self.evict(id.content.size, now_ms())?;

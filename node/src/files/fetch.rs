@@ -33,11 +33,11 @@ const TICK: Duration = Duration::from_millis(100);
 /// How long an attempt waits for peers that are fetching, too.
 const LINGER: Duration = Duration::from_secs(2);
 /// Over how long the rate is averaged.
-const RATE_OVER: Duration = Duration::from_secs(2);
+const RATE_WINDOW: Duration = Duration::from_secs(2);
 /// After how many bytes the copy is synced. One long sync at the end would hold up the writing of messages.
 const SYNC_EVERY: u64 = 16 << 20;
 /// How many bytes all fetches together may have under way.
-const MEMORY: usize = 24 << 20;
+const MAX_BYTES_IN_FLIGHT: usize = 24 << 20;
 
 /// How an attempt has ended.
 #[derive(Debug)]
@@ -59,7 +59,7 @@ pub(super) struct FetchLimits {
 
 impl Default for FetchLimits {
     fn default() -> Self {
-        Self { memory: Semaphore::new(MEMORY), streams: Mutex::default() }
+        Self { memory: Semaphore::new(MAX_BYTES_IN_FLIGHT), streams: Mutex::default() }
     }
 }
 
@@ -99,10 +99,10 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
     };
     let mut plan = FetchPlan::new(id.content, &held, rand::random());
 
-    let mut open = FuturesUnordered::new();
+    let mut exchanges = FuturesUnordered::new();
     let mut syncing = FuturesUnordered::new();
     let mut copy: Option<Arc<FileCopy>> = None;
-    let mut synced = plan.done();
+    let mut synced_bytes = plan.done();
     let mut last_supply = Instant::now();
     let mut meter = RateMeter { at: last_supply, done: plan.done(), rate: None };
     let mut ticks = ticker(TICK);
@@ -120,14 +120,14 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
                 }
             }
             Some(result) = syncing.next() => result?,
-            Some(Exchange { peer, range, answer }) = open.next() => {
+            Some(Exchange { peer, range, answer }) = exchanges.next() => {
                 plan.answered(Instant::now(), &peer, &range, answer?);
             }
         }
 
         let now = Instant::now();
         for peer in plan.questions(now) {
-            open.push(exchange(service, id, None, peer, 0..0));
+            exchanges.push(exchange(service, id, None, peer, 0..0));
         }
         if !plan.has_supply() {
             let is_worth_waiting = plan.has_fetching_peers() && now <= last_supply + LINGER;
@@ -144,12 +144,12 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
             None => copy.insert(service.blocking(move |service| allocate(service, id, rank_ms)).await?),
         };
         for (peer, range) in plan.requests(Instant::now(), meter.rate()) {
-            open.push(exchange(service, id, Some(copy.clone()), peer, range));
+            exchanges.push(exchange(service, id, Some(copy.clone()), peer, range));
         }
-        if syncing.is_empty() && plan.done() - synced > SYNC_EVERY {
+        if syncing.is_empty() && plan.done() - synced_bytes > SYNC_EVERY {
             let copy = copy.clone();
             syncing.push(service.blocking(move |_| copy.sync()));
-            synced = plan.done();
+            synced_bytes = plan.done();
         }
     }
 
@@ -243,10 +243,10 @@ impl RateMeter {
     fn record(&mut self, now: Instant, done: u64) {
         let passed = now - self.at;
         let has_progressed = done > self.done && !passed.is_zero();
-        let has_stalled = passed > 2 * RATE_OVER;
+        let has_stalled = passed > 2 * RATE_WINDOW;
         if has_progressed || has_stalled {
             let sample = (done - self.done) as f64 / passed.as_secs_f64();
-            let weight = passed.div_duration_f64(RATE_OVER).min(1.);
+            let weight = passed.div_duration_f64(RATE_WINDOW).min(1.);
             let rate = match self.rate {
                 Some(rate) => rate + (sample - rate) * weight,
                 None => sample,

@@ -114,7 +114,7 @@ impl Files {
         if !self.room.is_accepted().await? {
             return Err(FileError::NotAccepted);
         }
-        let existing = self.id(&file);
+        let existing = self.copy_id(&file);
         let is_in_other_part = slot.as_ref().is_none_or(|slot| slot.id.topic() != existing.topic);
         if file.size == 0 {
             return Ok(());
@@ -138,7 +138,7 @@ impl Files {
     /// As for [`Files::fetch`], and if the fetch fails or is cancelled.
     pub async fn fetched(&self, key: Key) -> Result<(), FileError> {
         self.fetch(key).await?;
-        let id = self.id(&self.file(key).await?);
+        let id = self.copy_id(&self.file(key).await?);
         while lock(&self.service.wants).state(&id).is_some() && !self.room.slot().stop.is_cancelled() {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -151,7 +151,7 @@ impl Files {
     /// # Errors
     /// If there is no such file, or its part cannot be removed.
     pub async fn cancel(&self, key: Key) -> Result<bool, FileError> {
-        let id = self.id(&self.file(key).await?);
+        let id = self.copy_id(&self.file(key).await?);
         let was_wanted = lock(&self.service.wants).state(&id).is_some();
         self.service.end(&id, Err(FileError::Cancelled));
         if self.service.catalog.get(&id).is_some_and(|copy| !copy.state().role.is_finished()) {
@@ -165,7 +165,7 @@ impl Files {
     /// # Errors
     /// If there is no such file, or these bytes are not here or damaged.
     pub async fn read(&self, key: Key, offset: u64) -> Result<Vec<u8>, FileError> {
-        let id = self.id(&self.file(key).await?);
+        let id = self.copy_id(&self.file(key).await?);
         let Some(range) = blocks_at(offset, id.content.size) else { return Ok(Vec::new()) };
         let start = range.start;
         let copy = self.service.catalog.get(&id).ok_or(FileError::NotHeld)?;
@@ -179,7 +179,7 @@ impl Files {
     /// # Errors
     /// If there is no such file.
     pub async fn on_disk(&self, key: Key) -> Result<Option<CopyOnDisk>, FileError> {
-        let id = self.id(&self.file(key).await?);
+        let id = self.copy_id(&self.file(key).await?);
         let Some(copy) = self.service.catalog.get(&id) else { return Ok(None) };
         let held = ranges::list(&copy.held()).collect();
         self.service.blocking(move |_| Ok(copy.path().map(|path| CopyOnDisk { path, held }))).await
@@ -210,7 +210,7 @@ impl Files {
         Ok(holders.into_iter().collect())
     }
 
-    fn id(&self, file: &SharedFile) -> CopyId {
+    fn copy_id(&self, file: &SharedFile) -> CopyId {
         self.service.copy_id(self.room.slot(), file.content())
     }
 

@@ -12,10 +12,10 @@ use bao_tree::io::sync::{ReadAt, WriteAt};
 
 use crate::model::file::FileError;
 
-/// How many bytes of a hash tree are read or written at once. Its nodes have only 64.
+/// How many bytes of a hash tree are read or written at once. A single node of the tree has only 64 bytes.
 const PAGE: usize = 4096;
 /// How much of the disk is left for the history.
-const RESERVE: u64 = 32 << 20;
+const RESERVED_DISK_BYTES: u64 = 32 << 20;
 
 /// Where the bytes of a blob are.
 #[derive(Clone, Debug)]
@@ -67,7 +67,7 @@ impl Medium {
             }
             _ => None::<u64>,
         };
-        if free.is_some_and(|free| free < bytes + RESERVE) { Err(FileError::DiskFull) } else { Ok(()) }
+        if free.is_some_and(|free| free < bytes + RESERVED_DISK_BYTES) { Err(FileError::DiskFull) } else { Ok(()) }
     }
 }
 

@@ -57,7 +57,7 @@ pub const AUTO_FETCH: u64 = 5 << 20;
 pub(crate) struct FileSettings {
     /// How many bytes fetched copies may take.
     pub(crate) quota: u64,
-    /// The size up to which files are fetched unasked. The greatest value also includes a room's old files.
+    /// The size up to which files are fetched unasked. `u64::MAX` also includes a room's old files.
     pub(crate) fetch_up_to: u64,
 }
 
@@ -78,7 +78,7 @@ pub(crate) struct FileService {
     wanted: Notify,
     limits: FetchLimits,
     requests: tokio::sync::Mutex<mpsc::Receiver<FileRequest>>,
-    /// Held while an own copy has no message yet, so that it is not taken for that of a deleted file.
+    /// Locked between adding an upload and posting its message, so that the copy is not removed as a deleted file.
     posting: tokio::sync::Mutex<()>,
     tasks: TaskTracker,
     stop: CancellationToken,

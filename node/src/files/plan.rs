@@ -22,9 +22,9 @@ use crate::model::file::FileError;
 /// With this many useful holders, no further peers are asked.
 const ENOUGH_HOLDERS: usize = 12;
 /// How many fast holders are used at a time. More would only share the same link.
-const FAST_HOLDERS: usize = 3;
+const MAX_FAST_HOLDERS: usize = 3;
 /// How many peers that are not known to hold anything are asked at a time.
-const SEARCHING: usize = 6;
+const MAX_SEARCHES: usize = 6;
 /// The pause before a peer is asked again what it holds. It doubles while the answer stays the same.
 const PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
@@ -123,7 +123,7 @@ impl FetchPlan {
     pub(super) fn questions(&mut self, now: Instant) -> Vec<PeerId> {
         let holders = self.suppliers.values().filter(|supplier| supplier.supplies(&self.missing)).count();
         let searching = self.suppliers.values().filter(|supplier| supplier.is_being_searched(now)).count();
-        let mut searches_left = if holders < ENOUGH_HOLDERS { SEARCHING.saturating_sub(searching) } else { 0 };
+        let mut searches_left = if holders < ENOUGH_HOLDERS { MAX_SEARCHES.saturating_sub(searching) } else { 0 };
 
         let whole = 0..self.content.size;
         let mut asked = Vec::new();
@@ -160,7 +160,7 @@ impl FetchPlan {
             if supplier.is_fast_and_in_use(now) {
                 fast_in_use -= 1;
             }
-            let may_use = fast_in_use < FAST_HOLDERS || !supplier.window.is_fast();
+            let may_use = fast_in_use < MAX_FAST_HOLDERS || !supplier.window.is_fast();
             if may_use {
                 while let Some(range) = supplier.choose(&free, &common, rate, &mut self.random) {
                     free -= ByteRanges::from(range.clone());

@@ -18,11 +18,11 @@ use crate::{
 };
 
 /// How many of a room's newest files are fetched unasked, unless all are kept.
-const NEWEST: usize = 200;
+const NEWEST_FILES: usize = 200;
 /// The pause between two rounds, in which the changes of a busy room gather.
 const PAUSE: Duration = Duration::from_millis(50);
 /// After how long a room is looked at again if that has failed.
-const RETRY: Duration = Duration::from_secs(30);
+const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(service: Arc<FileService>) {
     let changed = &service.shared.changed_files;
@@ -30,7 +30,7 @@ pub(super) async fn run(service: Arc<FileService>) {
     loop {
         let rooms = tokio::select! {
             rooms = changed.take() => rooms,
-            () = tokio::time::sleep(RETRY), if !failed.is_empty() => {
+            () = tokio::time::sleep(RETRY_DELAY), if !failed.is_empty() => {
                 failed.iter().map(|topic| (*topic, FileChange::Any)).collect()
             }
         };
@@ -112,7 +112,7 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
 async fn fetch_unasked(service: &Arc<FileService>, slot: &Arc<Slot>) -> Result<(), FileError> {
     let mut before = None;
     loop {
-        let page = service.stored(slot, Selection::Before(before, NEWEST)).await?;
+        let page = service.stored(slot, Selection::Before(before, NEWEST_FILES)).await?;
         let Some(last) = page.last() else { return Ok(()) };
         before = Some(last.file.key);
         for StoredFile { file, .. } in page.into_iter().filter(|stored| !stored.is_deleted) {

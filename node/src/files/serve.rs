@@ -10,13 +10,13 @@ use super::{FileService, blob::Blob, copy::CopyId, ranges};
 use crate::net::{FileReply, FileRequest};
 
 /// How many bytes of content may be on their way to all peers together.
-const MEMORY: usize = 24 << 20;
+const MAX_BYTES_IN_FLIGHT: usize = 24 << 20;
 /// How many ranges are read from the disk at a time.
-const READS: usize = 4;
+const MAX_CONCURRENT_READS: usize = 4;
 
 pub(super) async fn run(service: Arc<FileService>) {
-    let memory = Arc::new(Semaphore::new(MEMORY));
-    let reads = Semaphore::new(READS);
+    let memory = Arc::new(Semaphore::new(MAX_BYTES_IN_FLIGHT));
+    let reads = Semaphore::new(MAX_CONCURRENT_READS);
     let mut requests = service.requests.lock().await;
     // The network limits how many requests are open.
     let mut open = FuturesUnordered::new();

@@ -23,12 +23,12 @@ use crate::{
 /// How many fetches may be unfinished. Automatic ones leave a tenth to the user.
 const MAX_WANTS: usize = 10_000;
 /// How many attempts run at a time in each [`Lane`].
-const RUNNING: usize = 4;
+const MAX_RUNNING_PER_LANE: usize = 4;
 /// The pause after an attempt without a holder. It doubles each time, and a new peer ends it.
-const PAUSE: Duration = Duration::from_millis(500);
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// After this many attempts in a row that found only faulty holders, the fetch fails.
-const MAX_FAULTY: u32 = 4;
+const MAX_FAULTY_ATTEMPTS: u32 = 4;
 
 /// What an attempt works on.
 #[derive(Clone)]
@@ -143,8 +143,10 @@ impl Wants {
         }
         self.ended.remove(&job.id);
         let state = FileState::Queued;
-        self.wants
-            .insert(job.id, Want { job, is_requested, state, is_running: false, due: now, pause: PAUSE, faulty: 0 });
+        self.wants.insert(
+            job.id,
+            Want { job, is_requested, state, is_running: false, due: now, pause: FIRST_PAUSE, faulty: 0 },
+        );
         Ok(())
     }
 
@@ -184,7 +186,7 @@ impl Wants {
         let mut jobs = Vec::new();
         for want in due {
             let in_lane = running.entry(want.lane()).or_default();
-            if *in_lane < RUNNING {
+            if *in_lane < MAX_RUNNING_PER_LANE {
                 *in_lane += 1;
                 want.is_running = true;
                 jobs.push(want.job.clone());
@@ -207,7 +209,7 @@ impl Wants {
             }
             if rooms_with_new_peers.contains(&id.topic) {
                 want.due = now;
-                want.pause = PAUSE;
+                want.pause = FIRST_PAUSE;
             }
         }
     }
@@ -236,7 +238,7 @@ impl Wants {
                 want.is_running = false;
                 want.due = now + want.pause;
                 want.pause = LONGEST_PAUSE.min(2 * want.pause);
-                if want.faulty >= MAX_FAULTY { fault.map(Err) } else { None }
+                if want.faulty >= MAX_FAULTY_ATTEMPTS { fault.map(Err) } else { None }
             }
             Err(error) => Some(Err(error)),
         }

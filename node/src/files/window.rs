@@ -39,9 +39,9 @@ impl Default for Window {
 impl Window {
     /// Returns the length of the next request, if one may be sent beside those under way. `rate` is that of the whole fetch.
     pub(super) fn next_length(&self, requests: usize, bytes: u64, rate: u64) -> Option<u64> {
-        let least = if self.is_fast() { rate / REQUESTS_PER_SECOND } else { 0 };
-        let blocks = least.max(self.bytes / 3) / BLOCK;
-        let length = (blocks * BLOCK).clamp(BLOCK, self.longest());
+        let min_length = if self.is_fast() { rate / REQUESTS_PER_SECOND } else { 0 };
+        let blocks = min_length.max(self.bytes / 3) / BLOCK;
+        let length = (blocks * BLOCK).clamp(BLOCK, self.max_request_length());
         let fits = requests < REQUESTS_PER_PEER && bytes + length <= self.bytes;
         if requests == 0 || fits { Some(length) } else { None }
     }
@@ -59,7 +59,7 @@ impl Window {
         let target_latency = least + queueing;
         let gain = if has_queue { target_latency.div_duration_f64(latency) - 1. } else { 1. };
         let change = (bytes as f64 * gain) as i64;
-        let max_window = self.longest() * REQUESTS_PER_PEER as u64;
+        let max_window = self.max_request_length() * REQUESTS_PER_PEER as u64;
         self.bytes = self.bytes.saturating_add_signed(change).clamp(MIN_WINDOW, max_window);
     }
 
@@ -68,7 +68,7 @@ impl Window {
         MIN_WAIT + 4 * self.least_latency.unwrap_or(ASSUMED_LATENCY)
     }
 
-    fn longest(&self) -> u64 {
+    fn max_request_length(&self) -> u64 {
         if self.least_latency.is_some_and(|least| least < NEAR) { MAX_RANGE } else { FAR_RANGE }
     }
 }

@@ -13,7 +13,7 @@ use super::{
     post::{Post, Revision, check_nick},
 };
 
-/// The kind of the [records](Post::Record) of kind 0. No kind of the chat is this high.
+/// Added to the kind of a [record](Post::Record) to give the kind of its message. The chat's own kinds are lower.
 const FIRST_RECORD: u32 = 1 << 16;
 
 /// The body is the key of a line, followed by [`PINNED`] if it is pinned from here on.
@@ -130,18 +130,18 @@ pub(crate) fn target(message: &Message) -> Option<Key> {
 
 /// Checks a post, and returns the kind and body of its message.
 pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
-    let about = |to: &Key, rest: &[u8]| [&to.to_bytes(), rest].concat();
+    let with_target = |to: &Key, rest: &[u8]| [&to.to_bytes(), rest].concat();
     Ok(match post {
         Post::Text { text } => (kind::TEXT, filled(text)?),
         Post::Nick { nick } => (kind::NICK, check_nick(nick)?.into()),
         Post::Action { text } => (kind::ACTION, filled(text)?),
-        Post::Reply { to, text } => (kind::REPLY, about(to, &filled(text)?)),
-        Post::Reaction { to, emoji } => (kind::REACTION, about(to, emoji.as_bytes())),
+        Post::Reply { to, text } => (kind::REPLY, with_target(to, &filled(text)?)),
+        Post::Reaction { to, emoji } => (kind::REACTION, with_target(to, emoji.as_bytes())),
         Post::Topic { text } => (kind::TOPIC, text.as_bytes().into()),
-        Post::Edit { to, text } => (kind::EDIT, about(to, &filled(text)?)),
-        Post::Retraction { to } => (kind::RETRACTION, about(to, b"")),
-        Post::Pin { to, pinned: true } => (PIN, about(to, PINNED.as_bytes())),
-        Post::Pin { to, pinned: false } => (PIN, about(to, UNPINNED.as_bytes())),
+        Post::Edit { to, text } => (kind::EDIT, with_target(to, &filled(text)?)),
+        Post::Retraction { to } => (kind::RETRACTION, with_target(to, b"")),
+        Post::Pin { to, pinned: true } => (PIN, with_target(to, PINNED.as_bytes())),
+        Post::Pin { to, pinned: false } => (PIN, with_target(to, UNPINNED.as_bytes())),
         Post::Record { kind, body } => (record(*kind), body.clone()),
     })
 }

@@ -5,7 +5,7 @@ use unicode_security::confusable_detection::skeleton;
 use super::text::is_ignorable;
 
 /// How many digits of a key a program may show beside a name.
-const DIGITS: std::ops::RangeInclusive<usize> = 4..=64;
+const KEY_SUFFIX_LENGTHS: std::ops::RangeInclusive<usize> = 4..=64;
 /// How many digits of their key are shown for authors without a nick.
 const SHORT_KEY_DIGITS: usize = 8;
 
@@ -29,8 +29,8 @@ pub fn look(name: &str) -> String {
     let trim = |text: &str| text.trim_matches(is_decoration).to_owned();
     let mut look = trim(&whole);
     while let Some((name, word)) = look.rsplit_once(is_decoration)
-        && DIGITS.contains(&word.len())
-        && word.chars().all(is_digit)
+        && KEY_SUFFIX_LENGTHS.contains(&word.len())
+        && word.chars().all(is_folded_hex_digit)
         && !trim(name).is_empty()
     {
         look = trim(name);
@@ -56,11 +56,11 @@ fn is_decoration(c: char) -> bool {
 
 /// Whether a name with this look could be taken for the key digits that are shown for an author without a nick.
 pub(crate) fn is_like_a_key(look: &str) -> bool {
-    look.len() == SHORT_KEY_DIGITS && look.chars().all(is_digit)
+    look.len() == SHORT_KEY_DIGITS && look.chars().all(is_folded_hex_digit)
 }
 
 /// Whether this is a hexadecimal digit after [`look`], which turns 0 and 1 into letters.
-fn is_digit(c: char) -> bool {
+fn is_folded_hex_digit(c: char) -> bool {
     matches!(c, '2'..='9' | 'a'..='f' | 'o' | 'l')
 }
 

@@ -16,7 +16,7 @@ pub(super) const LACKING: usize = FIRST_NODES - 1;
 const MISSING: usize = 6180;
 /// The history ends before any time to which a clock can be set.
 pub(super) const END_MS: u64 = START_MS - 2 * 86_400_000;
-/// Somebody who has left.
+/// The author of the history, who is none of the lesson's nodes.
 const AUTHOR: Author = Author(99);
 
 struct Disks {

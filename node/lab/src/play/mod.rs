@@ -133,18 +133,18 @@ impl Player {
         }
     }
 
-    /// An action may have become impossible, in the other design or after a change to the past.
+    /// Carries out an action, or says why it cannot. It may have become impossible in the other design or after a change to the past.
     fn act(&mut self, index: usize, action: &LabAction) -> Result<(), String> {
         match *action {
             LabAction::Post(by, ref text) => self.post(by, by, text)?,
             LabAction::Forge { by, victim, ref text } => self.post(by, victim, text)?,
             LabAction::Link { node, other: Some(other), up } => {
                 // Nodes are added in the order of their numbers.
-                self.present(node.max(other))?;
+                self.added_node(node.max(other))?;
                 self.link(node, other, up);
             }
             LabAction::Link { node, other: None, up } => {
-                self.present(node)?;
+                self.added_node(node)?;
                 for other in 0..self.recording.nodes.len() {
                     if other != node {
                         self.link(node, other, up);
@@ -158,18 +158,18 @@ impl Player {
                 self.model.drop_packet(flight, &mut self.recording);
             }
             LabAction::Crash(node) => {
-                self.running(node)?;
+                self.running_node(node)?;
                 self.model.crash(node, &mut self.recording);
             }
             LabAction::Power(node, on) => {
-                let is_on = self.present(node)?.state != NodeState::Off;
+                let is_on = self.added_node(node)?.state != NodeState::Off;
                 if is_on == on {
                     return Err(format!("{}'s power is that way already", NAMES[node]));
                 }
                 self.model.power(node, on, &mut self.recording);
             }
             LabAction::Clock(node, seconds) => {
-                self.present(node)?;
+                self.added_node(node)?;
                 self.recording.conditions.clocks[node] = seconds;
             }
             LabAction::Add => {
@@ -183,15 +183,15 @@ impl Player {
         Ok(())
     }
 
-    fn present(&self, node: usize) -> Result<Node, String> {
+    fn added_node(&self, node: usize) -> Result<Node, String> {
         if node >= self.recording.nodes.len() {
             return Err(format!("{} has not been added", NAMES[node]));
         }
         Ok(self.model.node(node))
     }
 
-    fn running(&self, node: usize) -> Result<Node, String> {
-        let found = self.present(node)?;
+    fn running_node(&self, node: usize) -> Result<Node, String> {
+        let found = self.added_node(node)?;
         match found.state {
             NodeState::Running | NodeState::Writing | NodeState::Copying => Ok(found),
             NodeState::Crashed | NodeState::Failed | NodeState::Off => {
@@ -201,8 +201,8 @@ impl Player {
     }
 
     fn post(&mut self, by: usize, author: usize, text: &str) -> Result<(), String> {
-        self.present(author)?;
-        let seen = self.running(by)?.transcript.posts;
+        self.added_node(author)?;
+        let seen = self.running_node(by)?.transcript.posts;
         let recording = &mut self.recording;
         let clock = recording.now.cast_signed() + recording.conditions.clocks[by] * 1000;
         let text = text.to_owned();

@@ -29,6 +29,7 @@ pub struct Recording {
 /// The values of something, each with the time from which it held.
 pub(crate) type Changes<T> = Vec<(u64, T)>;
 
+/// Appends a value, unless it equals the last one.
 pub(super) fn change<T: PartialEq>(changes: &mut Changes<T>, now: u64, value: T) {
     if changes.last().is_none_or(|(_, last)| *last != value) {
         changes.push((now, value));
@@ -68,7 +69,7 @@ pub struct Post {
     /// The sender's transcript at that time.
     pub seen: Vec<usize>,
     pub acknowledged: Option<u64>,
-    /// The original design has none.
+    /// The signed message. The original design has none.
     pub message: Option<Message>,
 }
 
@@ -129,6 +130,7 @@ impl Recording {
         self.log.push((self.now, what));
     }
 
+    /// Whether the link between two different nodes is up.
     pub(super) fn joins(&self, a: usize, b: usize) -> bool {
         a != b && !self.conditions.cuts.contains(&(a, b))
     }

@@ -22,7 +22,7 @@ const WARM_UP_MS: u64 = 15_000;
 /// What a right clock shows when the recording begins.
 pub(crate) const ORIGIN_MS: u64 = START_MS + WARM_UP_MS;
 /// Slow enough to pull the power meanwhile.
-const DISK: Duration = Duration::from_millis(40);
+const COMMIT_TIME: Duration = Duration::from_millis(40);
 
 pub(super) struct Replicas {
     world: World,
@@ -41,7 +41,7 @@ struct HostOutline {
 
 impl Replicas {
     pub(super) fn new(script: &Script, recording: &mut Recording) -> Self {
-        let host = |n| HostPlan { present: n < FIRST_NODES, clock_ms: 0, drift: 0, disk: DISK, liar: false };
+        let host = |n| HostPlan { present: n < FIRST_NODES, clock_ms: 0, drift: 0, disk: COMMIT_TIME, liar: false };
         let plan = RunPlan {
             seed: script.seed.into(),
             hosts: (0..NAMES.len()).map(host).collect(),
@@ -70,7 +70,7 @@ impl Replicas {
         match note {
             Note::Sent { number, from, to, arrives, packet } => {
                 let sent = recording.now;
-                let arrives = millis(arrives);
+                let arrives = recording_ms(arrives);
                 let payload = Payload::Real(number, packet);
                 recording.flights.push(Flight { from, to, sent, arrives, dropped: None, payload });
             }
@@ -167,7 +167,7 @@ impl Replicas {
 }
 
 /// Returns the first millisecond of the recording that includes this time of the world.
-fn millis(time: Duration) -> u64 {
+fn recording_ms(time: Duration) -> u64 {
     (time.as_nanos().div_ceil(1_000_000) as u64).saturating_sub(WARM_UP_MS)
 }
 
@@ -183,7 +183,7 @@ fn state(host: &SimHost) -> NodeState {
 
 impl Model for Replicas {
     fn next_at(&self) -> Option<u64> {
-        self.world.next_at().map(millis)
+        self.world.next_at().map(recording_ms)
     }
 
     fn advance(&mut self, recording: &mut Recording) -> bool {

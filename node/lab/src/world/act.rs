@@ -15,13 +15,13 @@ use super::{
 };
 
 /// How long a process takes at most to notice that a connection is lost.
-const DETECTION: Duration = Duration::from_secs(10);
+const MAX_DETECTION_DELAY: Duration = Duration::from_secs(10);
 /// How long until a lost connection is tried again.
-const REDIAL: Duration = Duration::from_secs(2);
+const REDIAL_DELAY: Duration = Duration::from_secs(2);
 /// How long after a link is mended its hosts try to connect.
-const RECONNECT: Duration = Duration::from_millis(100);
+const RECONNECT_DELAY: Duration = Duration::from_millis(100);
 /// How long a simulated user takes at most to restart a task on which the supervisor has given up.
-const MANUAL_RESTART: Duration = Duration::from_secs(20);
+const MAX_MANUAL_RESTART_DELAY: Duration = Duration::from_secs(20);
 /// How many correct hosts stay in every run.
 const MIN_HOSTS: usize = 2;
 
@@ -37,7 +37,7 @@ impl World {
             }
             PlannedAction::Mend(from, to) => {
                 self.network.mend(from, to);
-                self.after(RECONNECT, SimEvent::TryConnect(from.min(to), from.max(to)));
+                self.after(RECONNECT_DELAY, SimEvent::TryConnect(from.min(to), from.max(to)));
             }
             PlannedAction::MendAll => self.network.mend_all(),
             PlannedAction::Crash(host, downtime) => self.crash(host, Some(downtime)),
@@ -171,7 +171,7 @@ impl World {
                 process.mailbox.clear();
                 self.hits.hit(Fault::GaveUp);
                 self.trace.tell(now, || format!("h{host}'s task has crashed too often and stays down"));
-                let wait = MANUAL_RESTART.mul_f64(self.random.share());
+                let wait = MAX_MANUAL_RESTART_DELAY.mul_f64(self.random.share());
                 self.after(wait, SimEvent::TaskOn { at: process_id, by_hand: true });
             }
         }
@@ -214,6 +214,7 @@ impl World {
         }
     }
 
+    /// Cuts a host's power, and replaces its disk by the latest copy.
     fn restore(&mut self, host: usize, downtime: Duration) {
         let Some(copy) = self.hosts[host].copies.pop() else { return };
         if self.hosts[host].left || !self.hosts[host].present {
@@ -309,7 +310,7 @@ impl World {
     fn connection_lost(&mut self, at: usize, other: usize) {
         let at = self.hosts[at].process_id();
         let other = self.hosts[other].process_id();
-        let wait = DETECTION.mul_f64(self.random.share());
+        let wait = MAX_DETECTION_DELAY.mul_f64(self.random.share());
         self.after(wait, SimEvent::Connected { at, other, up: false });
     }
 
@@ -338,6 +339,7 @@ impl World {
         both_run && self.network.joins(a.host, b.host) && !self.is_dropped(a.host, b.host)
     }
 
+    /// Whether either host has dropped the other for breaking the protocol.
     fn is_dropped(&self, a: usize, b: usize) -> bool {
         let drops =
             |a: usize, b: usize| self.hosts[a].process.as_ref().is_some_and(|process| process.dropped.contains(&b));
@@ -380,6 +382,6 @@ impl World {
         process.connected.remove(&other.host);
         self.input(at.host, Input::PeerDown(other.peer()));
         self.connection_lost(other.host, at.host);
-        self.after(REDIAL, SimEvent::TryConnect(at.host.min(other.host), at.host.max(other.host)));
+        self.after(REDIAL_DELAY, SimEvent::TryConnect(at.host.min(other.host), at.host.max(other.host)));
     }
 }

@@ -23,9 +23,9 @@ impl RunPlan {
             _ => random.between(26, 50),
         } as usize;
         let liars = if random.chance(0.5) { random.below(correct / 2 + 1) } else { 0 };
-        let mut hosts: Vec<HostPlan> = (0..correct + liars).map(|n| host(&mut random, n >= correct)).collect();
-        let edges = edges(&mut random, correct, liars);
-        let weather = weather(&mut random);
+        let mut hosts: Vec<HostPlan> = (0..correct + liars).map(|n| draw_host(&mut random, n >= correct)).collect();
+        let edges = draw_edges(&mut random, correct, liars);
+        let weather = draw_weather(&mut random);
         let max_seconds = if correct > 12 { 60 } else { 150 };
         let repair = Duration::from_secs(random.between(20, max_seconds));
 
@@ -42,12 +42,12 @@ impl RunPlan {
                 hosts[*host].present = false;
             }
         }
-        let links = links(&mut random, correct);
+        let links = draw_links(&mut random, correct);
         Self { seed, hosts, edges, weather, links, actions, repair }
     }
 }
 
-fn host(random: &mut Random, liar: bool) -> HostPlan {
+fn draw_host(random: &mut Random, liar: bool) -> HostPlan {
     let sign = if random.chance(0.5) { 1 } else { -1 };
     let clock_ms = match random.below(10) {
         0..6 => random.between(0, 50),
@@ -61,7 +61,7 @@ fn host(random: &mut Random, liar: bool) -> HostPlan {
 }
 
 /// Draws the connections. The hosts that tell the truth form a connected graph. Liars can reach any host.
-fn edges(random: &mut Random, correct: usize, liars: usize) -> BTreeSet<(usize, usize)> {
+fn draw_edges(random: &mut Random, correct: usize, liars: usize) -> BTreeSet<(usize, usize)> {
     let mut edges = BTreeSet::new();
     for n in 1..correct {
         edges.insert((random.below(n), n));
@@ -91,7 +91,7 @@ fn edges(random: &mut Random, correct: usize, liars: usize) -> BTreeSet<(usize, 
     edges
 }
 
-fn weather(random: &mut Random) -> NetworkFaults {
+fn draw_weather(random: &mut Random) -> NetworkFaults {
     let mut sometimes = |probability: f64, most: f64| {
         let value = random.share() * most;
         if random.chance(probability) { value } else { 0. }
@@ -103,7 +103,7 @@ fn weather(random: &mut Random) -> NetworkFaults {
 }
 
 /// In some runs one or two hosts have a link of 64 kbit/s to 8 Mbit/s.
-fn links(random: &mut Random, correct: usize) -> BTreeMap<usize, SimLink> {
+fn draw_links(random: &mut Random, correct: usize) -> BTreeMap<usize, SimLink> {
     let count = if random.chance(0.2) { random.between(1, 2) } else { 0 };
     let mut links = BTreeMap::new();
     for _ in 0..count {

@@ -21,11 +21,11 @@ const MAX_FULL_COPIES: usize = 4;
 /// How many bytes a liar may make up in a minute.
 const MAX_INVENTED_BYTES: usize = 3 * 1024 * 1024;
 /// To how many neighbours a host sends gossip at once.
-const MESH: usize = 6;
+const GOSSIP_FANOUT: usize = 6;
 /// How many inputs wait for a task that is down. Further ones are refused, as by a full mailbox.
-const MAILBOX: usize = 64;
+const MAILBOX_CAPACITY: usize = 64;
 /// What the transport adds to a packet: a stream, its protocol's name, encryption.
-const FRAMING: usize = 100;
+const FRAMING_BYTES: usize = 100;
 
 impl World {
     /// Tells a host's replica what happened, and does what it asks for.
@@ -37,7 +37,7 @@ impl World {
                 if let Input::Asked { ticket, request, .. } = input {
                     self.answer(self.hosts[host].process_id(), ticket, unknown_room(&request, clock.wall_ms));
                 }
-            } else if process.mailbox.len() < MAILBOX && !process.failed {
+            } else if process.mailbox.len() < MAILBOX_CAPACITY && !process.failed {
                 process.mailbox.push_back(input);
             }
             return;
@@ -112,14 +112,14 @@ impl World {
             }
             Output::Said { messages, error, .. } => {
                 self.note(|| Note::Acknowledged(messages.clone()));
-                let safe = self.are_on_disk(host, &messages);
-                self.demand(safe, || format!("h{host} acknowledged what is not on its disk"));
+                let is_on_disk = self.are_on_disk(host, &messages);
+                self.demand(is_on_disk, || format!("h{host} acknowledged what is not on its disk"));
                 self.demand(error.is_none(), || format!("h{host} could not say something: {error:?}"));
             }
             Output::Verdict { .. } => {}
             Output::Stored { messages, .. } => {
-                let safe = self.are_on_disk(host, &messages);
-                self.demand(safe, || format!("h{host} showed what is not on its disk"));
+                let is_on_disk = self.are_on_disk(host, &messages);
+                self.demand(is_on_disk, || format!("h{host} showed what is not on its disk"));
             }
             Output::Entered { .. } | Output::Imported { .. } => {}
             Output::Receipt { author, through } => self.check_receipt(host, author, through),
@@ -131,7 +131,7 @@ impl World {
                 let name = self.name_of(&peer);
                 self.trace.tell(self.now, || format!("h{host} and {name} are in sync: {received} came, {sent} went"));
             }
-            Output::Offence { peer, why } => self.offence(host, &peer, why),
+            Output::Offence { peer, why } => self.count_offence(host, &peer, why),
         }
     }
 
@@ -215,8 +215,8 @@ impl World {
     /// Demands that what a correct host writes is on its disk before any peer gets it. (What it passes on is read from
     /// there.)
     fn demand_on_disk(&mut self, host: usize, bytes: &[u8]) {
-        let safe = Message::decode_all(bytes).is_ok_and(|messages| self.are_on_disk(host, &messages));
-        self.demand(safe, || format!("h{host}: what is not on its disk was spread by gossip"));
+        let is_on_disk = Message::decode_all(bytes).is_ok_and(|messages| self.are_on_disk(host, &messages));
+        self.demand(is_on_disk, || format!("h{host}: what is not on its disk was spread by gossip"));
     }
 
     fn ask(&mut self, me: ProcessId, peer: &Peer, id: u64, request: Request) {
@@ -235,7 +235,7 @@ impl World {
             return self.after(Duration::from_millis(1), SimEvent::Unanswered { at: me, peer: there, id });
         }
         let arrivals =
-            self.network.send(self.now, (me.host, there.host), FRAMING + request_weight(&request), &mut self.hits);
+            self.network.send(self.now, (me.host, there.host), FRAMING_BYTES + request_bytes(&request), &mut self.hits);
         if arrivals == [None; 2] {
             return self.after(REQUEST_TIME, SimEvent::Unanswered { at: me, peer: there, id });
         }
@@ -257,17 +257,17 @@ impl World {
             Some(liar) => liar.twist_response(response, its_time, &mut self.hits),
             None => Some((response, Duration::ZERO)),
         };
-        let Some((response, late)) = response else {
+        let Some((response, delay)) = response else {
             return self.after(REQUEST_TIME, call.timeout());
         };
-        if late > Duration::ZERO && self.repaired {
+        if delay > Duration::ZERO && self.repaired {
             self.count_hellos();
         }
         self.trace.tell(self.now, || format!("{} answers {}: {}", me.host, call.asker.host, brief_response(&response)));
         let arrivals = self.network.send(
             self.now,
             (me.host, call.asker.host),
-            FRAMING + response_weight(&response),
+            FRAMING_BYTES + response_bytes(&response),
             &mut self.hits,
         );
         if arrivals == [None; 2] {
@@ -275,7 +275,7 @@ impl World {
         }
         for at in arrivals.into_iter().flatten() {
             let packet = SimPacket::Response { id: call.id, response: response.clone() };
-            self.at(at + late, SimEvent::Arrive { from: me, to: call.asker, packet });
+            self.at(at + delay, SimEvent::Arrive { from: me, to: call.asker, packet });
         }
     }
 
@@ -283,10 +283,10 @@ impl World {
         let host = &self.hosts[me.host];
         let mut left = max_bytes;
         let mut bodies = Vec::new();
-        let mut safe = true;
+        let mut is_on_disk = true;
         for (n, key) in keys.iter().enumerate() {
             let Some(body) = host.disk.durable.bodies.get(key) else {
-                safe = false;
+                is_on_disk = false;
                 break;
             };
             // The first message is read even if it exceeds the budget.
@@ -298,11 +298,12 @@ impl World {
         }
         let task = host.tasks;
         let slow = self.now < host.slow_until;
-        self.demand(safe, || format!("h{} wants to read what is not on its disk", me.host));
+        self.demand(is_on_disk, || format!("h{} wants to read what is not on its disk", me.host));
         let takes = if slow { self.random.time_up_to(Duration::from_secs(2)) } else { Duration::from_micros(200) };
         self.after(takes, SimEvent::Read { at: me, task, input: Input::Read { id, bodies } });
     }
 
+    /// Finishes a host's oldest commit, unless the power was cut since it was submitted.
     pub fn written(&mut self, host: usize, cut: u32) {
         if self.cuts[host] != cut {
             return;
@@ -333,7 +334,7 @@ impl World {
         }
         let peer = from.peer();
         if self.hosts[from.host].liar.is_some() && self.hosts[to.host].liar.is_none() {
-            self.charge_liar(from.host, to.host, weight(&packet));
+            self.charge_liar(from.host, to.host, packet_bytes(&packet));
         }
         match packet {
             SimPacket::Frame(frame) => {
@@ -396,9 +397,9 @@ impl World {
             return;
         }
         let mut neighbours: Vec<ProcessId> = process.neighbours().filter(|other| Some(*other) != except).collect();
-        if neighbours.len() > MESH {
+        if neighbours.len() > GOSSIP_FANOUT {
             self.random.shuffle(&mut neighbours);
-            neighbours.truncate(MESH);
+            neighbours.truncate(GOSSIP_FANOUT);
         }
         for to in neighbours {
             self.send_frame(me, to, &frame);
@@ -406,7 +407,8 @@ impl World {
     }
 
     pub(crate) fn send_frame(&mut self, me: ProcessId, to: ProcessId, frame: &Arc<SimFrame>) {
-        let arrivals = self.network.send(self.now, (me.host, to.host), FRAMING + frame.bytes.len(), &mut self.hits);
+        let arrivals =
+            self.network.send(self.now, (me.host, to.host), FRAMING_BYTES + frame.bytes.len(), &mut self.hits);
         for at in arrivals.into_iter().flatten() {
             self.at(at, SimEvent::Arrive { from: me, to, packet: SimPacket::Frame(frame.clone()) });
         }
@@ -425,7 +427,7 @@ impl World {
         }
     }
 
-    fn offence(&mut self, host: usize, peer: &Peer, why: &'static str) {
+    fn count_offence(&mut self, host: usize, peer: &Peer, why: &'static str) {
         let Some(offender) = ProcessId::of(peer) else { return };
         let name = self.hosts[offender.host].name();
         self.trace.tell(self.now, || format!("h{host} charges {name} with {why}"));
@@ -470,15 +472,15 @@ fn unknown_room(request: &Request, clock: u64) -> Response {
 }
 
 /// Returns about how many bytes a packet has on the wire.
-fn weight(packet: &SimPacket) -> usize {
+fn packet_bytes(packet: &SimPacket) -> usize {
     match packet {
         SimPacket::Frame(frame) => frame.bytes.len(),
-        SimPacket::Request { request, .. } => request_weight(request),
-        SimPacket::Response { response, .. } => response_weight(response),
+        SimPacket::Request { request, .. } => request_bytes(request),
+        SimPacket::Response { response, .. } => response_bytes(response),
     }
 }
 
-fn request_weight(request: &Request) -> usize {
+fn request_bytes(request: &Request) -> usize {
     match request {
         Request::Offer(offer) => 64 + offer.messages.len(),
         Request::Nodes(nodes) => 64 + nodes.items.len() * 200,
@@ -487,7 +489,7 @@ fn request_weight(request: &Request) -> usize {
     }
 }
 
-fn response_weight(response: &Response) -> usize {
+fn response_bytes(response: &Response) -> usize {
     let tail = |room: &RoomGreeting| match room {
         RoomGreeting::Differs(difference) => difference.tail.as_ref().map_or(0, |tail| tail.messages.len()),
         _ => 0,

@@ -21,13 +21,13 @@ use super::{
 };
 
 /// How many messages a liar remembers, to send them where they do not belong.
-const MEMORY: usize = 64;
+const MAX_REMEMBERED: usize = 64;
 /// How often a liar *drips* before the repair, and again after it: it answers late, with a single new message.
 /// This is limited, because the replicas cannot become equal as long as anybody writes.
 const DRIPS: u32 = 6;
 
 /// How late an answer may come while the asker still waits for it.
-const LATE: Duration = Duration::from_secs(13);
+const DRIP_DELAY: Duration = Duration::from_secs(13);
 
 /// A liar, with its kinds of lies and what it needs for them.
 #[derive(Debug)]
@@ -103,10 +103,10 @@ impl Liar {
     pub(crate) fn remember(&mut self, bytes: &[u8]) {
         let Ok(messages) = Message::decode_all(bytes) else { return };
         for message in messages.into_iter().take(4) {
-            if self.memory.len() < MEMORY {
+            if self.memory.len() < MAX_REMEMBERED {
                 self.memory.push(message.bytes().to_vec());
             } else {
-                let at = self.random.below(MEMORY);
+                let at = self.random.below(MAX_REMEMBERED);
                 self.memory[at] = message.bytes().to_vec();
             }
         }
@@ -117,8 +117,8 @@ impl Liar {
     }
 
     fn any_count(&mut self) -> u64 {
-        let digits = self.random.between(1, 40);
-        self.random.between(0, 1 << digits)
+        let bits = self.random.between(1, 40);
+        self.random.between(0, 1 << bits)
     }
 
     /// Returns what it asks instead of this.
@@ -184,15 +184,15 @@ impl Liar {
             self.drips -= 1;
             let messages = Blob::cut(self.forge.dated(room_id(), now));
             let page = Page { done: 0, messages, cuts: List::default(), lacks: Blob::default() };
-            return Some((Response::Page(page), LATE));
+            return Some((Response::Page(page), DRIP_DELAY));
         }
         at_once(match response {
-            Response::Hello(greeting) => Response::Hello(self.greeting(greeting, hits)),
+            Response::Hello(greeting) => Response::Hello(self.twist_greeting(greeting, hits)),
             Response::Nodes(nodes) => {
                 let forges = self.decides_on(Fault::ForgedNodes, hits);
                 Response::Nodes(if forges { self.forged_nodes(nodes) } else { nodes })
             }
-            Response::Page(page) => Response::Page(self.page(page, hits)),
+            Response::Page(page) => Response::Page(self.twist_page(page, hits)),
             Response::Have(held) => {
                 let claims_all = self.decides_on(Fault::FalseReceipt, hits);
                 Response::Have(if claims_all { Blob::cut(vec![0xff; 128]) } else { held })
@@ -212,7 +212,7 @@ impl Liar {
         }
     }
 
-    fn greeting(&mut self, mut greeting: Greeting, hits: &mut Hits) -> Greeting {
+    fn twist_greeting(&mut self, mut greeting: Greeting, hits: &mut Hits) -> Greeting {
         if self.decides_on(Fault::Withheld, hits) {
             greeting.rooms = List::cut(vec![RoomGreeting::Equal(0)]);
         } else if self.decides_on(Fault::LyingHello, hits) {
@@ -257,7 +257,7 @@ impl Liar {
         Summaries { done: nodes.done, summaries: List::cut(summaries) }
     }
 
-    fn page(&mut self, mut page: Page, hits: &mut Hits) -> Page {
+    fn twist_page(&mut self, mut page: Page, hits: &mut Hits) -> Page {
         self.remember(&page.messages);
         if self.decides_on(Fault::Withheld, hits) {
             page.messages = Blob::default();

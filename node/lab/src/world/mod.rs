@@ -137,12 +137,13 @@ pub struct World {
     pub(crate) switches: Switches,
     /// Whether all faults have ended, so that the replicas must now converge.
     pub repaired: bool,
-    /// The bytes of answers and frames that each liar cost each correct host.
+    /// How many bytes each liar has sent to each correct host, by `(victim, liar)`.
     pub costs: BTreeMap<(usize, usize), usize>,
     /// How often each host was connected to each other one.
     pub meetings: BTreeMap<(usize, usize), usize>,
     /// How many hellos each host had sent when the count began.
     pub hellos: Vec<u64>,
+    /// How many inputs the replicas have handled.
     pub steps: u64,
     /// When virtual time begins, for real code that needs an `Instant`.
     pub(crate) epoch: tokio::time::Instant,
@@ -213,7 +214,7 @@ impl World {
         self.hosts.iter().filter(|host| host.liar.is_none() && !host.left)
     }
 
-    /// Stops early at a broken invariant. Another call goes on from there.
+    /// Handles the events up to `end`, but stops at a broken invariant. Another call goes on from there.
     pub fn run_until(&mut self, end: Duration) -> Result<(), String> {
         while let Some(Reverse((at, number))) = self.queue.peek().copied() {
             if at > end {

@@ -26,8 +26,8 @@ pub struct SimNetwork {
     /// When the last packet of each direction arrives.
     last_arrival: BTreeMap<(usize, usize), Duration>,
     /// The links of limited bandwidth, by host: from it, and to it.
-    up: BTreeMap<usize, Queue>,
-    down: BTreeMap<usize, Queue>,
+    uplinks: BTreeMap<usize, Queue>,
+    downlinks: BTreeMap<usize, Queue>,
     /// How many bytes have been sent.
     bytes: usize,
 }
@@ -41,8 +41,8 @@ impl SimNetwork {
             cuts: BTreeSet::new(),
             random,
             last_arrival: BTreeMap::new(),
-            up: queues(),
-            down: queues(),
+            uplinks: queues(),
+            downlinks: queues(),
             bytes: 0,
         }
     }
@@ -66,8 +66,8 @@ impl SimNetwork {
     pub fn repair(&mut self) {
         self.cuts.clear();
         self.weather = NetworkFaults::FAIR;
-        self.up.clear();
-        self.down.clear();
+        self.uplinks.clear();
+        self.downlinks.clear();
     }
 
     /// Ends all cuts.
@@ -98,20 +98,20 @@ impl SimNetwork {
             return [None; 2];
         }
 
-        let mut passed = now;
-        if let Some(uplink) = self.up.get_mut(&from) {
-            passed = uplink.pass(passed, bytes);
+        let mut leaves_queues_at = now;
+        if let Some(uplink) = self.uplinks.get_mut(&from) {
+            leaves_queues_at = uplink.pass(leaves_queues_at, bytes);
         }
-        if let Some(downlink) = self.down.get_mut(&to) {
-            passed = downlink.pass(passed, bytes);
+        if let Some(downlink) = self.downlinks.get_mut(&to) {
+            leaves_queues_at = downlink.pass(leaves_queues_at, bytes);
         }
-        if passed - now > Duration::from_secs(1) {
+        if leaves_queues_at - now > Duration::from_secs(1) {
             hits.hit(Fault::SlowLink);
         }
-        if passed - now > MAX_QUEUED {
+        if leaves_queues_at - now > MAX_QUEUED {
             return [None; 2];
         }
-        let first = passed + self.draw_latency(hits);
+        let first = leaves_queues_at + self.draw_latency(hits);
         let last = self.last_arrival.entry((from, to)).or_default();
         if first < *last {
             hits.hit(Fault::Reordered);
@@ -122,7 +122,7 @@ impl SimNetwork {
             return [Some(first), None];
         }
         hits.hit(Fault::Duplicated);
-        let second = passed + self.draw_latency(hits);
+        let second = leaves_queues_at + self.draw_latency(hits);
         [Some(first), Some(second)]
     }
 

@@ -48,7 +48,7 @@ impl World {
         // order.
         let Some(last) = process.said.iter().position(|key| *key == through) else { return };
         let said: Vec<Key> = process.said.iter().take(last + 1).copied().collect();
-        let held = self.holds(host, author, &said);
+        let held = self.is_held_elsewhere(host, author, &said);
         self.demand(held, || format!("h{host} has a receipt of {} for what is not on their disk", author.short()));
         let known = self.knows_holder(host, author, &said);
         self.demand(known, || format!("h{host} does not know of the receipt that {} gave", author.short()));
@@ -59,7 +59,7 @@ impl World {
         if !self.receipts_are_reliable() {
             return;
         }
-        let held = self.holds(host, author, keys);
+        let held = self.is_held_elsewhere(host, author, keys);
         self.demand(held, || format!("h{host} was told that {} has what is not on their disk", author.short()));
         let known = self.knows_holder(host, author, keys);
         self.demand(known, || format!("h{host} does not know what {} said to have", author.short()));
@@ -80,7 +80,7 @@ impl World {
     }
 
     /// Returns whether another host of this author has all these messages on disk.
-    fn holds(&self, host: usize, author: AuthorId, keys: &[Key]) -> bool {
+    fn is_held_elsewhere(&self, host: usize, author: AuthorId, keys: &[Key]) -> bool {
         self.hosts.iter().any(|other| {
             other.number != host && other.author.author() == author && keys.iter().all(|key| other.has_on_disk(key))
         })

@@ -41,7 +41,7 @@ pub(super) fn decided(entry: &RoomEntry, ledger: &Ledger) -> Vec<Alias> {
 }
 
 /// Returns the alias that a conversation should have, if that is another one.
-fn target(entry: &RoomEntry, wanted: &FieldChanges<'_>, ledger: &Ledger) -> Option<Alias> {
+fn new_alias(entry: &RoomEntry, wanted: &FieldChanges<'_>, ledger: &Ledger) -> Option<Alias> {
     let author = entry.partner.as_ref()?.author;
     let mut all = decided(entry, ledger);
     let is_wanted = |field: Field| wanted.iter().any(|(wanted, _)| **wanted == field);
@@ -66,7 +66,7 @@ pub(super) fn follow(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Le
 
     let mut targets = BTreeMap::new();
     for entry in rooms.iter() {
-        if let Some(alias) = target(entry, wanted, ledger) {
+        if let Some(alias) = new_alias(entry, wanted, ledger) {
             targets.insert(entry.topic(), alias);
         }
     }
@@ -109,9 +109,9 @@ fn warn_of_differences(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &
 
 /// Whether the user has done nothing about a request, on any device.
 fn is_unused(entry: &RoomEntry, ledger: &Ledger) -> bool {
-    let is_open = |author| ledger.get(&Field::Contact(author)) != Some(&Value::Number(ACCEPTED));
+    let is_unanswered = |author| ledger.get(&Field::Contact(author)) != Some(&Value::Number(ACCEPTED));
     is_automatic(entry)
-        && entry.partner.as_ref().is_some_and(|partner| partner.called.is_none() && is_open(partner.author))
+        && entry.partner.as_ref().is_some_and(|partner| partner.called.is_none() && is_unanswered(partner.author))
 }
 
 /// Returns the conversation that the user means by an alias.
@@ -121,7 +121,8 @@ fn holder<'a>(rooms: &'a Rooms, alias: &Alias, ledger: &Ledger) -> Option<&'a Ro
 
 /// Renames conversations together, since a rebind exchanges their aliases.
 fn rename(rooms: &mut Rooms, mut targets: BTreeMap<Topic, Alias>, ledger: &Ledger) {
-    while let Some((&room, _)) = targets.iter().find(|(room, alias)| is_blocked(rooms, **room, alias, &targets, ledger))
+    while let Some((&room, _)) =
+        targets.iter().find(|(room, alias)| is_alias_unavailable(rooms, **room, alias, &targets, ledger))
     {
         targets.remove(&room);
     }
@@ -138,7 +139,13 @@ fn rename(rooms: &mut Rooms, mut targets: BTreeMap<Topic, Alias>, ledger: &Ledge
 }
 
 /// Whether a room cannot get an alias, because another room keeps it or gets it first.
-fn is_blocked(rooms: &Rooms, room: Topic, alias: &Alias, targets: &BTreeMap<Topic, Alias>, ledger: &Ledger) -> bool {
+fn is_alias_unavailable(
+    rooms: &Rooms,
+    room: Topic,
+    alias: &Alias,
+    targets: &BTreeMap<Topic, Alias>,
+    ledger: &Ledger,
+) -> bool {
     // One request does not displace another.
     let is_request = rooms.get(room).is_some_and(|entry| is_unused(entry, ledger));
     let holder = if is_request { rooms.called(alias) } else { holder(rooms, alias, ledger) };

@@ -26,12 +26,12 @@ use crate::model::{
 
 /// The value of [`Field::Contact`] while the user has not answered a request.
 const UNANSWERED: u64 = 0;
-/// Its value afterwards. Whether the contact is blocked is a field of its own.
+/// The value of [`Field::Contact`] after the answer. Whether the contact is blocked is a field of its own.
 const ACCEPTED: u64 = 1;
 /// The values of [`Field::Trust`].
 const TRUSTS: [(u64, Trust); 2] = [(1, Trust::Verified), (2, Trust::Mismatch)];
 /// A copy that has not met its original for this long has taken its place.
-const BEHIND_MS: u64 = 30 * DAY_MS;
+const BASELINE_LIFETIME_MS: u64 = 30 * DAY_MS;
 
 /// What a profile was when it was restored or copied. The original may have decided otherwise since.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -140,7 +140,7 @@ pub(super) fn agree(step: &mut Step<'_>, posted: &Values, ledger: &Ledger) {
     step.agree(posted, ledger);
 }
 
-/// A profile that has had other devices needs no baseline: it knows what it has agreed on.
+/// Records a copy's baseline. A profile with other devices needs none: it knows what it has agreed on.
 pub(super) fn note_copy(step: &mut Step<'_>) {
     let account = &mut step.account;
     if !account.devices.has_others() && !Bug::RevivesBackup.is_planted() {
@@ -159,7 +159,9 @@ pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
 }
 
 pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
-    account.baseline.take_if(|baseline| context.now_ms > baseline.at_ms + BEHIND_MS && !account.devices.has_others());
+    account
+        .baseline
+        .take_if(|baseline| context.now_ms > baseline.at_ms + BASELINE_LIFETIME_MS && !account.devices.has_others());
 }
 
 /// Lets the ledger overrule what a copy has inherited. What the user has decided on the copy is posted as usual.

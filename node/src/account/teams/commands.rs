@@ -221,6 +221,7 @@ pub(super) fn append(step: &mut Step<'_>, id: TeamId, action: &Action) -> Result
     Ok(())
 }
 
+/// Adds a mailbox key to the roster, unless it has a current one.
 pub(super) fn add_key(step: &mut Step<'_>, id: TeamId) -> Result<(), PrivateError> {
     if step.account.teams.get_or_add(id).team().current_key.is_some() {
         return Ok(());

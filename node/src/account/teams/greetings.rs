@@ -111,7 +111,7 @@ pub(super) fn pages<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> impl It
     })
 }
 
-/// Whether the asker has nothing to add, if it has sent `sent` for `answer`, and would send `next`.
+/// Whether the exchange can end. The asker has sent `sent`, has received `answer`, and would send `next` now.
 pub(crate) fn is_over(sent: &Greeting, answer: &Greeting, next: &Greeting) -> bool {
     if next == sent {
         return true;
@@ -167,6 +167,7 @@ fn take_news(
     record.adopt(roster, me);
 }
 
+/// Takes in a member's report of who has not heard of the last removal yet.
 pub(super) fn note_heard(record: &mut TeamRecord, from: AuthorId, (removals, unaware): &Unaware) {
     if *removals == record.team().removals && record.team().members.contains_key(&from) {
         record.unaware.retain(|author| unaware.contains(author));

@@ -21,14 +21,14 @@ use crate::{
 };
 
 /// In a conversation, this precedes the text. Earlier releases read it as an invitation to no room, and drop it.
-const HEAD: [u8; 33] = [0; 33];
+const BODY_PREFIX: [u8; 33] = [0; 33];
 
 pub(in crate::account) fn body(invitation: &Invitation) -> Vec<u8> {
-    [&HEAD, invitation.expose().as_bytes()].concat()
+    [&BODY_PREFIX, invitation.expose().as_bytes()].concat()
 }
 
 pub(in crate::account) fn read(body: &[u8]) -> Option<Invitation> {
-    let text = str::from_utf8(body.strip_prefix(&HEAD)?).ok()?;
+    let text = str::from_utf8(body.strip_prefix(&BODY_PREFIX)?).ok()?;
     Invitation::read(text)
 }
 
@@ -83,7 +83,7 @@ pub(super) fn invite(
     Ok(())
 }
 
-/// A member who accepts uses nothing up, unless they turn out to have been removed.
+/// Begins to join a team. A member does not use up the invitation, unless they turn out to have been removed.
 pub(in crate::account) fn accept(step: &mut Step<'_>, invitation: &Invitation, nick: String) -> Result<(), TeamError> {
     let Account { me, teams, .. } = &mut step.account;
     teams.check_space(invitation.team)?;

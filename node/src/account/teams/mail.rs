@@ -34,6 +34,7 @@ const RECEIPT_READERS: usize = 32;
 pub(crate) struct Mail {
     /// The address that this device uses. It is the roster's, unless an invitation or the user has given another since.
     pub(super) relay: Option<RelayAddress>,
+    /// The roster's relay as last seen, so that only a change of it replaces `relay`.
     followed: Option<RelayAddress>,
     /// The relay that the user has left, and when. Members who are away look there.
     former: Option<(RelayAddress, u64)>,
@@ -80,7 +81,7 @@ pub(crate) enum MailInput {
     Fetched { mailbox: u64, position: u64, parcels: Vec<(AuthorId, Greeting)> },
     /// The relay has the roster with these heads.
     Deposited(BTreeSet<EntryId>),
-    /// It has a receipt that was made at these heads.
+    /// The relay has a receipt that was made at these heads.
     Receipted(BTreeSet<EntryId>),
     /// The former relay has the roster.
     Parted,
@@ -146,6 +147,7 @@ pub(crate) fn is_deposited(record: &TeamRecord) -> bool {
     heads == record.roster.heads()
 }
 
+/// Whether this node should deposit the roster now.
 pub(crate) fn is_due(record: &TeamRecord, me: AuthorId, now_ms: u64) -> bool {
     let may_deposit = matches!(record.standing(me), TeamStanding::Member | TeamStanding::Left);
     let (_, deposited_ms) = record.mail.deposited;

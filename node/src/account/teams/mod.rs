@@ -44,7 +44,7 @@ pub(crate) struct TeamRecord {
     /// Until the team's label is known, this is the start of its id.
     pub(crate) alias: String,
     pub(crate) roster: Roster,
-    /// It is kept after the join, which may turn out to be void.
+    /// The user's own claim. It is kept after the join, which may turn out to be void.
     pub(crate) claim: Option<Claim>,
     pub(crate) is_joining: bool,
     pub(crate) refusal: Option<JoinRefusal>,
@@ -178,7 +178,7 @@ impl TeamRecord {
         }
     }
 
-    /// Somebody who is out serves only their own devices.
+    /// Returns who may enter the team's rooms. A user who is out serves only their own devices.
     pub(crate) fn policy(&self, me: AuthorId) -> AdmissionPolicy {
         let admitted = if self.is_behind() {
             BTreeSet::new()
@@ -321,7 +321,7 @@ pub(crate) enum TeamInput {
     Command(TeamCommand),
     /// A peer with this author has sent a greeting.
     Greeted(AuthorId, Box<Greeting>),
-    /// The same, in answer to a greeting with this claim. The user may have accepted another invitation since.
+    /// A peer has answered a greeting with this claim. The user may have accepted another invitation since.
     Answered(AuthorId, Box<Greeting>, Option<Box<Claim>>),
     /// What these members have said in their greetings. It is collected, because each change is a write.
     Heard(Vec<(AuthorId, Unaware)>),

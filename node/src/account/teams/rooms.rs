@@ -104,9 +104,9 @@ pub(crate) fn check_new(
 
 /// Returns the full name of a room, if the user may bring that room into a team.
 fn check_source(account: &Account, team: TeamId, from: &RoomName) -> Result<SecretName, PrivateError> {
-    let can_come =
+    let can_be_source =
         |entry: &&RoomEntry| entry.partner.is_none() && entry.departure().is_none() && entry.team != Some(team);
-    let Some(entry) = account.rooms.find(from).filter(can_come) else {
+    let Some(entry) = account.rooms.find(from).filter(can_be_source) else {
         if from.is_public() {
             return Ok(from.clone().into());
         }

@@ -42,7 +42,7 @@ pub struct Cursor {
     pub(crate) room: u64,
     /// When this device joined. It is kept here because the history loses it when an earlier room is forgotten.
     pub(crate) joined_ms: u64,
-    /// All that had arrived before this time is read.
+    /// Every line that arrived before this time has been read.
     pub(crate) read_ms: u64,
     /// `read_ms` when a log was last found stale. Lines dated up to then count as history, unless they come late.
     pub(crate) stale_ms: u64,

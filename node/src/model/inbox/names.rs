@@ -33,9 +33,9 @@ pub(crate) struct Names {
 impl Names {
     pub(crate) fn of<'a>(people: impl IntoIterator<Item = (AuthorId, &'a str)>) -> Self {
         let mut names = Self::default();
-        let mut of_guests = BTreeMap::new();
+        let mut guest_words = BTreeMap::new();
         for (author, nick) in people {
-            let words = if GuestId::is_nick(nick.as_bytes()) { &mut of_guests } else { &mut names.words };
+            let words = if GuestId::is_nick(nick.as_bytes()) { &mut guest_words } else { &mut names.words };
             let nick = fold(nick);
             for word in nick.split_whitespace() {
                 words.entry(word.trim_end_matches([',', '.']).to_owned()).or_default().insert(author);
@@ -43,8 +43,8 @@ impl Names {
             names.whole.entry(nick).or_default().insert(author);
         }
         // If a guest and a member share a word, the member wins, because a guest's name stays in the room for good.
-        of_guests.append(&mut names.words);
-        Self { words: of_guests, ..names }
+        guest_words.append(&mut names.words);
+        Self { words: guest_words, ..names }
     }
 
     /// Returns the different mentions of a text. Links, code and mail addresses have none.
@@ -62,7 +62,7 @@ impl Names {
             if is_code || links.iter().any(|link| link.contains(&before.len())) {
                 continue;
             }
-            if let Some(mention) = self.longest(rest)
+            if let Some(mention) = self.longest_mention(rest)
                 && !found.contains(&mention)
             {
                 found.push(mention);
@@ -80,7 +80,7 @@ impl Names {
     }
 
     /// Returns the longest mention with which a text begins.
-    fn longest(&self, text: &str) -> Option<Mention> {
+    fn longest_mention(&self, text: &str) -> Option<Mention> {
         let mut longest = None;
         for (at, last) in text.char_indices().skip(1).take(MAX_NICK) {
             let (typed, rest) = text.split_at_checked(at + last.len_utf8())?;

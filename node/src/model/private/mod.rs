@@ -153,15 +153,15 @@ pub enum PrivateError {
     #[error("there is no such invitation")]
     NoInvitation,
     /// The room is public, or a conversation.
-    #[error("{} is not a private room: those begin with `p/`", quoted(.0))]
+    #[error("{} is not a private room: those begin with `p/`", without_secret(.0))]
     NotPrivate(RoomName),
     /// No room has this alias.
-    #[error("this profile has no room {}: create it with `private`, or `accept` an invitation", quoted(.0))]
+    #[error("this profile has no room {}: create it with `private`, or `accept` an invitation", without_secret(.0))]
     UnknownRoom(RoomName),
     /// Nobody has this name or key.
     #[error(
         "nobody is known as {}: use a name from a room that you share, or the key that `distchat id` prints",
-        quoted(.0)
+        without_secret(.0)
     )]
     UnknownPerson(String),
     /// Several authors have this name, or keys that begin with these digits.
@@ -248,7 +248,7 @@ pub enum PrivateError {
 }
 
 /// Repeats what the user has typed, but not what may be the secret of an invitation.
-fn quoted(typed: &impl ToString) -> String {
+fn without_secret(typed: &impl ToString) -> String {
     let typed = typed.to_string();
     match typed.split_once('~') {
         Some((label, rest)) if rest.len() >= SECRET_LEN => format!("{label}~…"),
