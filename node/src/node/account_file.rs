@@ -33,10 +33,10 @@ use crate::{
 const FILE: &str = "account.cbor";
 const VERSION: u32 = 1;
 /// The files in which earlier releases kept the account.
-const PRIVATE: &str = "private.cbor";
-const DEVICES: &str = "devices.cbor";
+const OLD_PRIVATE_FILE: &str = "private.cbor";
+const OLD_DEVICES_FILE: &str = "devices.cbor";
 /// An empty file that `distchat restore` leaves for the first start.
-const RESTORED: &str = "restored";
+const RESTORED_MARKER: &str = "restored";
 
 #[derive(Serialize, Deserialize)]
 struct Stored<T> {
@@ -96,7 +96,7 @@ pub(super) struct AccountFile {
 }
 
 impl AccountFile {
-    /// Reads the account, or imports the files of a release. The history must have its newest schema by then, so that the
+    /// Reads the account, or imports an earlier release's files. The history must have its newest schema by then, so that this earlier
     /// release refuses the profile. Blocks.
     pub(super) fn load(
         profile: &Profile,
@@ -220,7 +220,7 @@ fn origin(directory: &Path) -> Option<SystemTime> {
     if created >= SystemTime::UNIX_EPOCH { Some(created) } else { None }
 }
 
-/// Blocks.
+/// Saves the account in a profile's directory. Blocks.
 pub(super) fn write(directory: &Path, account: &Account) -> io::Result<()> {
     saved::write(&directory.join(FILE), &Stored { version: VERSION, origin: origin(directory), account })
 }
@@ -230,8 +230,8 @@ pub(super) fn peek(directory: &Path) -> io::Result<Account> {
     if let Some(Stored { account, .. }) = saved::read(&directory.join(FILE))? {
         return Ok(account);
     }
-    let private = saved::read(&directory.join(PRIVATE))?;
-    let devices = saved::read(&directory.join(DEVICES))?;
+    let private = saved::read(&directory.join(OLD_PRIVATE_FILE))?;
+    let devices = saved::read(&directory.join(OLD_DEVICES_FILE))?;
     // No caller looks at the author.
     Ok(import::account(AuthorId([0; 32]), private, devices, import::HomesFile::default()))
 }
@@ -252,7 +252,7 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
         }
         None => import_old_files(directory, me, rooms_lost, warnings)?,
     };
-    let is_copied = has_other_origin || directory.join(RESTORED).exists();
+    let is_copied = has_other_origin || directory.join(RESTORED_MARKER).exists();
     if is_copied && let Ok(change) = handle(&account, AccountInput::Copied, None, None) {
         account = change.account;
     }
@@ -277,17 +277,17 @@ fn import_old_files(
     warnings: &mut Vec<String>,
 ) -> Result<Account, ProfileError> {
     let lost = "your other devices count as copies of this profile until `distchat devices` accepts them on both sides";
-    let devices_path = directory.join(DEVICES);
+    let devices_path = directory.join(OLD_DEVICES_FILE);
     let owner: import::DevicesOwner = read(&devices_path, lost, warnings)?;
     let devices = if owner.author == Some(me) { read(&devices_path, lost, warnings)? } else { Default::default() };
     // Damage to this file is reported when the homes are loaded.
     let homes = saved::read(&directory.join("homes.cbor")).unwrap_or_default();
-    let private = read(&directory.join(PRIVATE), rooms_lost, warnings)?;
+    let private = read(&directory.join(OLD_PRIVATE_FILE), rooms_lost, warnings)?;
     Ok(import::account(me, private, devices, homes))
 }
 
 fn remove_old_files(directory: &Path) -> io::Result<()> {
-    for name in [PRIVATE, DEVICES, RESTORED] {
+    for name in [OLD_PRIVATE_FILE, OLD_DEVICES_FILE, RESTORED_MARKER] {
         let path = directory.join(name);
         if path.exists() {
             durable::remove(&path)?;
@@ -296,7 +296,7 @@ fn remove_old_files(directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// A damaged file is moved aside, with a warning that ends in `lost`.
+/// Reads a file. A damaged one is moved aside, with a warning that ends in `lost`.
 fn read<T: DeserializeOwned + Default>(path: &Path, lost: &str, warnings: &mut Vec<String>) -> Result<T, ProfileError> {
     match saved::read(path) {
         Ok(content) => Ok(content),

@@ -31,7 +31,7 @@ impl AuthorKey {
         Conversation::own_room(&self.seed)
     }
 
-    /// Only for a device that the user has agreed to link.
+    /// The secret key. It may be sent only to a device that the user has agreed to link.
     pub(super) fn seed(&self) -> Secret<[u8; 32]> {
         self.seed.into()
     }

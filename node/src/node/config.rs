@@ -68,10 +68,10 @@ pub(crate) fn default_run_dir() -> PathBuf {
         return PathBuf::from(dir).join("distchat");
     }
     #[cfg(unix)]
-    let whose = rustix::process::getuid().as_raw().to_string();
+    let user = rustix::process::getuid().as_raw().to_string();
     #[cfg(not(unix))]
-    let whose = std::env::var("USERNAME").unwrap_or_default();
-    std::env::temp_dir().join(format!("distchat-{whose}"))
+    let user = std::env::var("USERNAME").unwrap_or_default();
+    std::env::temp_dir().join(format!("distchat-{user}"))
 }
 
 impl Config {

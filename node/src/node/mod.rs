@@ -247,7 +247,7 @@ impl Node {
         self.inner.rooms.get(name)
     }
 
-    /// Returns the author as which a guest writes.
+    /// Returns the author of a guest's messages.
     pub fn guest_author(&self, guest: GuestId) -> AuthorId {
         self.inner.shared.guest_key(guest).author()
     }
@@ -341,9 +341,9 @@ impl Node {
     /// The connected peers.
     pub fn peers(&self) -> Vec<PeerInfo> {
         let slots = self.inner.rooms.slots();
-        let unknown =
+        let without_details =
             |(peer_id, address)| PeerInfo { peer_id, author: None, address, rooms: Vec::new(), clock_offset_ms: None };
-        let mut peers: Vec<PeerInfo> = self.inner.shared.network.peers().into_iter().map(unknown).collect();
+        let mut peers: Vec<PeerInfo> = self.inner.shared.network.peers().into_iter().map(without_details).collect();
         let indexes: BTreeMap<PeerId, usize> =
             peers.iter().enumerate().map(|(index, info)| (info.peer_id, index)).collect();
         for slot in slots.iter().filter(|slot| slot.access.period.is_none()) {

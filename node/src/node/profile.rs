@@ -180,8 +180,8 @@ impl Config {
     /// As for [`Config::directory`].
     pub async fn private_directory(&self) -> Result<Option<PathBuf>, StartError> {
         let Some(dir) = self.directory()? else { return Ok(None) };
-        let looked = tokio::task::spawn_blocking(move || private::is_closed(&dir).then_some(dir)).await;
-        Ok(looked.map_err(|_| StartErrorKind::Thread)?)
+        let checked = tokio::task::spawn_blocking(move || private::is_closed(&dir).then_some(dir)).await;
+        Ok(checked.map_err(|_| StartErrorKind::Thread)?)
     }
 }
 
@@ -207,14 +207,14 @@ fn check_name(name: &str) -> Result<(), ProfileError> {
 
 /// Returns where the system wants programs to keep a user's data.
 fn default_data_dir() -> Option<PathBuf> {
-    let given = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let path_from_env = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let home = || env::home_dir().filter(|path| path.is_absolute());
     let parent = if cfg!(windows) {
-        given("LOCALAPPDATA").or_else(|| Some(home()?.join("AppData").join("Local")))
+        path_from_env("LOCALAPPDATA").or_else(|| Some(home()?.join("AppData").join("Local")))
     } else if cfg!(target_os = "macos") {
         Some(home()?.join("Library").join("Application Support"))
     } else {
-        given("XDG_DATA_HOME").or_else(|| Some(home()?.join(".local").join("share")))
+        path_from_env("XDG_DATA_HOME").or_else(|| Some(home()?.join(".local").join("share")))
     };
     parent.map(|parent| parent.join("distchat"))
 }
@@ -295,13 +295,13 @@ fn sync_ancestors(dir: &Path, sync: impl Fn(&Path) -> io::Result<()>) -> Result<
     let io = |path: &Path, error| ProfileError::Io { path: path.to_owned(), error };
     // The directories that were created are behind any symbolic links on the path.
     let dir = dir.canonicalize().map_err(|error| io(dir, error))?;
-    for above in dir.ancestors().skip(1) {
-        match sync(above) {
+    for ancestor in dir.ancestors().skip(1) {
+        match sync(ancestor) {
             // Users may not be allowed to open system directories. Where nobody can write, nothing was created.
             Err(error) if matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem) => {
-                tracing::debug!(dir = %above.display(), %error, "that a directory outlasts a power cut is not known");
+                tracing::debug!(dir = %ancestor.display(), %error, "that a directory outlasts a power cut is not known");
             }
-            synced => synced.map_err(|error| io(above, error))?,
+            synced => synced.map_err(|error| io(ancestor, error))?,
         }
     }
     Ok(())
@@ -398,7 +398,7 @@ mod tests {
         fs::create_dir_all(&dir).unwrap();
         for failing in dir.ancestors().skip(1) {
             let fails = |kind: ErrorKind| {
-                sync_ancestors(&dir, |above| if above == failing { Err(kind.into()) } else { Ok(()) })
+                sync_ancestors(&dir, |ancestor| if ancestor == failing { Err(kind.into()) } else { Ok(()) })
                     .err()
                     .map(|error| error.to_string())
             };

@@ -25,7 +25,7 @@ const MAX_LEFT: usize = MAX_ROOMS;
 pub(super) struct Registry {
     slots: BTreeMap<u64, Arc<Slot>>,
     by_name: BTreeMap<RoomName, u64>,
-    next: u64,
+    next_number: u64,
     /// What was written since the node started in rooms that were left, in the order of leaving.
     left: VecDeque<(RoomName, OwnPosts)>,
 }
@@ -42,9 +42,9 @@ impl Registry {
     }
 
     pub(super) fn add_as(&mut self, name: RoomName, slot: Arc<Slot>) {
-        self.by_name.insert(name, self.next);
-        self.slots.insert(self.next, slot);
-        self.next += 1;
+        self.by_name.insert(name, self.next_number);
+        self.slots.insert(self.next_number, slot);
+        self.next_number += 1;
     }
 
     pub(super) fn remove(&mut self, name: &RoomName) -> Option<Arc<Slot>> {

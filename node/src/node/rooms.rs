@@ -59,11 +59,11 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn line_counts(&self, room: Option<&RoomName>) -> Result<Vec<LineCount>, RoomError> {
-        let known = &self.inner.account.read().rooms;
-        let counts = self.inner.shared.store.line_counts(room.map(|room| known.full_name(room))).await?;
+        let account_rooms = &self.inner.account.read().rooms;
+        let counts = self.inner.shared.store.line_counts(room.map(|room| account_rooms.full_name(room))).await?;
         let mut counts: Vec<LineCount> = counts
             .into_iter()
-            .map(|row| LineCount { room: known.shown(&row.room), author: row.author, lines: row.lines })
+            .map(|row| LineCount { room: account_rooms.shown(&row.room), author: row.author, lines: row.lines })
             .collect();
         for period in self.inner.stored.periods(|alias| room.is_none_or(|room| room == alias)).await {
             for row in period.store.line_counts(None).await? {
@@ -102,15 +102,16 @@ impl Node {
     pub async fn seen_rooms(&self, at_most: usize) -> Result<Vec<SeenRoom>, RoomError> {
         let mut names: Vec<RoomName> = self.rooms().into_iter().map(|room| room.name).collect();
         names.extend(self.inner.shared.store.rooms().await?.into_iter().map(|(name, _)| name));
-        let known = &self.inner.account.read().rooms;
-        let by_topic = |name: RoomName| (RoomId::of(&known.full_name(&name)).topic(), known.shown(&name));
+        let account_rooms = &self.inner.account.read().rooms;
+        let by_topic =
+            |name: RoomName| (RoomId::of(&account_rooms.full_name(&name)).topic(), account_rooms.shown(&name));
         let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
 
         let subscribers = self.inner.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
         let periods: Vec<Topic> = self.inner.shared.periods.ids().iter().map(|id| id.topic).collect();
         let mut seen = Vec::new();
         for (topic, mut peers) in subscribers {
-            if let Some(team) = known.get(topic).and_then(|room| room.team) {
+            if let Some(team) = account_rooms.get(topic).and_then(|room| room.team) {
                 // Those who were removed from a team still subscribe to its rooms.
                 peers.retain(|peer| self.inner.account.clearances().is_inside(team, *peer));
             }

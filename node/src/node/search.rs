@@ -61,11 +61,12 @@ impl Node {
     /// # Errors
     /// As for [`Node::search`].
     pub async fn find(&self, query: &Query, limit: usize) -> Result<Found, SearchError> {
-        let known = &self.inner.account.read().rooms;
+        let account_rooms = &self.inner.account.read().rooms;
         let shared = &self.inner.shared;
-        let named: Vec<RoomName> = query.rooms.iter().map(|room| known.alias(room)).collect();
-        let earlier = earlier_parts(shared, known, &named).await?;
-        let mut search = Search { query, limit, shared, known, named, earlier, hits: Vec::new(), indexing: None };
+        let named: Vec<RoomName> = query.rooms.iter().map(|room| account_rooms.alias(room)).collect();
+        let earlier = earlier_parts(shared, account_rooms, &named).await?;
+        let mut search =
+            Search { query, limit, shared, account_rooms, named, earlier, hits: Vec::new(), indexing: None };
 
         search.search_history().await?;
         let periods = self.inner.stored.periods(|room| search.covers(room)).await;
@@ -81,7 +82,7 @@ struct Search<'a> {
     query: &'a Query,
     limit: usize,
     shared: &'a RoomContext,
-    known: &'a Rooms,
+    account_rooms: &'a Rooms,
     /// The aliases of the rooms that the query names. If there are none, all rooms are searched.
     named: Vec<RoomName>,
     earlier: Vec<RoomPart>,
@@ -91,8 +92,8 @@ struct Search<'a> {
 
 impl Search<'_> {
     async fn search_history(&mut self) -> Result<(), SearchError> {
-        let question = self.question(&self.named, self.query.until_ms)?;
-        let found = self.shared.store.find(question, self.limit).await?;
+        let store_query = self.store_query(&self.named, self.query.until_ms)?;
+        let found = self.shared.store.find(store_query, self.limit).await?;
         self.indexing = found.indexing;
         let mut hits = found.hits;
 
@@ -102,8 +103,8 @@ impl Search<'_> {
                 continue;
             }
             let end_ms = part.horizon(Timestamp::MAX).millis() + 1;
-            let question = self.question_until(std::slice::from_ref(name), end_ms)?;
-            let found = self.shared.store.find(question, self.limit).await?;
+            let store_query = self.store_query_until(std::slice::from_ref(name), end_ms)?;
+            let found = self.shared.store.find(store_query, self.limit).await?;
             hits.extend(found.hits.into_iter().filter(|hit| is_within_cut(part, hit)));
         }
 
@@ -117,8 +118,8 @@ impl Search<'_> {
     async fn search_period(&mut self, stored: StoredPeriod) -> Result<(), SearchError> {
         let StoredPeriod { room, id, period, store, .. } = stored;
         // The room may be the query's only filter. A time takes its place, because an empty query is refused.
-        let question = self.question_until(&[], Timestamp::MAX.millis())?;
-        let found = match store.find(question, self.limit).await {
+        let store_query = self.store_query_until(&[], Timestamp::MAX.millis())?;
+        let found = match store.find(store_query, self.limit).await {
             Ok(found) => found,
             Err(_) if period.expiry_ms() <= now_ms() => return Ok(()),
             Err(error) => return Err(error),
@@ -151,7 +152,7 @@ impl Search<'_> {
         for hit in &self.hits {
             if !self.is_by_third_party(hit, me) {
                 let message = room::shown(me, &hit.message, hit.nick.clone(), horizon);
-                hits.push(Hit { room: self.known.shown(&hit.room), message: (&message).into() });
+                hits.push(Hit { room: self.account_rooms.shown(&hit.room), message: (&message).into() });
             }
         }
         Found { hits, indexing: self.indexing }
@@ -163,21 +164,21 @@ impl Search<'_> {
     }
 
     /// Returns the query with other rooms and another end, in the form that a store takes.
-    fn question(&self, rooms: &[RoomName], until_ms: Option<u64>) -> Result<ParsedQuery, SearchError> {
-        let rooms = rooms.iter().map(|room| self.known.full_name(room)).collect();
+    fn store_query(&self, rooms: &[RoomName], until_ms: Option<u64>) -> Result<ParsedQuery, SearchError> {
+        let rooms = rooms.iter().map(|room| self.account_rooms.full_name(room)).collect();
         ParsedQuery::new(&Query { rooms, until_ms, ..self.query.clone() })
     }
 
-    /// Like [`Self::question`], but keeps the query's own end if that is earlier.
-    fn question_until(&self, rooms: &[RoomName], end_ms: u64) -> Result<ParsedQuery, SearchError> {
+    /// Like [`Self::store_query`], but keeps the query's own end if that is earlier.
+    fn store_query_until(&self, rooms: &[RoomName], end_ms: u64) -> Result<ParsedQuery, SearchError> {
         let until_ms = self.query.until_ms.unwrap_or(u64::MAX).min(end_ms);
-        self.question(rooms, Some(until_ms))
+        self.store_query(rooms, Some(until_ms))
     }
 
     /// False for a message that was written after its author's removal from the team. The transcript marks such a line,
     /// but a hit has no field for the mark.
     fn is_vouched(&self, room: &RoomName, period: Option<Topic>, hit: &StoredHit) -> bool {
-        let Some(entry) = self.known.find(room) else { return true };
+        let Some(entry) = self.account_rooms.find(room) else { return true };
         if entry.departure().is_some() {
             return true;
         }
@@ -192,17 +193,21 @@ impl Search<'_> {
         if hit.message.author == me {
             return false;
         }
-        let partner = self.known.find(&hit.room).and_then(|entry| entry.partner.as_ref());
+        let partner = self.account_rooms.find(&hit.room).and_then(|entry| entry.partner.as_ref());
         partner.is_some_and(|partner| partner.author != hit.message.author)
     }
 }
 
 /// Returns the parts of the rooms that came before the named ones, unless those rooms are named themselves.
-async fn earlier_parts(shared: &RoomContext, known: &Rooms, named: &[RoomName]) -> Result<Vec<RoomPart>, SearchError> {
+async fn earlier_parts(
+    shared: &RoomContext,
+    account_rooms: &Rooms,
+    named: &[RoomName],
+) -> Result<Vec<RoomPart>, SearchError> {
     let mut all: Vec<RoomPart> = Vec::new();
     for room in named {
-        let Some(entry) = known.find(room) else { continue };
-        let lineage = Lineage::new(entry.name.secret(), known.earlier(entry));
+        let Some(entry) = account_rooms.find(room) else { continue };
+        let lineage = Lineage::new(entry.name.secret(), account_rooms.earlier(entry));
         let parts = lineage.parts(shared, now_ms()).await.map_err(|error| SearchError::Failed(error.to_string()))?;
         all.extend(parts);
     }

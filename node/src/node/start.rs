@@ -57,7 +57,7 @@ use crate::{
 };
 
 /// How many network events, requests for files, frames of presence, and orders to the supervisor may wait.
-const QUEUE: usize = 256;
+const QUEUE_CAPACITY: usize = 256;
 
 /// For how long after its start a node keeps its backlog.
 const BACKLOG_LIFETIME: Duration = Duration::from_secs(10);
@@ -93,7 +93,7 @@ impl Node {
         inner.private.start_conversations(services);
         inner.devices.start(services).await;
         inner.team_driver.start(services);
-        // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
+        // This comes last, so the caller has several round trips of time to subscribe before mail arrives.
         inner.private.relays.start();
         if backlog {
             services.supervise("timer of the backlog", &shared.events, |events| async move {
@@ -126,10 +126,10 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     fill_in_state(&state, config.nick, &account);
 
     // Start the network.
-    let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
-    let (heard, heard_receiver) = mpsc::channel(QUEUE);
-    let (device_requests, device_request_receiver) = mpsc::channel(QUEUE);
-    let (greetings, greeting_receiver) = mpsc::channel(QUEUE);
+    let (file_requests, file_request_receiver) = mpsc::channel(QUEUE_CAPACITY);
+    let (presence_signs, presence_receiver) = mpsc::channel(QUEUE_CAPACITY);
+    let (device_requests, device_request_receiver) = mpsc::channel(QUEUE_CAPACITY);
+    let (greetings, greeting_receiver) = mpsc::channel(QUEUE_CAPACITY);
     let events = Arc::new(EventHub::new());
     events.keep_backlog(backlog);
     let verifier = Arc::new(Zip215::new(rand::random()));
@@ -146,7 +146,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         mdns: config.mdns,
         run_dir,
         files: Some(file_requests),
-        presence: Some(heard),
+        presence: Some(presence_signs),
         devices: Some(device_requests),
         teams: Some(greetings),
         // A peer's gate learns this node's author from the reception, too.
@@ -154,7 +154,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         gate: Some(Gate::new(home_guard != HomeGuard::Off, account.clearances().clone())),
         poller: poller.clone(),
     };
-    let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
+    let (net_events, net_event_receiver) = mpsc::channel(QUEUE_CAPACITY);
     let stop_network = CancellationToken::new();
     let started = if config.offline {
         Ok(net::offline(book.clone(), stop_network.clone()))
@@ -201,8 +201,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
 
     // Start the tasks that run until the shutdown.
     let stop = CancellationToken::new();
-    let (starts, start_receiver) = mpsc::channel(QUEUE);
-    let (restarts, restart_receiver) = mpsc::channel(QUEUE);
+    let (starts, start_receiver) = mpsc::channel(QUEUE_CAPACITY);
+    let (restarts, restart_receiver) = mpsc::channel(QUEUE_CAPACITY);
     let rooms = OpenRooms::new(shared.clone(), restarts);
     let supervisor = Supervisor::new(shared.clone()).run(start_receiver, restart_receiver, stop.clone());
     let watcher = watch_network(network_task, net_event_receiver, shared.clone(), rooms.clone(), stop_network.clone());
@@ -210,7 +210,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         supervisor: tokio::spawn(supervisor),
         network: tokio::spawn(watcher),
         disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), poller, stop.clone())),
-        presence: tokio::spawn(tell_presence(shared.clone(), heard_receiver, rooms.clone(), stop.clone())),
+        presence: tokio::spawn(tell_presence(shared.clone(), presence_receiver, rooms.clone(), stop.clone())),
         saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
     };
 
@@ -371,12 +371,12 @@ async fn save(shared: Arc<RoomContext>, addresses: AddressBook, homes: Saved<Pub
 /// Tells peers and users who is typing, and which guests are online, until `stop`.
 async fn tell_presence(
     shared: Arc<RoomContext>,
-    heard: mpsc::Receiver<ReceivedSigns>,
+    presence_signs: mpsc::Receiver<ReceivedSigns>,
     rooms: OpenRooms,
     stop: CancellationToken,
 ) {
     let slot_of = |handle| rooms.registry().iter().find(|slot| slot.handle() == handle).cloned();
-    stop.run_until_cancelled(presence::run(&shared, heard, slot_of)).await;
+    stop.run_until_cancelled(presence::run(&shared, presence_signs, slot_of)).await;
 }
 
 /// Reports network events to users. If the network's task ends by itself, it reports this, too, and the rooms go on

@@ -13,12 +13,12 @@ use crate::net::relay::wire::MAX_TAGS;
 
 /// The default port of a relay, for TCP and UDP.
 pub const DEFAULT_PORT: u16 = 7652;
-/// With less, handshakes would time out.
-const LEAST_BANDWIDTH: u64 = 100_000;
+/// In bytes per second. With less, handshakes would time out.
+const MIN_BANDWIDTH: u64 = 100_000;
 /// How often the search for a free port is repeated after a failure.
 const PORT_RETRIES: usize = 8;
 /// A smaller quota most likely means that the user has left out the unit.
-const LEAST_STORED: u64 = 10_000;
+const MIN_QUOTA: u64 = 10_000;
 
 /// The settings of a relay.
 #[derive(Clone, Debug)]
@@ -30,11 +30,11 @@ pub struct Config {
     pub public: Option<String>,
     /// Where it listens by TCP and UDP. If empty: on all interfaces, at the public port.
     pub listen: Vec<SocketAddr>,
-    /// What it gives at most.
+    /// The limits on its resources.
     pub limits: Limits,
 }
 
-/// What a relay gives at most. The defaults are above what a team of 100 brings.
+/// The limits on a relay's resources. The defaults are above what a team of 100 needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Limits {
@@ -77,10 +77,10 @@ impl Limits {
         if !(1..=MAX_TAGS).contains(&self.tags) {
             return invalid(&format!("the limit of tags must be from 1 to {MAX_TAGS}"));
         }
-        if self.bandwidth < LEAST_BANDWIDTH {
+        if self.bandwidth < MIN_BANDWIDTH {
             return invalid("the bandwidth must be at least 100 kB a second");
         }
-        let too_small = 1..LEAST_STORED;
+        let too_small = 1..MIN_QUOTA;
         if too_small.contains(&self.stored) || too_small.contains(&self.stored_per_tag) {
             return invalid(
                 "a limit of the mailbox is in bytes, and must be 0 or at least 10 kB: give a unit, as in 4G",
@@ -109,15 +109,15 @@ pub enum RelayError {
     /// A port cannot be used.
     #[error("{cause}")]
     Listen {
-        /// Which, and why.
+        /// Which port it is, and why it cannot be used.
         cause: String,
     },
     /// A file cannot be used.
     #[error("{} cannot be used: {cause}", .path.display())]
     Storage {
-        /// Which.
+        /// The file.
         path: PathBuf,
-        /// Why.
+        /// Why it cannot be used.
         cause: String,
     },
     /// No relay has run in the directory.
@@ -151,7 +151,7 @@ impl Config {
     /// Returns the public host and port, and where to listen. `known` is the address of the last run.
     pub(super) fn endpoints(&self, known: Option<&RelayAddress>) -> Result<Endpoints, RelayError> {
         let (host, port) = match (&self.public, known) {
-            (Some(public), _) => split(public.trim())?,
+            (Some(public), _) => split_host_and_port(public.trim())?,
             (None, Some(known)) => (known.host(), Some(known.port())),
             (None, None) => return Err(RelayError::Missing(self.directory.clone())),
         };
@@ -193,7 +193,7 @@ impl Config {
     }
 }
 
-fn split(public: &str) -> Result<(&str, Option<u16>), RelayError> {
+fn split_host_and_port(public: &str) -> Result<(&str, Option<u16>), RelayError> {
     if public.contains('/') {
         return Err(RelayError::Public("a relay has no URL".to_owned()));
     }
@@ -233,10 +233,12 @@ mod tests {
 
     #[test]
     fn public_host_may_have_a_port() {
-        assert_eq!(split("example.org."), Ok(("example.org", None)));
-        assert_eq!(split("example.org:443"), Ok(("example.org", Some(443))));
-        assert_eq!(split("2001:db8::1:2"), Ok(("2001:db8::1:2", None)));
-        assert_eq!(split("[2001:db8::1]:2"), Ok(("2001:db8::1", Some(2))));
-        assert!(["a:0", "a:", "a:70000", "https://example.org"].iter().all(|wrong| split(wrong).is_err()));
+        assert_eq!(split_host_and_port("example.org."), Ok(("example.org", None)));
+        assert_eq!(split_host_and_port("example.org:443"), Ok(("example.org", Some(443))));
+        assert_eq!(split_host_and_port("2001:db8::1:2"), Ok(("2001:db8::1:2", None)));
+        assert_eq!(split_host_and_port("[2001:db8::1]:2"), Ok(("2001:db8::1", Some(2))));
+        assert!(
+            ["a:0", "a:", "a:70000", "https://example.org"].iter().all(|wrong| split_host_and_port(wrong).is_err())
+        );
     }
 }

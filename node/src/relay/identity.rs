@@ -65,7 +65,7 @@ impl Identity {
 
     pub(super) fn save(&self, directory: &Path) -> Result<(), RelayError> {
         // A file of root's would be unreadable for a relay that runs as another user.
-        check(directory)?;
+        ensure_private_directory(directory)?;
         if Self::load(directory)?.is_some_and(|saved| saved.address == self.address) {
             return Ok(());
         }
@@ -75,7 +75,7 @@ impl Identity {
 }
 
 /// Makes sure that the directory exists, and is this user's alone.
-fn check(directory: &Path) -> Result<(), RelayError> {
+fn ensure_private_directory(directory: &Path) -> Result<(), RelayError> {
     let warnings = private::directory(directory).map_err(|refused| match refused {
         Refused::Unsafe(problem) => RelayError::storage(&problem.path, problem.why),
         Refused::Io(path, error) => RelayError::storage(&path, error),
@@ -88,7 +88,7 @@ fn check(directory: &Path) -> Result<(), RelayError> {
 
 /// Keeps other relays out of the directory while the file is open.
 pub(super) fn lock(directory: &Path) -> Result<File, RelayError> {
-    check(directory)?;
+    ensure_private_directory(directory)?;
     let path = directory.join("relay.lock");
     let file = private::open(OpenOptions::new().write(true).create(true).truncate(false), &path);
     let file = file.map_err(|error| RelayError::storage(&path, error))?;

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// What an item counts for beside its bytes: its row and its entries in the indexes.
-const OVERHEAD: u64 = 128;
+const ITEM_OVERHEAD: u64 = 128;
 const VERSION: i64 = 1;
 
 const SETTINGS: &str = "
@@ -110,7 +110,7 @@ impl Items {
 
     fn update_metrics(&self) -> rusqlite::Result<()> {
         let items = self.number("SELECT items FROM mailbox", [])?;
-        let bytes = self.number("SELECT bytes FROM mailbox", [])? + items * OVERHEAD;
+        let bytes = self.number("SELECT bytes FROM mailbox", [])? + items * ITEM_OVERHEAD;
         self.metrics.send_modify(|metrics| {
             metrics.stored_items = items;
             metrics.stored_bytes = bytes;
@@ -125,12 +125,12 @@ impl Items {
     }
 
     pub(super) fn deposit(&self, now_ms: u64, tag: Tag, keep: Option<u32>, item: &[u8]) -> rusqlite::Result<Response> {
-        let cost = item.len() as u64 + OVERHEAD;
+        let cost = item.len() as u64 + ITEM_OVERHEAD;
         if self.metrics.borrow().stored_bytes + cost > self.limits.stored {
             return Ok(Response::Refused(Refusal::Stored));
         }
-        let used =
-            self.number("SELECT sum(bytes + items * ?) FROM usage WHERE tag = ?", params![OVERHEAD as i64, tag.0])?;
+        let used = self
+            .number("SELECT sum(bytes + items * ?) FROM usage WHERE tag = ?", params![ITEM_OVERHEAD as i64, tag.0])?;
         if used + cost > self.limits.stored_per_tag {
             return Ok(Response::Refused(Refusal::StoredPerTag));
         }

@@ -133,12 +133,12 @@ impl Relay {
             shared.identity.save(&shared.config.directory)?;
             Ok::<_, RelayError>((shared, server))
         });
-        let (shared, first) = opening.await.map_err(|error| RelayError::storage(&directory, error))??;
-        Ok(Self::spawn(shared, first))
+        let (shared, first_server) = opening.await.map_err(|error| RelayError::storage(&directory, error))??;
+        Ok(Self::spawn(shared, first_server))
     }
 
     /// Runs the server in a task, and a new one after each crash.
-    fn spawn(shared: Arc<Shared>, first: Box<Server>) -> Self {
+    fn spawn(shared: Arc<Shared>, first_server: Box<Server>) -> Self {
         let relay = Self {
             address: shared.address.subscribe(),
             metrics: shared.metrics.subscribe(),
@@ -149,11 +149,11 @@ impl Relay {
         let stop = relay.stop.clone();
         let ended = relay.ended.clone().drop_guard();
         tokio::spawn(async move {
-            let first = Mutex::new(Some(first));
+            let first_server = Mutex::new(Some(first_server));
             let run = || {
                 // Only the first run finds a server here. Later runs build their own.
-                let server = match first.lock() {
-                    Ok(mut first) => first.take(),
+                let server = match first_server.lock() {
+                    Ok(mut first_server) => first_server.take(),
                     Err(_) => None,
                 };
                 Box::pin(server::run(server, shared.clone(), stop.clone()))

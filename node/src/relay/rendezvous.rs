@@ -21,7 +21,7 @@ use crate::{
 
 /// How many nodes may be connected without having been welcomed, and for how long.
 const MAX_STRANGERS: usize = 256;
-const INTRODUCTION: Duration = Duration::from_secs(10);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) struct Connection {
     pub(super) id: ConnectionId,
@@ -61,7 +61,7 @@ impl ConnectedNode {
 }
 
 impl Rendezvous {
-    /// Returns the connection that the new one replaces. A node dials again only if it has given that up.
+    /// Returns the connection that the new one replaces. A node dials again only if it has given up the old one.
     pub(super) fn opened(&mut self, now: Instant, peer: PeerId, connection: Connection) -> Option<Connection> {
         let is_tcp = tcp(&connection.remote).is_some();
         self.mark_group_changed(peer);
@@ -77,9 +77,9 @@ impl Rendezvous {
         self.mark_group_changed(peer);
         let Some(node) = self.nodes.get_mut(&peer) else { return };
         node.quic.take_if(|quic| quic.id == id);
-        let was_link = node.tcp.take_if(|tcp| tcp.id == id).is_some();
+        let was_tcp = node.tcp.take_if(|tcp| tcp.id == id).is_some();
         let is_gone = node.tcp.is_none() && node.quic.is_none();
-        if was_link {
+        if was_tcp {
             self.dismiss(now, peer);
         }
         if is_gone {
@@ -139,7 +139,7 @@ impl Rendezvous {
         let by_age: BTreeSet<_> = strangers.map(|(peer, node)| (now - node.since, *peer)).collect();
         let mut overdue = Vec::new();
         for (younger_strangers, (age, peer)) in by_age.into_iter().enumerate() {
-            if younger_strangers >= MAX_STRANGERS || age >= INTRODUCTION {
+            if younger_strangers >= MAX_STRANGERS || age >= HELLO_TIMEOUT {
                 overdue.push(peer);
             }
         }
@@ -220,7 +220,7 @@ mod tests {
         let heard = [ann, eve, ann].map(|peer| rendezvous.take_news(&peer).unwrap());
         let heard = heard.map(|news| (news.peers.map(|peers| peers.len()), news.mail.len()));
         assert_eq!(heard, [(Some(1), 1), (Some(0), 0), (None, 0)]);
-        assert_eq!([now, now + INTRODUCTION].map(|at| rendezvous.overdue(at)), [vec![], vec![stranger]]);
+        assert_eq!([now, now + HELLO_TIMEOUT].map(|at| rendezvous.overdue(at)), [vec![], vec![stranger]]);
         for (peer, id) in connections() {
             rendezvous.closed(now, peer, id);
         }

@@ -41,9 +41,9 @@ use crate::{
 };
 
 /// How many requests may wait for the disk.
-const MAX_WORKING: usize = 1024;
+const MAX_DISK_JOBS: usize = 1024;
 /// How often expired items are deleted, and the same trouble is logged.
-const MINUTE: Duration = Duration::from_secs(60);
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 
 type Channel = ResponseChannel<Response>;
 
@@ -60,11 +60,11 @@ pub(super) struct Server {
     teardown: Teardown,
     rendezvous: Rendezvous,
     served: watch::Sender<BTreeSet<PeerId>>,
-    /// Each node's open wait, and when it came.
+    /// Each node's unanswered `Request::Wait`, and when it came.
     waiting: BTreeMap<PeerId, (Instant, Channel)>,
     /// The number of circuits from one node to another. libp2p may report the end of one twice.
     circuits: BTreeMap<(PeerId, PeerId), u64>,
-    working: FuturesUnordered<BoxFuture<'static, DiskResult>>,
+    disk_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
     /// What was logged in this minute.
     logged: BTreeSet<String>,
 }
@@ -77,7 +77,7 @@ pub(super) async fn run(mut server: Option<Box<Server>>, shared: Arc<Shared>, st
     let Some(mut server) = server else { return };
     stop.run_until_cancelled(server.serve()).await;
 
-    server.drop_all();
+    server.disconnect_all();
     let closing = async {
         while server.swarm.connected_peers().next().is_some() {
             server.swarm.select_next_some().await;
@@ -117,7 +117,7 @@ impl Server {
             served,
             waiting: BTreeMap::new(),
             circuits: BTreeMap::new(),
-            working: FuturesUnordered::new(),
+            disk_jobs: FuturesUnordered::new(),
             logged: BTreeSet::new(),
         })
     }
@@ -129,7 +129,7 @@ impl Server {
         loop {
             tokio::select! {
                 event = self.swarm.select_next_some() => self.on_event(event),
-                Some(done) = self.working.next() => self.on_disk_result(done),
+                Some(done) = self.disk_jobs.next() => self.on_disk_result(done),
                 _ = tick.tick() => self.on_tick(Instant::now()),
             }
         }
@@ -138,7 +138,7 @@ impl Server {
     fn expire_after(&mut self, pause: Duration) {
         let mailbox = self.shared.mailbox.clone();
         let expiring = sleep(pause).then(|()| mailbox.with(Items::expire));
-        self.working.push(expiring.map(DiskResult::Expired).boxed());
+        self.disk_jobs.push(expiring.map(DiskResult::Expired).boxed());
     }
 
     fn look_for_token(&mut self) {
@@ -149,7 +149,7 @@ impl Server {
             Ok(address) => DiskResult::Address(address),
             Err(error) => DiskResult::Address(Err(error.to_string())),
         });
-        self.working.push(work.boxed());
+        self.disk_jobs.push(work.boxed());
     }
 
     fn on_disk_result(&mut self, done: DiskResult) {
@@ -170,7 +170,7 @@ impl Server {
                 if let Err(error) = result {
                     self.log_once(format!("expired items cannot be deleted: {error}"));
                 }
-                self.expire_after(MINUTE);
+                self.expire_after(CLEANUP_INTERVAL);
             }
             DiskResult::Address(address) => {
                 match address {
@@ -178,7 +178,7 @@ impl Server {
                     Ok(address) => {
                         warn!("the token was replaced: all nodes need the new address");
                         self.shared.address.send_replace(address);
-                        self.drop_all();
+                        self.disconnect_all();
                     }
                     Err(error) => self.log_once(error),
                 }
@@ -201,7 +201,7 @@ impl Server {
         }
     }
 
-    fn drop_all(&mut self) {
+    fn disconnect_all(&mut self) {
         self.served.send_replace(BTreeSet::new());
         self.disconnect(self.swarm.connected_peers().copied().collect());
     }
@@ -303,14 +303,14 @@ impl Server {
                     self.send_news(&peer);
                 }
             }
-            _ if self.working.len() >= MAX_WORKING => self.respond(channel, Response::Refused(Refusal::Disk)),
+            _ if self.disk_jobs.len() >= MAX_DISK_JOBS => self.respond(channel, Response::Refused(Refusal::Disk)),
             Request::Deposit { tag, keep, item } => {
                 let work = mailbox.with(move |items, now_ms| items.deposit(now_ms, tag, keep, &item));
-                self.working.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
+                self.disk_jobs.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
             }
             Request::Fetch { tag, after } => {
                 let work = mailbox.with(move |items, now_ms| items.fetch(now_ms, tag, after));
-                self.working.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
+                self.disk_jobs.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
             }
         }
     }

@@ -21,7 +21,7 @@ use crate::net::{
 
 /// A node compares a reservation's end with its own clock, so this must exceed any error of either clock. A reservation
 /// ends with its connection anyway.
-const RESERVATION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
+const RESERVATION_DURATION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// What a relay speaks over TCP. A QUIC connection only shows a node's address.
 #[derive(NetworkBehaviour)]
@@ -49,11 +49,12 @@ pub(super) fn build(
     let config = circuits::Config {
         // The limit of connections bounds them.
         max_reservations: usize::MAX,
-        reservation_duration: RESERVATION,
+        reservation_duration: RESERVATION_DURATION,
         reservation_rate_limiters: needs_token(),
         max_circuits: shared.config.limits.circuits,
         max_circuits_per_peer: MAX_PEERS,
         max_circuit_duration: Duration::from_secs(365 * 24 * 3600),
+        // 0 means no limit.
         max_circuit_bytes: 0,
         circuit_src_rate_limiters: needs_token(),
         ..circuits::Config::default()

@@ -22,9 +22,9 @@ use tokio::{
 use crate::model::team::greeting::AdmissionPolicy;
 
 /// How long a member has to confirm a new epoch.
-const CONFIRMING: Duration = Duration::from_secs(2);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a removed member stays connected, so that it can be told of its removal.
-const TELLING: Duration = Duration::from_millis(150);
+const REMOVAL_NOTICE_TIME: Duration = Duration::from_millis(150);
 const POLL: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug, Default)]
@@ -33,7 +33,7 @@ pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 #[derive(Debug, Default)]
 struct ClearanceTable {
     policies: BTreeMap<TeamId, AdmissionPolicy>,
-    /// When each peer has connected. What it has confirmed before does not count.
+    /// When each peer connected. What it confirmed on an earlier connection does not count.
     sessions: BTreeMap<PeerId, Instant>,
     inside: BTreeMap<(TeamId, PeerId), (AuthorId, Epoch)>,
     /// When each stale peer is disconnected. `None` once that is under way.
@@ -65,7 +65,7 @@ impl Clearances {
                     continue;
                 }
                 let is_excluded = policy.is_some_and(|policy| policy.excluded.contains(author));
-                let grace_period = if is_excluded { TELLING } else { CONFIRMING };
+                let grace_period = if is_excluded { REMOVAL_NOTICE_TIME } else { CONFIRM_TIMEOUT };
                 stale.entry(*key).or_insert(Some(Instant::now() + grace_period));
             }
             let has_changed = *policies != new;
@@ -74,7 +74,7 @@ impl Clearances {
         });
     }
 
-    /// Notes that a peer enforces an epoch. Returns whether it has come inside by that.
+    /// Notes that a peer enforces an epoch. Returns whether this has let the peer inside.
     pub(crate) fn confirm(&self, team: TeamId, peer: PeerId, author: AuthorId, epoch: Epoch) -> bool {
         let mut is_new = false;
         self.0.send_if_modified(|ClearanceTable { policies, sessions, inside, stale }| {

@@ -19,7 +19,7 @@ pub(super) type TeamCodec = ShortFrames<Box<Frame>, Option<Box<Frame>>, { 256 * 
 pub(crate) struct Frame {
     pub(crate) team: Proof,
     pub(crate) author: AuthorId,
-    /// Over the sender's peer id, as in an enter.
+    /// The author's signature of the sender's peer id, as in a request to enter a room.
     pub(crate) signature: Signature,
     pub(crate) greeting: Greeting,
 }

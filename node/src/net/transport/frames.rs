@@ -33,7 +33,7 @@ use super::{muxer::WINDOW, unread::Unread};
 use crate::net::counters::LiveCounters;
 
 /// The length of a frame's header in bytes: version, type, flags, stream and length.
-const HEADER: usize = 12;
+const HEADER_LEN: usize = 12;
 /// Frame types. `GO_AWAY` announces the end of the connection. Its length field is a reason, which is not 0 if rules were
 /// broken.
 const DATA: u8 = 0;
@@ -53,7 +53,7 @@ const MAX_RESET: usize = 512;
 /// How many data frames may arrive on a stream before this side sends a window update, which it does after reading half a
 /// window. If a whole window arrived in that many frames, each would have 16 bytes. No protocol here has messages that
 /// short.
-const PIECES: u32 = 16 * 1024;
+const MAX_DATA_FRAMES: u32 = 16 * 1024;
 
 /// What is wrong with a received frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -138,7 +138,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
         this.check_fault()?;
         let is_ping = this.written.is_between_frames() && is_ping_request(buf);
         if is_ping && this.has_pinged {
-            return Poll::Ready(Ok(HEADER));
+            return Poll::Ready(Ok(HEADER_LEN));
         }
         let count = ready!(Pin::new(&mut this.io).poll_write(cx, buf))?;
         this.has_pinged |= is_ping;
@@ -159,7 +159,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
 
 /// Whether these bytes are exactly one ping, as opposed to the answer to one.
 fn is_ping_request(bytes: &[u8]) -> bool {
-    let Ok(header) = <[u8; HEADER]>::try_from(bytes) else { return false };
+    let Ok(header) = <[u8; HEADER_LEN]>::try_from(bytes) else { return false };
     let frame = FrameHeader::of(header);
     frame.kind == PING && frame.has(SYN)
 }
@@ -174,7 +174,7 @@ struct FrameHeader {
 }
 
 impl FrameHeader {
-    fn of([_, kind, f0, f1, s0, s1, s2, s3, l0, l1, l2, l3]: [u8; HEADER]) -> Self {
+    fn of([_, kind, f0, f1, s0, s1, s2, s3, l0, l1, l2, l3]: [u8; HEADER_LEN]) -> Self {
         Self {
             kind,
             flags: u16::from_be_bytes([f0, f1]),
@@ -200,9 +200,9 @@ impl FrameHeader {
 /// Finds the frame headers in one direction, however the bytes are split.
 #[derive(Default)]
 struct HeaderScanner {
-    header: [u8; HEADER],
+    header: [u8; HEADER_LEN],
     /// How many bytes of the header have arrived.
-    begun: usize,
+    header_filled: usize,
     /// How many bytes of the current body are still to come.
     body: usize,
 }
@@ -210,7 +210,7 @@ struct HeaderScanner {
 impl HeaderScanner {
     /// Whether the next byte begins a frame.
     fn is_between_frames(&self) -> bool {
-        self.begun == 0 && self.body == 0
+        self.header_filled == 0 && self.body == 0
     }
 
     fn scan(
@@ -221,16 +221,16 @@ impl HeaderScanner {
         while !bytes.is_empty() {
             let skipped = self.body.min(bytes.len());
             self.body -= skipped;
-            let (_, behind) = bytes.split_at(skipped);
-            let missing = self.header.get_mut(self.begun..).unwrap_or_default();
-            let (part, rest) = behind.split_at(missing.len().min(behind.len()));
+            let (_, after_body) = bytes.split_at(skipped);
+            let missing = self.header.get_mut(self.header_filled..).unwrap_or_default();
+            let (part, rest) = after_body.split_at(missing.len().min(after_body.len()));
             for (to, from) in missing.iter_mut().zip(part) {
                 *to = *from;
             }
-            self.begun += part.len();
-            if self.begun == HEADER {
+            self.header_filled += part.len();
+            if self.header_filled == HEADER_LEN {
                 let frame = FrameHeader::of(self.header);
-                self.begun = 0;
+                self.header_filled = 0;
                 self.body = usize::try_from(frame.body()).unwrap_or(usize::MAX);
                 on_frame(frame)?;
             }
@@ -283,7 +283,7 @@ impl Streams {
         if body > 0 {
             stream.pieces += 1;
         }
-        if stream.pieces > PIECES * (1 + self.extra_windows) {
+        if stream.pieces > MAX_DATA_FRAMES * (1 + self.extra_windows) {
             return Err(Fault::Crumbs);
         }
         stream.peer_may_send = !frame.has(FIN);

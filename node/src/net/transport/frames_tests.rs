@@ -170,11 +170,11 @@ fn tiny_frames_of_a_stream_are_bounded() {
     let tiny_frames = |count: u32| -> Vec<_> { (0..count).map(|_| data(0, 1, 1)).collect() };
     let mut wire = ChunkedIo::whole();
     wire.receive(&[data(SYN, 1, 0)]).unwrap();
-    wire.receive(&tiny_frames(PIECES)).unwrap();
+    wire.receive(&tiny_frames(MAX_DATA_FRAMES)).unwrap();
     // The data is read, and a window update says so.
     wire.frames.unread = Unread::default();
     wire.send(&[frame(WINDOW_UPDATE, 0, 1, 100)]);
-    assert_eq!(wire.receive(&tiny_frames(PIECES)), Ok(()), "what was read counts no more");
+    assert_eq!(wire.receive(&tiny_frames(MAX_DATA_FRAMES)), Ok(()), "what was read counts no more");
     assert_eq!(wire.receive(&tiny_frames(1)), Err(Fault::Crumbs));
 }
 

@@ -23,7 +23,7 @@ use crate::net::address::tcp;
 /// On how many interfaces an address is tried.
 const MAX_INTERFACES: usize = 32;
 
-/// A TCP transport that only dials, and only such addresses.
+/// A TCP transport that only dials, and only link-local IPv6 addresses.
 pub(super) struct LinkLocal;
 
 impl Transport for LinkLocal {

@@ -19,7 +19,7 @@ use super::teardown::Lifeline;
 /// multiplied, because TCP's pauses between retransmissions soon exceed [`super::PATIENCE`] there.
 const CONGESTED_AFTER: Duration = Duration::from_millis(1500);
 const FIRST_BYTES: usize = 512;
-const CONGESTED_TIMES: u32 = 6;
+const CONGESTION_FACTOR: u32 = 6;
 /// Where the system watches TCP connections: after how much silence it sends probes, how many, and how far apart. Together
 /// that takes no longer than [`super::PATIENCE`]. A probe and its answer are 132 bytes, a ping with everything that goes with it is
 /// 350, and in a quiet room with 25 hosts there is hardly any other traffic.
@@ -95,7 +95,7 @@ impl<S: Socket> StallTimeout<S> {
         self.first_bytes_left = self.first_bytes_left.saturating_sub(bytes);
         if is_congested {
             self.first_bytes_left = 0;
-            self.stall_limit *= CONGESTED_TIMES;
+            self.stall_limit *= CONGESTION_FACTOR;
             self.silence_limit = self.silence_limit.max(self.stall_limit);
             self.stream.watch_over(self.stall_limit);
         }
@@ -232,7 +232,7 @@ mod tests {
         narrow.read_exact(&mut [0; 1000]).await.unwrap();
         let last_read = narrow.last_read;
         assert_eq!(narrow.read(&mut [0; 1]).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
-        assert!(last_read.elapsed() >= CONGESTED_TIMES * limit);
+        assert!(last_read.elapsed() >= CONGESTION_FACTOR * limit);
     }
 
     #[tokio::test]

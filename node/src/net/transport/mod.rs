@@ -36,7 +36,7 @@ use self::{
 use super::{counters::LiveCounters, limits::handshakes::Handshakes, relay::RelayIds};
 
 /// How long the setup of a connection may take.
-const SETUP: Duration = Duration::from_secs(5);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a connection may go without a sign of life from the other host, or without accepting any written data.
 const PATIENCE: Duration = Duration::from_secs(9);
 /// How often a connection is pinged. Where the system watches the connection, pings only detect a program that hangs on a
@@ -46,7 +46,8 @@ const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux")
 const PING_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long nothing may be read from a connection. Both sides send pings. It is a multiple of their interval,
 /// so that its timer needs no wake-up of its own.
-const SILENCE: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 2 } else { 3 } * PING_INTERVAL.as_secs());
+const SILENCE_LIMIT: Duration = Duration::from_secs(SILENT_PING_INTERVALS * PING_INTERVAL.as_secs());
+const SILENT_PING_INTERVALS: u64 = if cfg!(target_os = "linux") { 2 } else { 3 };
 /// How many unread bytes a stream and a connection may hold over QUIC. Over TCP, a stream may hold 256 KiB (see
 /// [`self::muxer`]) and a connection as much as here (see [`self::unread`]).
 const QUIC_STREAM_WINDOW: u32 = 512 * 1024;
@@ -79,7 +80,7 @@ pub(super) fn for_node(
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise::Config::new(keypair).map_err(|error| error.to_string())?)
         .multiplex(Muxing::new(counting.clone()))
-        .timeout(2 * SETUP)
+        .timeout(2 * SETUP_TIMEOUT)
         .map(move |(peer, muxer), _| (peer, StreamMuxerBox::new(Watched::new(muxer, counting))));
     Ok(OrTransport::new(circuits, direct).map(|either, _| either.into_inner()).boxed())
 }
@@ -89,34 +90,34 @@ pub(crate) fn for_relay(keypair: &Keypair, teardown: Teardown, bandwidth: Bandwi
     Ok(Handshakes::new(direct, Arc::default()).boxed())
 }
 
-/// `is_link` says whether a connection with this peer is between a node and a relay.
+/// `is_relay_link` says whether a connection with this peer is between a node and a relay.
 fn direct(
     keypair: &Keypair,
     teardown: Teardown,
     counting: Arc<LiveCounters>,
-    is_link: impl Fn(&PeerId) -> bool + Send + Sync + 'static,
+    is_relay_link: impl Fn(&PeerId) -> bool + Send + Sync + 'static,
     bandwidth: Option<Bandwidth>,
 ) -> Result<Transports, String> {
-    let is_link: Arc<dyn Fn(&PeerId) -> bool + Send + Sync> = Arc::new(is_link);
+    let is_relay_link: Arc<dyn Fn(&PeerId) -> bool + Send + Sync> = Arc::new(is_relay_link);
     let muxing = Muxing::new(Arc::clone(&counting));
-    let has_growing_windows = Arc::clone(&is_link);
+    let has_growing_windows = Arc::clone(&is_relay_link);
     let noise = noise::Config::new(keypair).map_err(|error| error.to_string())?;
     let tcp = OrTransport::new(LinkLocal, tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
         .map(move |stream, _| {
             let stream = stream.into_inner();
             stream.watch_over(PATIENCE);
             let lifeline = lifeline(&teardown, &stream.0);
-            Throttled::new(StallTimeout::new(stream, SILENCE, PATIENCE, lifeline), bandwidth)
+            Throttled::new(StallTimeout::new(stream, SILENCE_LIMIT, PATIENCE, lifeline), bandwidth)
         })
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise)
         .multiplex_ext(move |peer, _| muxing.of_link(has_growing_windows(peer)))
-        .timeout(SETUP);
+        .timeout(SETUP_TIMEOUT);
     let quic = quic::tokio::Transport::new(quic_config(keypair)?);
     let either = OrTransport::new(quic, tcp).map(move |output, _| match output {
         Either::Left((peer, muxer)) => (peer, StreamMuxerBox::new(Watched::new(muxer, Arc::clone(&counting)))),
         // One stalled circuit must not end the others.
-        Either::Right((peer, muxer)) if is_link(&peer) => (peer, StreamMuxerBox::new(muxer)),
+        Either::Right((peer, muxer)) if is_relay_link(&peer) => (peer, StreamMuxerBox::new(muxer)),
         Either::Right((peer, muxer)) => (peer, StreamMuxerBox::new(Watched::new(muxer, Arc::clone(&counting)))),
     });
     Ok(either.boxed())
@@ -124,7 +125,7 @@ fn direct(
 
 fn quic_config(keypair: &Keypair) -> Result<quic::Config, String> {
     let mut config = quic::Config::new(keypair);
-    config.handshake_timeout = SETUP;
+    config.handshake_timeout = SETUP_TIMEOUT;
     config.max_idle_timeout = u32::try_from(PATIENCE.as_millis()).map_err(|error| error.to_string())?;
     config.keep_alive_interval = Duration::from_secs(3);
     config.max_stream_data = QUIC_STREAM_WINDOW;

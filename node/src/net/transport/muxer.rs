@@ -32,7 +32,7 @@ use crate::net::counters::LiveCounters;
 
 /// The receive window of a stream: how many bytes may have arrived and not been read. It grows only on a link to a relay.
 pub(super) const WINDOW: u32 = DEFAULT_CREDIT;
-/// By how much the windows of a link grow in all.
+/// By how many bytes the windows of a link to a relay can grow together.
 const GROWTH: usize = 4 * 1024 * 1024;
 
 /// The connection upgrade that creates a [`Muxer`].
@@ -70,7 +70,7 @@ fn settings() -> yamux::Config {
     settings
 }
 
-/// On a link, each stream is a whole connection. One fixed window would limit it to 40 Mbit/s at 50 ms.
+/// On a link to a relay, each stream carries a whole connection. One fixed window would limit it to 40 Mbit/s at 50 ms.
 fn link_settings() -> yamux::Config {
     const STREAMS: usize = 448;
     let mut settings = yamux::Config::default();

@@ -17,9 +17,9 @@ use futures::{AsyncRead, AsyncWrite};
 /// This many bytes fill a packet, and are flushed at once. Waiting for more would delay them on a slow link, because
 /// the peer can decrypt a Noise message only when all of it has arrived.
 const PACKET: usize = 1200;
-/// The same on a fast link: three of yamux's longest frames, which fit into one Noise message.
+/// How many bytes are gathered on a fast link: three of yamux's longest frames, which fit into one Noise message.
 const BURST: usize = 48 * 1024;
-/// A link that takes this many bytes within one [`FAST_PERIOD`] counts as fast for the next. No socket buffers that much.
+/// A link that takes this many bytes within one [`FAST_PERIOD`] counts as fast for the next period. No socket buffers that much.
 const FAST_BYTES: usize = 8 * 1024 * 1024;
 const FAST_PERIOD: Duration = Duration::from_millis(500);
 

@@ -36,7 +36,7 @@ pub(super) struct Watched<M> {
 #[derive(Debug, Default)]
 struct Stalled {
     flag: AtomicBool,
-    connection: AtomicWaker,
+    connection_waker: AtomicWaker,
 }
 
 impl<M> Watched<M> {
@@ -72,7 +72,7 @@ where
     }
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<StreamMuxerEvent>> {
-        self.stalled.connection.register(cx.waker());
+        self.stalled.connection_waker.register(cx.waker());
         if self.stalled.flag.load(Ordering::Acquire) {
             self.counting.stalled.add();
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the peer does not read a stream")));
@@ -110,7 +110,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
         let timer = self.stall.get_or_insert_with(|| Box::pin(sleep(patience)));
         ready!(timer.as_mut().poll(cx));
         self.stalled.flag.store(true, Ordering::Release);
-        self.stalled.connection.wake();
+        self.stalled.connection_waker.wake();
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 

@@ -35,7 +35,7 @@ struct UnreadBytes {
     memory: usize,
     /// By how much windows can grow. The limit is that much higher, so that one stalled stream does not reach it.
     growth: usize,
-    /// The task that waits until it is less.
+    /// The task that waits until `memory` is below the limit.
     waiting: Option<Waker>,
 }
 
@@ -84,7 +84,7 @@ impl Unread {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Accounts for data that arrives on a stream, which may begin with it. Data for a stream that was dropped here is not
+    /// Accounts for data that arrives on a stream, which it opens if `begins`. Data for a stream dropped here is not
     /// kept.
     pub(crate) fn received(&self, stream: u32, begins: bool, bytes: u32) {
         let mut lock = self.lock();

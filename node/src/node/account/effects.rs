@@ -1,4 +1,5 @@
-//! Saves a change of the account, and lets the open rooms follow it. All of this runs in turn.
+//! Saves a change of the account, and lets the open rooms follow it. All of this runs in turn:
+//! one change of the open rooms at a time, in the queue of [`Turns`].
 
 use std::sync::Arc;
 

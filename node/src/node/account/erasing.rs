@@ -60,7 +60,7 @@ impl Eraser {
         }
     }
 
-    /// Deletes a room, or one author's messages in it. Returns how many rooms or messages that were.
+    /// Deletes a room, or one author's messages in it. Returns the number of deleted rooms or messages.
     pub(in crate::node) async fn erase(
         self: &Arc<Self>,
         room: &RoomName,
@@ -106,9 +106,9 @@ impl Eraser {
         for Intent { token, task } in &account.intents {
             let IntentKind::Erase { room, author } = task else { continue };
             result = self.delete(room, *author).await;
-            let end =
+            let outcome =
                 if result.is_ok() { AccountInput::Finished(vec![*token]) } else { AccountInput::Abandoned(*token) };
-            match Box::pin(self.account.apply(end)).await {
+            match Box::pin(self.account.apply(outcome)).await {
                 Ok(_) => {}
                 Err(AccountError::Unwritable(cause)) => return Err(NodeError::DeletionUnsaved(cause).into()),
                 Err(error) => return Err(error.into()),
@@ -127,14 +127,14 @@ impl Eraser {
             holders.push(full_name.clone());
         }
         let copies_removed = self.files.remove_shared(full_name, author, &holders).await;
-        let mut changed: Vec<RoomName> =
+        let mut rooms_to_reload: Vec<RoomName> =
             self.rooms.successors(room.topic).iter().map(|slot| slot.name.clone()).collect();
         let deleted = if let Some(author) = author {
             let thinned = self.thin(full_name, author, copies_removed).await;
             if closed.is_some() {
                 self.opener.open(&alias).await?;
             }
-            changed.push(alias);
+            rooms_to_reload.push(alias);
             thinned
         } else {
             if let Some(slot) = closed {
@@ -148,13 +148,13 @@ impl Eraser {
                 Err(error) => Err(error.into()),
             }
         };
-        for room in changed {
+        for room in rooms_to_reload {
             self.events.emit(Update::Line { room, change: Change::Reload });
         }
         deleted
     }
 
-    /// Deletes an author's messages, if the copies of their files are gone. Returns how many messages that were.
+    /// Deletes an author's messages, if the copies of their files are gone. Returns how many were deleted.
     async fn thin(
         &self,
         full_name: &RoomName,

@@ -1,4 +1,4 @@
-//! Carries out the account's intents that post.
+//! Carries out the account's intents that post messages. An *intent* is saved work that is not finished yet.
 
 use std::sync::Arc;
 
@@ -107,7 +107,7 @@ impl Poster {
     }
 }
 
-/// Returns the warning for a task that is given up because its room is full. An invitation never is.
+/// Returns the warning for a task that is given up because its room is full. An invitation is never given up.
 fn consequence(task: &IntentKind) -> Option<(&'static str, &'static str)> {
     Some(match task {
         IntentKind::Introduce(_) => ("name-unsent", "the members do not see that you have joined"),

@@ -36,7 +36,7 @@ use crate::{
 /// How long a shutdown waits for each of its last steps.
 pub(super) const LAST_STEP: Duration = Duration::from_secs(2);
 /// See [`crate::Builder::defer_rooms`].
-const DEFERRED: Duration = Duration::from_secs(1);
+const DEFERRED_OPENING_DELAY: Duration = Duration::from_secs(1);
 
 /// The parts that change the account. Others hold only those that they use.
 pub(super) struct AccountDriver {
@@ -98,7 +98,7 @@ impl AccountDriver {
         }
         if defer_rooms {
             services.supervise("opening of joined rooms", self, |driver| async move {
-                tokio::time::sleep(DEFERRED).await;
+                tokio::time::sleep(DEFERRED_OPENING_DELAY).await;
                 driver.open_joined().await;
             });
         } else {

@@ -28,7 +28,7 @@ use crate::{
 const PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 /// How often time alone can change a plan that has earlier rooms.
-const TICK: Duration = Duration::from_secs(60 * 60);
+const REPLAN_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// Something that users are told of once.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,7 +61,7 @@ fn waiting(account: &Account, seen: &Observed) -> Vec<(Reported, Update)> {
     all
 }
 
-/// Returns what has come before the start. Users ask for these, so they count as reported.
+/// Returns what was already waiting at the start. Users list these themselves, so they count as reported.
 pub(super) fn waiting_at_start(account: &Account, seen: &Observed) -> BTreeSet<Reported> {
     waiting(account, seen).into_iter().map(|(subject, _)| subject).collect()
 }
@@ -108,8 +108,8 @@ impl Upkeep {
         let mut last_error = None;
         loop {
             let posted = self.resume().await;
-            let told = self.report(&mut reported).await;
-            let result = posted.and(told);
+            let move_in_transit = self.report(&mut reported).await;
+            let result = posted.and(move_in_transit);
             let work_waits = result != Ok(false);
             let error = result.err();
             if error != last_error
@@ -118,12 +118,12 @@ impl Upkeep {
                 tracing::warn!(%error, "invitations and moves wait, and are tried again");
             }
             last_error = error;
-            let has_earlier = !self.plan.borrow().earlier.is_empty();
+            let has_earlier_rooms = !self.plan.borrow().earlier.is_empty();
             tokio::select! {
                 () = self.observed.notified() => pause = PAUSE,
                 _ = changes.changed() => pause = PAUSE,
                 () = sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
-                () = sleep(TICK), if has_earlier => self.relay_work.notify_one(),
+                () = sleep(REPLAN_INTERVAL), if has_earlier_rooms => self.relay_work.notify_one(),
             }
             // A peer that has entered is in its room's status by then.
             sleep(PAUSE).await;
@@ -170,7 +170,8 @@ impl Upkeep {
         Box::pin(self.poster.post(|_| true)).await
     }
 
-    /// Makes the plan anew, and returns what it follows from. No caller that stops waiting holds up the others.
+    /// Makes the plan anew, and returns the observations behind it. This runs in its own task, so that a caller that
+    /// stops polling does not keep the lock.
     pub(in crate::node) async fn refresh(self: &Arc<Self>) -> Result<Arc<Observed>, RoomError> {
         let upkeep = self.clone();
         let planning = tokio::spawn(async move {
@@ -203,7 +204,7 @@ impl Upkeep {
     async fn note_told(&self) -> Result<bool, RoomError> {
         let account = self.account.read();
         let plan = self.plan.borrow().clone();
-        let mut waits = false;
+        let mut is_move_in_transit = false;
         for (&topic, earlier) in &plan.earlier {
             let Some(entry) = account.rooms.get(topic) else { continue };
             let Some(room) = self.rooms.get(entry.name.expose()) else { continue };
@@ -217,7 +218,7 @@ impl Upkeep {
             if outsiders.is_empty() || has_unposted {
                 continue;
             }
-            waits = true;
+            is_move_in_transit = true;
             // A receipt covers all earlier messages of the same author.
             let own_tip = room.store()?.tip(room.slot().number, account.me).await?;
             if let Some((last, _)) = own_tip {
@@ -226,6 +227,6 @@ impl Upkeep {
             }
             self.account.note(AccountInput::Told(topic, outsiders)).await?;
         }
-        Ok(waits)
+        Ok(is_move_in_transit)
     }
 }

@@ -30,7 +30,7 @@ const UNDECIDED_POLL: Duration = Duration::from_secs(1);
 /// How often a waiting reader polls otherwise.
 const IDLE_POLL: Duration = Duration::from_secs(30);
 /// How often a read is tried if its room is closed meanwhile.
-const ATTEMPTS: usize = 3;
+const MAX_READ_ATTEMPTS: usize = 3;
 
 /// What the readers of all rooms use.
 pub(super) struct ArrivalReader {
@@ -183,13 +183,13 @@ impl Arrivals {
         }
     }
 
-    /// Tries again if the room gets a successor meanwhile, or one of its periods is erased.
+    /// Runs `read` on the open room. Tries again if the room gets a successor meanwhile, or one of its periods is erased.
     async fn in_room<T, F>(&self, read: impl Fn(Room) -> F) -> Result<T, CursorError>
     where
         F: Future<Output = Result<T, CursorError>>,
     {
         let mut result = Err(RoomError::Closed.into());
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_READ_ATTEMPTS {
             result = match self.reader.rooms.get(&self.room) {
                 Some(room) => Box::pin(read(room)).await,
                 None if self.reader.stop.is_cancelled() => return Err(RoomError::Closed.into()),

@@ -1,6 +1,6 @@
 //! Moves a cursor along the arrival logs of a room's parts.
 //!
-//! The invariant: a cursor passes a line only if that is returned, pending, or left out for good.
+//! The invariant: a cursor passes a line only if the line is returned, pending, or left out for good.
 //!
 //! The *parts* are the room itself, its earlier rooms and their periods. A line is *pending* if it does not count yet,
 //! but may later.
@@ -54,7 +54,7 @@ struct Log<'a> {
 }
 
 impl Log<'_> {
-    /// A line that is dated shortly before the join may be a new one from a slow clock.
+    /// Whether a line was written before the join. One that is dated shortly before the join may be a new one from a slow clock.
     fn is_history(&self, line: &Line, arrived_ms: u64) -> bool {
         let came_with_join = arrived_ms < self.joined_ms.saturating_add(JOINING_MS) && line.delay.is_none();
         let tolerance_ms = if came_with_join { 0 } else { FUTURE_LIMIT_MS };
@@ -94,9 +94,9 @@ pub(super) async fn page(
     let topics: Vec<_> = lineage.topics(now_ms).into_iter().map(short).collect();
     page.cursor.parts.retain(|part, _| topics.contains(part));
     page.cursor.room = short(lineage.topic);
-    let mut reading = PageBuilder { reader, room, at_most, with_history, page };
-    reading.fill().await?;
-    let mut page = reading.page;
+    let mut builder = PageBuilder { reader, room, at_most, with_history, page };
+    builder.fill().await?;
+    let mut page = builder.page;
     if let Some(lifetime_ms) = lineage.lifetime.map(|lifetime| lifetime.millis()) {
         page.gap |= after.read_ms.saturating_add(lifetime_ms) < now_ms;
         let has_been_idle = page.cursor.read_ms.saturating_add(lifetime_ms / MOVES_PER_LIFETIME) < now_ms;
@@ -137,10 +137,10 @@ impl PageBuilder<'_> {
         let lines = self.room.lines_at(keys).await?;
         let mut lines: BTreeMap<Key, Line> = lines.into_iter().map(|line| (line.key, line)).collect();
 
-        let ArrivalPage { lines: taken, cursor, has_more, gap } = &mut self.page;
+        let ArrivalPage { lines: page_lines, cursor, has_more, gap } = &mut self.page;
         for ChosenEntry { log_index, position, entry } in entries {
             let Some(log) = logs.get(log_index) else { continue };
-            if taken.len() == self.at_most {
+            if page_lines.len() == self.at_most {
                 *has_more = true;
                 return Ok(());
             }
@@ -155,7 +155,7 @@ impl PageBuilder<'_> {
                     let history = was_read_before_gap(&line, entry.arrived_ms, cursor.stale_ms)
                         || log.is_history(&line, entry.arrived_ms);
                     if !line.body.is_deleted() && (self.with_history || !history) {
-                        taken.push(Arrival { line, cursor: cursor.clone(), history });
+                        page_lines.push(Arrival { line, cursor: cursor.clone(), history });
                     }
                 }
                 line if may_count_later(log.part, entry, line.is_some()) => {

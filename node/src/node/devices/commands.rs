@@ -17,7 +17,7 @@ impl Node {
         self.inner.devices.list.all()
     }
 
-    /// Takes a clone for a device of the user. It shares nothing until this is done on both machines.
+    /// Accepts a clone as one of the user's devices. It shares nothing until this is done on both machines.
     ///
     /// # Errors
     /// If no clone has this id, or the decision cannot be saved.

@@ -39,7 +39,7 @@ const RETRY: Duration = Duration::from_millis(500);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// For how long the other device may be silent once it was found.
 const MAX_SILENCE: Duration = Duration::from_secs(3);
-/// How the names of the files begin that belong to a profile's key.
+/// The name prefixes of the files that belong to a profile's key.
 const KEY_FILE_PREFIXES: [&str; 6] = ["history.", "search.", "account.", "state.", "homes.", "chat.cbor"];
 
 /// A profile that has become a device.
@@ -97,7 +97,7 @@ impl Builder {
             stop_signal.await.ok();
             node_to_stop.shutdown().await;
         });
-        let grant = fetch(&node.inner.shared.network, code, patience, &device_name, asking).await;
+        let grant = fetch_grant(&node.inner.shared.network, code, patience, &device_name, asking).await;
         drop(stop);
         let installed = spawn_blocking(move || install(&profile, &*grant?)).await;
         shutdown_task.await.map_err(|_| RoomError::Closed)?;
@@ -122,23 +122,24 @@ async fn check_unused(config: &Config) -> Result<(), DeviceError> {
     Ok(())
 }
 
-async fn fetch(
+async fn fetch_grant(
     network: &Network,
     code: &LinkCode,
     patience: Duration,
     name: &str,
     asking: impl FnOnce(&str),
 ) -> Result<Box<Grant>, DeviceError> {
-    let old = tokio::time::timeout(patience, find(network, code)).await.map_err(|_| DeviceError::NotFound)?;
+    let old_device =
+        tokio::time::timeout(patience, find_offering_peer(network, code)).await.map_err(|_| DeviceError::NotFound)?;
     let mut asking = Some(asking);
-    let mut heard = Instant::now();
-    while heard.elapsed() < MAX_SILENCE {
-        match ask(network, code, old, Some(name)).await {
+    let mut last_answer_at = Instant::now();
+    while last_answer_at.elapsed() < MAX_SILENCE {
+        match ask(network, code, old_device, Some(name)).await {
             Some(LinkOutcome::Granted(grant)) => return Ok(grant),
             Some(LinkOutcome::Refused) => return Err(DeviceError::Refused),
             Some(LinkOutcome::Expired) => return Err(DeviceError::Expired),
             Some(LinkOutcome::Waiting) => {
-                heard = Instant::now();
+                last_answer_at = Instant::now();
                 if let Some(asking) = asking.take() {
                     asking(name);
                 }
@@ -151,7 +152,7 @@ async fn fetch(
 }
 
 /// Returns the peer that knows the code.
-async fn find(network: &Network, code: &LinkCode) -> PeerId {
+async fn find_offering_peer(network: &Network, code: &LinkCode) -> PeerId {
     let mut asked = BTreeSet::new();
     let mut answers = FuturesUnordered::new();
     loop {
@@ -182,13 +183,13 @@ async fn find(network: &Network, code: &LinkCode) -> PeerId {
 
 /// Returns a peer's answer, if it proves that the peer knows the code.
 async fn ask(network: &Network, code: &LinkCode, peer: PeerId, name: Option<&str>) -> Option<LinkOutcome> {
-    let new = network.peer_id().to_bytes();
-    let old = peer.to_bytes();
-    let own_proof = code.proof(Side::New, &new, &old)?;
+    let new_device = network.peer_id().to_bytes();
+    let old_device = peer.to_bytes();
+    let own_proof = code.proof(Side::New, &new_device, &old_device)?;
     let request = Request::Link { proof: own_proof, name: name.map(str::to_owned) };
     let response = tokio::time::timeout(ANSWER_TIMEOUT, network.ask_device(peer, request)).await;
     let Ok(Some(Response::Link { proof, outcome })) = response else { return None };
-    let knows_code = Some(proof) == code.proof(Side::Old, &new, &old);
+    let knows_code = Some(proof) == code.proof(Side::Old, &new_device, &old_device);
     knows_code.then_some(outcome)
 }
 
@@ -214,7 +215,7 @@ pub(super) fn install(profile: &Profile, grant: &Grant) -> Result<Linked, Device
 /// Writes the account and the key. Returns the key's author. Blocks.
 fn become_device(directory: &Path, grant: &Grant) -> io::Result<AuthorId> {
     let author = AuthorKey::from_seed(*grant.seed.expose())?.author();
-    clear(directory)?;
+    remove_files_of_key(directory)?;
     let mut account = Account::new(author);
     account.devices = Devices::linked(grant.id, &grant.from, grant.nick.clone(), now_ms());
     for room in &grant.left {
@@ -226,7 +227,7 @@ fn become_device(directory: &Path, grant: &Grant) -> io::Result<AuthorId> {
 }
 
 /// Removes what belongs to the unused key. The history goes last: its absence beside other files would pass for a loss.
-fn clear(directory: &Path) -> io::Result<()> {
+fn remove_files_of_key(directory: &Path) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let name = entry?.file_name();
         let belongs_to_key =

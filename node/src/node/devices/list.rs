@@ -43,7 +43,7 @@ impl DeviceList {
     pub(super) async fn accept_clone(&self, id: DeviceId) -> Result<(), DeviceError> {
         self.find_clone(id).ok_or(DeviceError::NoSuchClone)?;
         self.note(DeviceInput::Accept(id)).await?;
-        // The clones are greeted again.
+        // Marking the clones as gone makes the node greet them again.
         for (peer, own_peer) in self.own_peers.all() {
             if !own_peer.is_device {
                 self.own_peers.gone(&peer);

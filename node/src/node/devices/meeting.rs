@@ -94,8 +94,8 @@ impl Meeting {
     }
 
     async fn say_hello(&self, peer: PeerId) -> Result<(), RoomError> {
-        let own = self.list.identify(DeviceInput::Identify).await?;
-        match self.network.ask_device(peer, Request::Hello(own)).await {
+        let own_identity = self.list.identify(DeviceInput::Identify).await?;
+        match self.network.ask_device(peer, Request::Hello(own_identity)).await {
             Some(Response::Hello(other)) => self.meet(peer, &other).await,
             _ => Ok(()),
         }
@@ -120,9 +120,9 @@ impl Meeting {
     }
 
     async fn answer_hello(&self, peer: PeerId, other: &Identity) -> Result<Response, RoomError> {
-        let own = self.list.identify(DeviceInput::Identify).await?;
+        let own_identity = self.list.identify(DeviceInput::Identify).await?;
         self.meet(peer, other).await?;
-        Ok(Response::Hello(own))
+        Ok(Response::Hello(own_identity))
     }
 
     async fn meet(&self, peer: PeerId, identity: &Identity) -> Result<(), RoomError> {

@@ -68,7 +68,7 @@ impl Devices {
             return self.meeting.close().await;
         }
         let account = self.account.read();
-        // The user's first action must already be one that knows of the decisions on disk. They also rebuild an account that was lost.
+        // The decisions on disk must be applied before the user's first action. They also rebuild a lost account.
         let may_be_lost = account.devices.identity().is_none();
         if self.account.has_devices() || (may_be_lost && self.decisions.are_stored().await) {
             self.decisions.agree().await;
@@ -82,7 +82,7 @@ impl Devices {
         services.supervise("exchange of decisions with other devices", &self.decisions, Decisions::run);
     }
 
-    /// Posts the last decisions. The tasks have ended.
+    /// Posts the last decisions. Call this after the tasks have ended.
     pub(super) async fn stop(&self) {
         self.decisions.stop().await;
     }

@@ -83,7 +83,7 @@ impl LinkOffer {
         lock(&self.0).code.clone()
     }
 
-    /// How far it has come. No update reports a change.
+    /// How far the linking has come. No update reports a change.
     pub fn state(&self) -> LinkState {
         lock(&self.0).state()
     }
@@ -185,7 +185,7 @@ impl Offers {
     }
 
     pub(super) async fn answer(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Result<Response, RoomError> {
-        let Some((proof, state)) = self.check(peer, proof, name) else { return Ok(Response::Unknown) };
+        let Some((proof, state)) = self.check_proof(peer, proof, name) else { return Ok(Response::Unknown) };
         let outcome = match state {
             LinkState::Open | LinkState::Asking { .. } => LinkOutcome::Waiting,
             LinkState::Refused => LinkOutcome::Refused,
@@ -207,7 +207,7 @@ impl Offers {
     }
 
     /// If a peer knows the code, returns this side's proof, and the state as that peer sees it.
-    fn check(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
+    fn check_proof(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
         let offer = lock(&self.newest).upgrade()?;
         let mut offer = lock(&offer);
         let new = peer.to_bytes();
@@ -230,6 +230,7 @@ impl Offers {
 
     fn host_of(&self, peer: PeerId) -> Option<String> {
         let (_, address) = self.network.peers().into_iter().find(|(connected, _)| *connected == peer)?;
+        // The address has the form `/ip4/HOST/...`.
         address.to_string().split('/').nth(2).map(str::to_owned)
     }
 }

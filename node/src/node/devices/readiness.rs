@@ -24,7 +24,7 @@ use crate::{
 
 /// How long a device may take to be found, and how long the node waits in all while it is catching up.
 const DISCOVERY_WAIT: Duration = Duration::from_millis(2500);
-const CATCHING_UP: Duration = Duration::from_secs(10);
+const CATCH_UP_WAIT: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(20);
 
 pub(super) struct StartWait {
@@ -85,7 +85,7 @@ impl StartWait {
                 break Readiness::Ready;
             }
             let waited = start.elapsed();
-            let gives_up = waited >= CATCHING_UP || (waited >= DISCOVERY_WAIT && !self.is_catching_up().await);
+            let gives_up = waited >= CATCH_UP_WAIT || (waited >= DISCOVERY_WAIT && !self.is_catching_up().await);
             if gives_up {
                 break Readiness::Unanswered;
             }

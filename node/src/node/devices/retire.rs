@@ -102,17 +102,17 @@ impl Node {
 }
 
 async fn copy_with_periods(room: &Room, heir: &Room) -> Result<(), RoomError> {
-    copy(room, heir).await?;
+    copy_messages(room, heir).await?;
     for from in room.slot().periods() {
         let same_period = heir.slot().periods().into_iter().find(|to| to.id == from.id);
         if let Some(to) = same_period {
-            copy(&room.part(from), &heir.part(to)).await?;
+            copy_messages(&room.part(from), &heir.part(to)).await?;
         }
     }
     Ok(())
 }
 
-async fn copy(from: &Room, to: &Room) -> Result<(), RoomError> {
+async fn copy_messages(from: &Room, to: &Room) -> Result<(), RoomError> {
     let mut before = None;
     loop {
         let page = from.export_slot(before, MAX_CARRY_PAGE).await?;

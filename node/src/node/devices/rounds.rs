@@ -41,8 +41,8 @@ const POSITIONS_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_POSITIONS_PAUSE: Duration = Duration::from_secs(60);
 /// How long a shutdown waits until a connected device has the last decisions.
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(1);
-/// How long a copy gives the original to post its first decisions.
-const SETTLE: Duration = Duration::from_secs(2);
+/// How long a copied profile gives the original to post its first decisions.
+const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// How many decisions are read, and posted, at once.
 const PAGE: usize = 512;
 
@@ -113,10 +113,10 @@ impl Decisions {
             }
             let mut rounds = self.rounds.lock().await;
             let result = Box::pin(self.round(&mut rounds)).await;
-            let due = if result != Ok(true) {
+            let next_round_at = if result != Ok(true) {
                 Some(Instant::now() + RETRY)
             } else if rounds.has_positions && self.is_device_connected() {
-                Some(rounds.positions_at())
+                Some(rounds.next_positions_at())
             } else {
                 None
             };
@@ -135,12 +135,12 @@ impl Decisions {
                 _ = state_changes.changed() => {}
                 _ = account_changes.changed() => {}
                 _ = home_changes.changed() => {}
-                () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
+                () = sleep_until(next_round_at.unwrap_or_else(Instant::now)), if next_round_at.is_some() => {}
             }
         }
     }
 
-    /// Runs a round. It holds locks, and so must not stop half way with its caller.
+    /// Runs a round. It holds locks, so it has its own task, which goes on if the caller stops waiting.
     pub(super) async fn agree(self: &Arc<Self>) {
         let decisions = self.clone();
         let round = tokio::spawn(async move {
@@ -171,7 +171,7 @@ impl Decisions {
         self.rounds.lock().await.positions = None;
     }
 
-    /// Posts the last decisions. The tasks have ended.
+    /// Posts the last decisions. Call this after the tasks have ended.
     pub(super) async fn stop(self: &Arc<Self>) {
         self.release_positions().await;
         self.agree_if_several().await;
@@ -227,7 +227,7 @@ impl Decisions {
         Ok(true)
     }
 
-    /// Lets a copy take the decisions of the original.
+    /// Lets a copied profile take the decisions of the original.
     async fn yield_to(&self, ledger: &Arc<Ledger>) -> Result<(), PrivateError> {
         self.homes.edit(|homes| homes.yield_to(ledger));
         self.state.edit(|stored| self.with_marks(stored, |marks| marks.yield_to(ledger)));
@@ -261,7 +261,7 @@ impl Decisions {
 
     async fn agree_on_state(&self, rounds: &mut Rounds, room: &Room) -> Result<(), RoomError> {
         let (posted, mut news) = self.state_news(&rounds.ledger);
-        rounds.pace(&mut news, self.is_device_connected());
+        rounds.pace_positions(&mut news, self.is_device_connected());
         rounds.post(room, news).await?;
         self.state.edit(|stored| self.with_marks(stored, |marks| marks.agree(&posted, &rounds.ledger)));
         Ok(())
@@ -294,10 +294,10 @@ impl Rounds {
     }
 
     fn has_settled(&self) -> bool {
-        self.in_sync_since.is_some_and(|since| since.elapsed() >= SETTLE)
+        self.in_sync_since.is_some_and(|since| since.elapsed() >= SETTLE_TIME)
     }
 
-    fn positions_at(&self) -> Instant {
+    fn next_positions_at(&self) -> Instant {
         match self.positions {
             Some(last) => last.at + last.wait,
             None => Instant::now(),
@@ -305,9 +305,9 @@ impl Rounds {
     }
 
     /// Holds back reading positions, unless another device can take them now, and none were posted lately.
-    fn pace(&mut self, news: &mut Vec<Decision>, is_device_connected: bool) {
+    fn pace_positions(&mut self, news: &mut Vec<Decision>, is_device_connected: bool) {
         self.has_positions = news.iter().any(|decision| decision.field.is_position());
-        if self.has_positions && is_device_connected && self.positions_at() <= Instant::now() {
+        if self.has_positions && is_device_connected && self.next_positions_at() <= Instant::now() {
             let wait = match self.positions {
                 Some(last) if last.at.elapsed() < 2 * last.wait => (2 * last.wait).min(LONGEST_POSITIONS_PAUSE),
                 _ => POSITIONS_PAUSE,

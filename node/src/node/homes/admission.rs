@@ -20,9 +20,9 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
     if visits.is_empty() {
         return Ok(());
     }
-    let ready = homes.network.peers();
+    let connected = homes.network.peers();
     let plan = homes.plan.borrow().clone();
-    visits.retain(|visit| ready.iter().any(|(peer, _)| *peer == visit.peer));
+    visits.retain(|visit| connected.iter().any(|(peer, _)| *peer == visit.peer));
     for slot in homes.open_rooms.slots() {
         let topic = slot.id.topic();
         for visit in &visits {
@@ -39,7 +39,7 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
     Ok(())
 }
 
-/// Returns `None` if the peer is neither admitted nor sent away.
+/// Whether a peer may be in a room. Returns `None` if it is neither admitted nor sent away.
 async fn may_be_in(
     homes: &HomeNetworks,
     plan: &AccessPlan,

@@ -37,9 +37,9 @@ use crate::{
     util::saved::Saved,
 };
 
-/// How often, and after which pause, the interfaces are surveyed for a user until all networks can be identified.
+/// While a caller waits for all networks to be identified: the most surveys of the interfaces, and the pause between two.
 const MAX_SURVEYS: usize = 40;
-const PAUSE: Duration = Duration::from_millis(100);
+const SURVEY_PAUSE: Duration = Duration::from_millis(100);
 
 /// A node's part for home networks.
 pub(super) struct HomeNetworks {
@@ -99,7 +99,7 @@ impl HomeNetworks {
             if review.unplaced.is_empty() {
                 break;
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(SURVEY_PAUSE).await;
             review.refresh(self).await;
         }
         gate.notify();
@@ -216,7 +216,7 @@ impl HomeNetworks {
                 return if with_held.is_empty() { others } else { with_held };
             }
             drop(review);
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(SURVEY_PAUSE).await;
         }
         Vec::new()
     }

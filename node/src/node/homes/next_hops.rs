@@ -116,7 +116,7 @@ mod linux {
     }
 
     /// Asks the kernel for a table, and passes on each of its rows.
-    fn dump(request: RouteNetlinkMessage, mut take: impl FnMut(RouteNetlinkMessage)) -> io::Result<()> {
+    fn dump(request: RouteNetlinkMessage, mut on_row: impl FnMut(RouteNetlinkMessage)) -> io::Result<()> {
         let mut request = NetlinkMessage::from(request);
         request.header.flags = NLM_F_REQUEST | NLM_F_DUMP;
         request.finalize();
@@ -135,7 +135,7 @@ mod linux {
                     break;
                 }
                 match NetlinkMessage::deserialize(rest).map(|message| message.payload) {
-                    Ok(NetlinkPayload::InnerMessage(row)) => take(row),
+                    Ok(NetlinkPayload::InnerMessage(row)) => on_row(row),
                     Ok(NetlinkPayload::Done(_)) => return Ok(()),
                     Ok(NetlinkPayload::Error(error)) => return Err(error.to_io()),
                     Ok(_) => {}

@@ -46,11 +46,11 @@ pub(super) struct Review {
     /// Arrivals whose network cannot be identified yet.
     pub(super) unplaced: Vec<ArrivalRoute>,
     pub(super) rules: Rules,
-    placed: BTreeMap<PeerId, KnownLocation>,
+    locations: BTreeMap<PeerId, KnownLocation>,
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
     /// The rooms and networks for which held peers were reported in this run.
-    told: BTreeSet<(Topic, NetworkId)>,
-    /// Those for which strangers were warned of, while the guard was undecided.
+    reported: BTreeSet<(Topic, NetworkId)>,
+    /// The rooms and networks for which the user was warned of strangers, while the guard was undecided.
     warned: BTreeSet<(Topic, NetworkId)>,
 }
 
@@ -178,7 +178,7 @@ impl Review {
             slots.extend(homes.open_rooms.slots().into_iter().map(|slot| (slot.id.topic(), slot)));
         }
         let ready: BTreeSet<PeerId> = homes.network.peers().into_iter().map(|(peer, _)| peer).collect();
-        self.placed.retain(|peer, _| ready.contains(peer));
+        self.locations.retain(|peer, _| ready.contains(peer));
         let mut is_unresolved = false;
         let mut all_held = BTreeMap::new();
         for candidate in candidates {
@@ -186,11 +186,11 @@ impl Review {
             if !ready.contains(&peer) {
                 continue;
             }
-            let is_given = note_given_address(homes, candidate);
+            let is_at_given_address = note_given_address(homes, candidate);
             let place = self.place(candidate);
             for &topic in &candidate.waits_for {
                 let Some(slot) = slots.get(&topic) else { continue };
-                let verdict = if is_given {
+                let verdict = if is_at_given_address {
                     GateDecision::Admit
                 } else {
                     self.rules.judge(homes, slot, candidate, &place).await?
@@ -230,7 +230,7 @@ impl Review {
             if !held.is_past_grace() {
                 continue;
             }
-            let is_first = self.told.insert((*topic, held.network()));
+            let is_first = self.reported.insert((*topic, held.network()));
             if is_first
                 && let Some(peer) = homes.describe_held(held).await?
                 && peer.is_new
@@ -246,7 +246,7 @@ impl Review {
     fn place(&mut self, candidate: &UnadmittedPeer) -> PeerLocation {
         let place = self.survey.place(&candidate.route);
         let connected = candidate.route.since;
-        if let Some(before) = self.placed.get_mut(&candidate.peer)
+        if let Some(before) = self.locations.get_mut(&candidate.peer)
             && before.connected == connected
             && let Some(old) = before.place.network()
             && !place.network().is_some_and(|new| new.matches(old))
@@ -256,7 +256,7 @@ impl Review {
                 return before.place.clone();
             }
         }
-        self.placed.insert(candidate.peer, KnownLocation { connected, place: place.clone(), doubted: None });
+        self.locations.insert(candidate.peer, KnownLocation { connected, place: place.clone(), doubted: None });
         place
     }
 

@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// Peers that are found within this time came together with the first one.
-const TOGETHER: Duration = Duration::from_secs(10);
+const FIRST_PEERS_WINDOW: Duration = Duration::from_secs(10);
 
 pub(super) enum GateDecision {
     Admit,
@@ -39,7 +39,7 @@ pub(super) enum GateDecision {
 pub(super) struct Rules {
     /// When a peer beyond the router became the first to enter a room. Those on the LAN may merely have been slower.
     first_beyond: BTreeMap<Topic, Instant>,
-    /// The rooms that were opened for an envelope. A release may have left one without noting that.
+    /// The rooms that were opened for an envelope. An earlier release may have left one without noting that.
     pub(super) carriers: BTreeSet<Topic>,
 }
 
@@ -50,7 +50,7 @@ impl Rules {
     }
 
     fn awaits_lan(&self, topic: &Topic) -> bool {
-        self.first_beyond.get(topic).is_some_and(|at| at.elapsed() < TOGETHER)
+        self.first_beyond.get(topic).is_some_and(|at| at.elapsed() < FIRST_PEERS_WINDOW)
     }
 
     /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
@@ -100,18 +100,18 @@ impl Rules {
     /// cannot be identified. Returns false if the call must be repeated once they can.
     fn note_shared(&mut self, homes: &HomeNetworks, topic: Topic, networks: Option<BTreeSet<NetworkId>>) -> bool {
         let may_get_home = homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
-        let is_first = may_get_home && !homes.account.has_devices();
+        let takes_first_home = may_get_home && !homes.account.has_devices();
         homes.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
             for network in networks.iter().flatten() {
-                let becomes_home = is_first && !entry.is_away(network);
+                let becomes_home = takes_first_home && !entry.is_away(network);
                 if becomes_home || entry.is_home(network) {
                     entry.add_home(network);
                     self.first_beyond.remove(&topic);
                 }
             }
         });
-        networks.is_some() || !is_first
+        networks.is_some() || !takes_first_home
     }
 
     pub(super) async fn judge(

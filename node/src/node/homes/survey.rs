@@ -68,11 +68,11 @@ enum Gateway {
 }
 
 impl Gateway {
-    /// Chooses among the hardware addresses of an interface's routers, the likeliest gateway first. That of a home wins,
+    /// Chooses among the hardware addresses of an interface's routers, the likeliest gateway first. A home's gateway wins,
     /// so that a network stays the same when its routes change.
-    fn among(routers: &[Option<String>], known: &BTreeSet<String>) -> Self {
+    fn among(routers: &[Option<String>], home_gateways: &BTreeSet<String>) -> Self {
         let resolved = || routers.iter().flatten();
-        if let Some(of_home) = resolved().find(|router| known.contains(*router)) {
+        if let Some(of_home) = resolved().find(|router| home_gateways.contains(*router)) {
             return Self::At(of_home.clone());
         }
         let Some(likeliest) = routers.first() else { return Self::None };
@@ -83,9 +83,9 @@ impl Gateway {
     }
 }
 
-/// Lists the interfaces, and has the system resolve their routers for the next call. `known` has the gateways of all
+/// Lists the interfaces, and has the system resolve their routers for the next call. `home_gateways` has the gateways of all
 /// homes. This blocks.
-pub(super) fn interfaces(known: &BTreeSet<String>) -> Vec<Interface> {
+pub(super) fn interfaces(home_gateways: &BTreeSet<String>) -> Vec<Interface> {
     let mut up = netdev::get_interfaces();
     up.retain(|system| system.is_up() && system.is_running() && !system.is_loopback());
     let hops = next_hops::all().unwrap_or_else(|error| {
@@ -94,7 +94,7 @@ pub(super) fn interfaces(known: &BTreeSet<String>) -> Vec<Interface> {
     });
     let mut interfaces = Vec::new();
     for system in up {
-        let interface = Interface::of(system, &hops, known);
+        let interface = Interface::of(system, &hops, home_gateways);
         if !interface.addresses.is_empty() {
             interfaces.push(interface);
         }
@@ -135,7 +135,7 @@ fn resolve(router: &NextHop) {
 }
 
 impl Interface {
-    fn of(system: netdev::Interface, hops: &[NextHop], known: &BTreeSet<String>) -> Self {
+    fn of(system: netdev::Interface, hops: &[NextHop], home_gateways: &BTreeSet<String>) -> Self {
         let mut routers = routers(&system, hops);
         // A container may be the router to a subnet of further containers.
         let is_own_bridge =
@@ -149,7 +149,7 @@ impl Interface {
             }
         }
         let hardware: Vec<Option<String>> = routers.into_iter().map(|router| router.hardware).collect();
-        let gateway = Gateway::among(&hardware, known);
+        let gateway = Gateway::among(&hardware, home_gateways);
         let addresses = system.ipv4.iter().copied().map(IpNet::V4).chain(system.ipv6.iter().copied().map(IpNet::V6));
         Self { addresses: addresses.collect(), name: system.name, gateway, is_own_bridge }
     }
@@ -207,11 +207,11 @@ fn source_address(remote: IpAddr) -> Option<IpAddr> {
 #[derive(Debug, Default)]
 pub(super) struct Survey {
     pub(super) taken: Option<Instant>,
-    interfaces: BTreeMap<String, (Interface, Since)>,
+    interfaces: BTreeMap<String, (Interface, UnchangedSince)>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Since {
+struct UnchangedSince {
     at: Instant,
     /// Whether the interface was seen to change then. Otherwise it may have been so for long.
     has_changed: bool,
@@ -227,7 +227,7 @@ impl Survey {
             let is_same = |old: &Interface| old.gateway == interface.gateway && old.subnets() == interface.subnets();
             let since = match before.get(&interface.name) {
                 Some((old, since)) if is_same(old) => *since,
-                _ => Since { at: now, has_changed: !is_first_survey },
+                _ => UnchangedSince { at: now, has_changed: !is_first_survey },
             };
             self.interfaces.insert(interface.name.clone(), (interface, since));
         }
@@ -248,32 +248,34 @@ impl Survey {
             return PeerLocation::ThisHost;
         }
         let local = route.local.or_else(|| source_address(remote));
-        let is_local = |interface: &Interface| local.is_some_and(|local| interface.has(local.to_canonical()));
-        let is_on = |interface: &Interface| interface.addresses.iter().any(|own| own.contains(&remote));
+        let has_local_end = |interface: &Interface| local.is_some_and(|local| interface.has(local.to_canonical()));
+        let has_remote_in_subnet = |interface: &Interface| interface.addresses.iter().any(|own| own.contains(&remote));
         let all = || self.interfaces.values();
         // A container may dial any address of its host. But a network may use the same addresses as the bridge.
-        let is_outside = all().any(|(interface, _)| !interface.is_own_bridge && is_on(interface));
-        let is_contained = |interface: &Interface| interface.is_own_bridge && is_on(interface);
-        if all().any(|(interface, _)| is_contained(interface) && (is_local(interface) || !is_outside)) {
+        let is_outside = all().any(|(interface, _)| !interface.is_own_bridge && has_remote_in_subnet(interface));
+        let is_bridge_to_remote = |interface: &Interface| interface.is_own_bridge && has_remote_in_subnet(interface);
+        if all().any(|(interface, _)| is_bridge_to_remote(interface) && (has_local_end(interface) || !is_outside)) {
             return PeerLocation::ThisHost;
         }
-        let Some((interface, since)) = all().find(|(interface, _)| is_local(interface)) else {
+        let Some((interface, since)) = all().find(|(interface, _)| has_local_end(interface)) else {
             return PeerLocation::Unknown;
         };
         match self.network(interface, *since) {
             None => PeerLocation::Unresolved,
-            Some(network) if route.is_inbound || route.is_discovered || is_on(interface) => PeerLocation::On(network),
+            Some(network) if route.is_inbound || route.is_discovered || has_remote_in_subnet(interface) => {
+                PeerLocation::On(network)
+            }
             Some(network) => PeerLocation::Beyond(network),
         }
     }
 
     /// The network of an interface, unless it cannot be identified yet.
-    fn network(&self, interface: &Interface, since: Since) -> Option<NetworkId> {
+    fn network(&self, interface: &Interface, since: UnchangedSince) -> Option<NetworkId> {
         let mut subnets = interface.subnets();
         // With a dock and Wi-Fi on one subnet, only one of the two may know the gateway.
         let all = self.interfaces.values().map(|(other, _)| other);
-        let twins = all.filter(|other| !other.subnets().is_disjoint(&subnets));
-        let gateway = std::iter::once(interface).chain(twins).find_map(|candidate| match &candidate.gateway {
+        let on_same_subnet = all.filter(|other| !other.subnets().is_disjoint(&subnets));
+        let gateway = std::iter::once(interface).chain(on_same_subnet).find_map(|candidate| match &candidate.gateway {
             Gateway::At(gateway) => Some(gateway.clone()),
             Gateway::None | Gateway::Unresolved(_) => None,
         });

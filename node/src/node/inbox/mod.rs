@@ -237,7 +237,7 @@ impl Inbox {
     }
 }
 
-/// An earlier room is read through its successor, whose cut says what counts.
+/// Returns the open rooms that have an inbox. An earlier room is read through its successor, whose cut says what counts.
 fn rooms_with_inbox(rooms: &OpenRooms) -> Vec<Room> {
     let slots = rooms.slots().into_iter().filter(|slot| slot.access.has_inbox());
     slots.map(|slot| rooms.handle(slot)).collect()

@@ -1,4 +1,4 @@
-//! The task that scans rooms as lines arrive, which notifies.
+//! The task that scans rooms as lines arrive. The scans notify the user.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -12,10 +12,10 @@ use crate::{
 };
 
 /// A room is scanned once nothing has arrived there for this long, so that a burst is not slowed, and notifies once.
-const QUIET: Duration = Duration::from_millis(100);
-/// How long a room waits for that at most, and how long while it catches up.
+const QUIET_TIME: Duration = Duration::from_millis(100);
+/// How long a scan waits at most for its room to become quiet: normally, and while the room catches up.
 const MAX_BUSY_WAIT: Duration = Duration::from_secs(2);
-const CATCHING_UP: Duration = Duration::from_secs(30);
+const MAX_CATCH_UP_WAIT: Duration = Duration::from_secs(30);
 /// How often a room is looked at while it awaits pending lines, or cannot be read.
 const RETRY: Duration = Duration::from_secs(20);
 
@@ -34,9 +34,9 @@ struct PendingScan {
 }
 
 impl PendingScan {
-    fn is_over(self, sync: SyncState, now: Instant) -> bool {
+    fn is_due(self, sync: SyncState, now: Instant) -> bool {
         let deadline = match sync {
-            SyncState::CatchingUp { .. } => (self.quiet_at + MAX_BUSY_WAIT).min(self.since + CATCHING_UP),
+            SyncState::CatchingUp { .. } => (self.quiet_at + MAX_BUSY_WAIT).min(self.since + MAX_CATCH_UP_WAIT),
             _ => self.quiet_at.min(self.since + MAX_BUSY_WAIT),
         };
         now >= deadline
@@ -66,10 +66,10 @@ impl Notifier {
                         Some(wait) => wait.since.min(now),
                         None => now,
                     };
-                    wait = Some(PendingScan { since, quiet_at: now + QUIET });
+                    wait = Some(PendingScan { since, quiet_at: now + QUIET_TIME });
                 }
                 let Some(mut wait) = wait else { continue };
-                if wait.is_over(room.info().sync, now) {
+                if wait.is_due(room.info().sync, now) {
                     let is_done = self.scan(&room).await;
                     if is_done {
                         continue;
@@ -79,7 +79,7 @@ impl Notifier {
                 waiting.insert(room.name().clone(), wait);
             }
             if !waiting.is_empty() {
-                sleep(QUIET).await;
+                sleep(QUIET_TIME).await;
             }
         }
     }

@@ -37,7 +37,7 @@ use crate::{
 const BATCH: usize = 4096;
 /// A scan that finds nothing saves its position after this many entries. Until then, each start reads them again.
 const MAX_UNSAVED_ENTRIES: i64 = 256;
-/// How many of the newest messages stand in for a log that is younger than its room.
+/// How many of the newest messages a first scan also reads, because the room may be older than its arrival log.
 const BACKFILL: u32 = 2_000;
 /// How many notifications one scan causes, and how many lines of a batch are read only because all lines notify.
 const MAX_NOTIFICATIONS: usize = 5;
@@ -50,7 +50,7 @@ const PENDING_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 pub(super) struct Scanner {
     notifies: AtomicBool,
     started_ms: u64,
-    /// By room and part. The lock is held during a scan, so that nothing notifies twice.
+    /// How far the scans have come, by room and part. The lock is held during a scan, so that nothing notifies twice.
     progress: Mutex<BTreeMap<Topic, BTreeMap<Topic, ScanProgress>>>,
     user: AuthorId,
     state: Arc<UserState>,
@@ -77,7 +77,7 @@ impl Scanner {
         }
     }
 
-    /// Lets scans notify. Returns whether that is new.
+    /// Lets scans notify. Returns whether this is the first call.
     pub(super) fn begin_notifying(&self) -> bool {
         let notified_before = self.notifies.swap(true, Ordering::Relaxed);
         !notified_before
@@ -92,7 +92,7 @@ impl Scanner {
         let mut all_rooms = self.progress.lock().await;
         let known = all_rooms.entry(room.slot().access.lineage.topic).or_default();
         known.retain(|topic, _| parts.iter().any(|part| part.topic == *topic));
-        let mut scan = Scan { scanner: self, room, due: Vec::new(), has_news: false };
+        let mut scan = Scan { scanner: self, room, to_notify: Vec::new(), has_news: false };
         for part in &parts {
             let progress = known.entry(part.topic).or_default();
             scan.part(part, progress).await?;
@@ -115,7 +115,7 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
     let nick = room.info().nick.unwrap_or_default();
     let in_conversation = room.name().is_conversation();
     let names = Names::of([(user, &*nick)]);
-    let lower = nick.to_lowercase();
+    let lowercase_nick = nick.to_lowercase();
     move |&Logged { key, kind, own, arrived_ms, body, .. }| {
         let names_user = |text: &[u8]| {
             let text = str::from_utf8(text).unwrap_or_default();
@@ -123,7 +123,7 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
                 Some((_, said)) if kind != kind::ACTION => said,
                 _ => text,
             };
-            let may_have_nick = !text.is_ascii() || text.to_ascii_lowercase().contains(&lower);
+            let may_have_nick = !text.is_ascii() || text.to_ascii_lowercase().contains(&lowercase_nick);
             !names.mentions(text).is_empty() || (may_have_nick && !mentioned(text, &nick).is_empty())
         };
         let is_by_user = own && !BotName::is_in(kind, body);
@@ -156,7 +156,7 @@ struct Scan<'a> {
     scanner: &'a Scanner,
     room: &'a Room,
     /// The lines to notify of.
-    due: Vec<Line>,
+    to_notify: Vec<Line>,
     has_news: bool,
 }
 
@@ -169,7 +169,7 @@ impl Drop for Scan<'_> {
             events.emit(Update::Inbox { room: room.clone() });
         }
         if self.scanner.notifies.load(Ordering::Relaxed) {
-            for line in self.due.drain(..) {
+            for line in self.to_notify.drain(..) {
                 events.emit(Update::Notification { room: room.clone(), line: line.into() });
             }
         }
@@ -248,8 +248,8 @@ impl Scan<'_> {
 
         let mut added = BTreeSet::new();
         let unsaved = (end.number - progress.saved).max(candidates.len() as i64);
-        let has_other_pending = !pending.keys().eq(progress.pending.keys());
-        if unsaved >= MAX_UNSAVED_ENTRIES || !entries.is_empty() || has_other_pending {
+        let has_pending_changed = !pending.keys().eq(progress.pending.keys());
+        if unsaved >= MAX_UNSAVED_ENTRIES || !entries.is_empty() || has_pending_changed {
             entries.extend(pending.values());
             added = part.store.extend_inbox(part.number, entries, end).await?;
             progress.saved = end.number;
@@ -268,7 +268,7 @@ impl Scan<'_> {
     /// Returns the candidates that are read as lines, together with the lines that are pending.
     fn choose(&self, candidates: &[InboxCandidate], progress: &ScanProgress) -> BTreeMap<Key, InboxCandidate> {
         let mut wanted: Vec<&InboxCandidate> = candidates.iter().filter(|candidate| candidate.may_concern).collect();
-        if self.wants_all() {
+        if self.notifies_of_all() {
             let fresh = candidates.iter().rev().filter(|candidate| self.is_fresh(candidate));
             wanted.extend(fresh.take(MAX_ORDINARY));
         }
@@ -288,7 +288,7 @@ impl Scan<'_> {
     }
 
     /// Whether all lines of the room notify.
-    fn wants_all(&self) -> bool {
+    fn notifies_of_all(&self) -> bool {
         self.scanner.state.read().state.notify_level(self.room.name()) == NotifyLevel::All
     }
 
@@ -301,15 +301,15 @@ impl Scan<'_> {
         lines: &[Line],
     ) -> Result<Vec<InboxEntry>, RoomError> {
         let roots = lines.iter().filter(|line| line.concern.is_none()).filter_map(|line| line.thread);
-        let mut missing: BTreeSet<Key> = roots.filter(|root| *root > part.expired_through(now_ms())).collect();
-        for root in self.room.lines_at(missing.iter().copied().collect()).await? {
-            missing.remove(&root.key);
+        let mut missing_roots: BTreeSet<Key> = roots.filter(|root| *root > part.expired_through(now_ms())).collect();
+        for root in self.room.lines_at(missing_roots.iter().copied().collect()).await? {
+            missing_roots.remove(&root.key);
         }
         let is_undecided = |key: Key| {
             let index = lines.binary_search_by_key(&key, |line| line.key).ok();
             match index.and_then(|index| lines.get(index)) {
                 Some(line) if line.concern.is_some() => line.future,
-                Some(line) => line.after_removal || line.thread.is_some_and(|root| missing.contains(&root)),
+                Some(line) => line.after_removal || line.thread.is_some_and(|root| missing_roots.contains(&root)),
                 None => part.earlier.is_some(),
             }
         };
@@ -356,17 +356,17 @@ impl Scan<'_> {
         let present_since_ms = self.scanner.started_ms.max(now_ms().saturating_sub(FUTURE_LIMIT_MS));
         let was_away = line.key.time.millis() < present_since_ms;
         let is_stale_call = line.concern == Some(Concern::Here) && was_away;
-        if !line.notifies || (is_stale_call && !self.wants_all()) {
+        if !line.notifies || (is_stale_call && !self.notifies_of_all()) {
             return;
         }
-        let mut lines = std::mem::take(&mut self.due);
+        let mut lines = std::mem::take(&mut self.to_notify);
         lines.push(line);
         lines.sort_by_key(|line| (line.concern.is_none(), line.concern, Reverse(line.key)));
         let mut senders = BTreeSet::new();
         for line in lines {
             let is_first_of_sender = senders.insert((line.author, line.bot.is_some()));
-            if is_first_of_sender && self.due.len() < MAX_NOTIFICATIONS {
-                self.due.push(line);
+            if is_first_of_sender && self.to_notify.len() < MAX_NOTIFICATIONS {
+                self.to_notify.push(line);
             }
         }
     }

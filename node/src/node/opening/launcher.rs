@@ -17,7 +17,7 @@ pub(in crate::node) struct Launcher {
     /// What a room runs on.
     shared: Arc<RoomContext>,
     rooms: OpenRooms,
-    /// Orders to the supervisor.
+    /// Asks the supervisor to start a room's task.
     starts: mpsc::Sender<Arc<Slot>>,
     stop: CancellationToken,
 }
@@ -37,7 +37,7 @@ impl Launcher {
     }
 
     /// Lets a room join the network, and adds it to the registry. Returns whether the room sleeps, which it does only
-    /// if it may.
+    /// with `may_sleep`.
     pub(super) async fn start(&self, slot: &Arc<Slot>, may_sleep: bool) -> Result<bool, RoomError> {
         // If this fails, the room's task loads the history and handles the error.
         let summary = if may_sleep { room::read_summary(slot, &self.shared).await.ok() } else { None };
@@ -48,8 +48,8 @@ impl Launcher {
         };
         if !sleeps {
             slot.start();
-            let ordered = self.starts.send(slot.clone()).await;
-            if ordered.is_err() {
+            let sent = self.starts.send(slot.clone()).await;
+            if sent.is_err() {
                 self.shared.network.leave(slot.handle()).await;
                 return Err(RoomError::Closed);
             }

@@ -109,7 +109,7 @@ impl Opener {
         Ok(room)
     }
 
-    /// Finds out what a room that is being opened is, and who may enter it.
+    /// Finds out what kind of room is being opened, and who may enter it.
     async fn access(&self, name: RoomName) -> Result<Access, RoomError> {
         let account = self.account.read();
         let full_name = account.rooms.full_name(&name);

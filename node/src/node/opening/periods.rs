@@ -1,4 +1,5 @@
-//! The task that opens and erases the periods of rooms that forget.
+//! The task that opens and erases the periods of rooms that forget. A *period* holds the lines of one stretch of
+//! time, and the *anchor* is the slot of the room itself.
 //!
 //! The invariant: only this computer's clock decides, and erasing records nothing. So no peer can have anything erased, and
 //! after a wrong clock the periods are fetched again.
@@ -27,7 +28,7 @@ use crate::{
 };
 
 /// How often the clock is looked at while there are periods. A timer would notice neither a suspend nor a clock that is set.
-const TICK: Duration = Duration::from_secs(2);
+const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A user who is in this many rooms that forget cannot create another. Each takes seven of a relay's 1,024 tags.
 const MAX_FORGETTING: usize = 100;
 
@@ -64,8 +65,8 @@ impl Periods {
         loop {
             let now_ms = now_ms();
             let periods = self.clone();
-            let turning = self.turns.run(async move { periods.follow_clock().await });
-            let error = turning.await.unwrap_or(Ok(())).err();
+            let following_clock = self.turns.run(async move { periods.follow_clock().await });
+            let error = following_clock.await.unwrap_or(Ok(())).err();
             if error != last_error
                 && let Some(error) = &error
                 && *error != RoomError::Closed
@@ -83,7 +84,7 @@ impl Periods {
             last_error = error;
             tokio::select! {
                 () = self.stores.due.notified() => {}
-                () = tokio::time::sleep(TICK), if !self.stores.ids().is_empty() => {}
+                () = tokio::time::sleep(CLOCK_CHECK_INTERVAL), if !self.stores.ids().is_empty() => {}
             }
         }
     }
@@ -203,7 +204,8 @@ impl Periods {
         for (period, stored) in missing.into_iter().zip(stores) {
             let access = Access::of_period(anchor, period);
             let slot = self.launcher.new_slot(access, stored, OwnPosts::default());
-            self.launcher.start(&slot, false).await?;
+            let may_sleep = false;
+            self.launcher.start(&slot, may_sleep).await?;
             self.files.watch(&slot);
             anchor.set_period(period, Some(slot));
         }

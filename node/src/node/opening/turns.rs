@@ -23,17 +23,17 @@ impl Turns {
         &self,
         change: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, oneshot::error::RecvError> {
-        let (mut done, result) = oneshot::channel();
+        let (mut result_sender, result) = oneshot::channel();
         let turn = self.lock.clone().lock_owned();
         let mut changing = Box::pin(async move {
             let _turn = tokio::select! {
                 biased;
-                () = done.closed() => return,
+                () = result_sender.closed() => return,
                 turn = turn => turn,
             };
             let outcome = change.await;
             // The caller may have stopped waiting.
-            let _ = done.send(outcome);
+            let _ = result_sender.send(outcome);
         });
         // The first poll takes the place in the queue, so it happens here. tokio's cooperative budget could turn it
         // away, so it is exempt from that.

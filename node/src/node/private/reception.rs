@@ -1,6 +1,6 @@
 //! The task that learns the authors of peers, and opens the conversations that they ask for.
 //!
-//! It sends each peer one enter with a random topic. The signature in that tells the peer who this node's author is.
+//! It sends each peer one request to enter a room, with a random topic. Its signature tells the peer who this node's author is.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,7 +28,7 @@ use crate::{
 const MAX_QUEUED_INPUTS: usize = 16;
 /// How often an introduction is sent to a peer that does not answer, and to one that is busy, as it is while it starts.
 const MAX_TRIES: u64 = 5;
-const TRIES_IF_BUSY: u64 = 120;
+const MAX_TRIES_IF_BUSY: u64 = 120;
 const PAUSE: Duration = Duration::from_millis(500);
 /// Beyond this many pins, those of peers that left without having identified themselves are removed.
 const PIN_CLEANUP_THRESHOLD: usize = 1024;
@@ -50,9 +50,9 @@ struct ReceptionRun {
     handle: u32,
     signature: Signature,
     /// The peers whose introduction has failed, with the number of the next try.
-    again: BTreeMap<PeerId, u64>,
+    retries: BTreeMap<PeerId, u64>,
     /// Whether users were told that requests are refused.
-    told_full: bool,
+    has_warned_of_limit: bool,
 }
 
 impl Reception {
@@ -83,7 +83,7 @@ impl Reception {
         let Ok(handle) = self.network.join_directly(RECEPTION, inbox).await else { return };
         let own_peer = Peer::new(&self.network.peer_id().to_bytes());
         let signature = sign_peer(&*self.signer, &own_peer);
-        let mut session = ReceptionRun { handle, signature, again: BTreeMap::new(), told_full: false };
+        let mut session = ReceptionRun { handle, signature, retries: BTreeMap::new(), has_warned_of_limit: false };
         let mut retry = ticker(PAUSE);
         loop {
             tokio::select! {
@@ -91,8 +91,8 @@ impl Reception {
                     Some(input) => self.handle_input(&mut session, input).await,
                     None => return,
                 },
-                _ = retry.tick(), if !session.again.is_empty() => {
-                    for (peer, id) in std::mem::take(&mut session.again) {
+                _ = retry.tick(), if !session.retries.is_empty() => {
+                    for (peer, id) in std::mem::take(&mut session.retries) {
                         self.introduce(&session, peer, id);
                     }
                 }
@@ -112,10 +112,12 @@ impl Reception {
             }
             NetInput::Response { response: Err(RequestError::Gone), .. } => {}
             NetInput::Response { peer, id, response: Err(_) } if id < MAX_TRIES => {
-                session.again.insert(peer, id + 1);
+                session.retries.insert(peer, id + 1);
             }
-            NetInput::Response { peer, id, response: Ok(Response::Refused(Refusal::Busy)) } if id < TRIES_IF_BUSY => {
-                session.again.insert(peer, id + 1);
+            NetInput::Response { peer, id, response: Ok(Response::Refused(Refusal::Busy)) }
+                if id < MAX_TRIES_IF_BUSY =>
+            {
+                session.retries.insert(peer, id + 1);
             }
             NetInput::Response { .. }
             | NetInput::Request { .. }
@@ -124,6 +126,7 @@ impl Reception {
         }
     }
 
+    /// Tells a peer this node's author. The request's `id` is the number of the try, from 1.
     fn introduce(&self, session: &ReceptionRun, peer: PeerId, id: u64) {
         let enter = Enter {
             topic: RoomId(rand::random()).topic(),
@@ -199,8 +202,8 @@ impl Reception {
 
     fn report(&self, session: &mut ReceptionRun, error: &PrivateError) {
         match error {
-            PrivateError::TooManyRequests if !session.told_full => {
-                session.told_full = true;
+            PrivateError::TooManyRequests if !session.has_warned_of_limit => {
+                session.has_warned_of_limit = true;
                 self.events.warn(error.code(), error.to_string());
             }
             PrivateError::TooManyRequests | PrivateError::Blocked(_) => {

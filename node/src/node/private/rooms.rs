@@ -136,7 +136,7 @@ impl Node {
         if let Some(invitation) = team::Invitation::read(invitation) {
             return Box::pin(self.inner.teams.join(invitation)).await;
         }
-        let typo = if team::Invitation::is_meant(invitation) {
+        let typo_error = if team::Invitation::is_meant(invitation) {
             TeamError::Invitation.into()
         } else {
             PrivateError::Invitation
@@ -150,7 +150,7 @@ impl Node {
             name = private::read_name(before);
             relay = Some(after);
         }
-        let name = name.ok_or(typo)?;
+        let name = name.ok_or(typo_error)?;
         let relay = relay.map(str::parse).transpose()?;
         self.accept_from(name.into(), None, relay).await
     }
@@ -265,8 +265,8 @@ impl Node {
                 all.push((member, exclusion));
             }
         }
-        let space = MAX_CANDIDATES.saturating_sub(all.len());
-        for (author, exclusion) in remaining.into_iter().take(space) {
+        let places_left = MAX_CANDIDATES.saturating_sub(all.len());
+        for (author, exclusion) in remaining.into_iter().take(places_left) {
             let nick = seen.people.person(author).nick.unwrap_or_else(|| author.short());
             let member = Member {
                 author,
@@ -378,7 +378,7 @@ impl Node {
     }
 
     /// Deletes an author's messages and files in a room that the user has moved on from, and frees their space. Returns how
-    /// many messages that were. The history's file is rewritten, as by [`Node::forget_room`].
+    /// many messages were deleted. The history's file is rewritten, as by [`Node::forget_room`].
     ///
     /// From then on the room takes nothing in and stays off the network, until it is forgotten. Its successor is not affected.
     ///

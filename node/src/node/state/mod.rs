@@ -40,7 +40,7 @@ const UNREAD_SEARCH_DEPTHS: [usize; 3] = [100, 1_000, 10_000];
 /// How many moves of a reading position are remembered.
 const MAX_REMEMBERED_MOVES: usize = 256;
 
-/// Reads the state of a profile, and takes over what a release has changed. Returns a warning if it is lost. Blocks.
+/// Reads the state of a profile, and takes over what an earlier release has changed. Returns a warning if the state is lost. Blocks.
 pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<String>) {
     let lost = "your name for new rooms, the list of joined rooms, reading positions and mutes are lost";
     let (saved, warning) = Saved::load(directory, FILE, lost);
@@ -50,7 +50,8 @@ pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<Stri
     (saved, warning)
 }
 
-/// Must be called under the lock, so that copies get the changes in the order in which they were applied.
+/// Applies a change, and tells front ends. Must be called under the state's lock, so that their copies
+/// get the changes in the order in which they were applied.
 pub(super) fn apply_and_report(
     stored: &mut StoredState,
     change: StateChange,

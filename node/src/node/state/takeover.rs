@@ -45,9 +45,9 @@ pub(super) fn chat_file(stored: &mut StoredState, directory: &Path) -> bool {
     let before = std::mem::replace(&mut stored.taken_over, rooms.collect());
     let mut rooms: Vec<_> = stored.taken_over.iter().filter(|(name, room)| before.get(*name) != Some(room)).collect();
     rooms.sort_by_key(|(_, room)| room.place);
-    for (name, now) in rooms {
+    for (name, current) in rooms {
         let Ok(room) = RoomName::parse_local(name) else { continue };
-        for change in changes(&room, before.get(name).cloned().unwrap_or_default(), now) {
+        for change in changes(&room, before.get(name).cloned().unwrap_or_default(), current) {
             stored.state.apply(&change);
         }
     }
@@ -62,22 +62,22 @@ fn alias(name: String) -> String {
     }
 }
 
-fn changes(room: &RoomName, before: ReleasedRoom, now: &ReleasedRoom) -> Vec<StateChange> {
+fn changes(room: &RoomName, before: ReleasedRoom, current: &ReleasedRoom) -> Vec<StateChange> {
     let mut changes = Vec::new();
-    if let Some(up_to) = now.read {
+    if let Some(up_to) = current.read {
         changes.push(StateChange::Read { room: room.clone(), up_to });
     }
-    let was_muted = before.muted.unwrap_or_default();
-    let is_muted = now.muted.clone().unwrap_or_default();
-    for author in was_muted.symmetric_difference(&is_muted) {
-        changes.push(StateChange::Muted { room: room.clone(), author: *author, muted: is_muted.contains(author) });
+    let muted_before = before.muted.unwrap_or_default();
+    let muted_now = current.muted.clone().unwrap_or_default();
+    for author in muted_before.symmetric_difference(&muted_now) {
+        changes.push(StateChange::Muted { room: room.clone(), author: *author, muted: muted_now.contains(author) });
     }
     let was_joined = before.place.is_some();
-    let is_joined = now.place.is_some();
+    let is_joined = current.place.is_some();
     if is_joined && !was_joined {
         changes.push(StateChange::Joined(room.clone()));
-    } else if !is_joined && (was_joined || now.hidden_at != before.hidden_at) {
-        changes.push(StateChange::Left { room: room.clone(), messages: now.hidden_at });
+    } else if !is_joined && (was_joined || current.hidden_at != before.hidden_at) {
+        changes.push(StateChange::Left { room: room.clone(), messages: current.hidden_at });
     }
     changes
 }
@@ -97,9 +97,9 @@ pub(in crate::node) async fn take_over_nick(
         return Ok(());
     }
     let files = [CHAT_FILE, "web.json"].map(|file| directory.join(file));
-    let has_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
+    let was_used_by_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
     let mut names = BTreeSet::new();
-    if has_person.unwrap_or(false) {
+    if was_used_by_person.unwrap_or(false) {
         let joined = state.read().state.joined.clone();
         for row in store.authors(Some(me)).await? {
             let nick = String::from_utf8_lossy(&row.nick).into_owned();

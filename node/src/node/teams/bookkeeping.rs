@@ -49,7 +49,7 @@ impl Bookkeeper {
         }
     }
 
-    /// A history that cannot be read is reported when a room is opened.
+    /// Returns the rosters in the history, or none if it cannot be read. That error is reported when a room is opened.
     pub(super) async fn stored_rosters(&self) -> Vec<(TeamId, Vec<Entry>)> {
         let rosters = self.store.rosters().await.unwrap_or_default();
         rosters.into_iter().collect()

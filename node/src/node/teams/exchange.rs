@@ -33,12 +33,12 @@ use crate::{
 };
 
 /// How many greetings of peers are worked on at once.
-const AT_ONCE: usize = 64;
+const MAX_CONCURRENT_GREETINGS: usize = 64;
 /// After this many turns, a peer is greeted again only after a pause.
 const MAX_TURNS: usize = 256;
 /// For how long a node that was alone waits for a second opinion before it lets a member in, and for its relay.
-const SECOND_OPINION: Duration = Duration::from_secs(1);
-const RELAY_OPINION: Duration = Duration::from_secs(3);
+const SECOND_OPINION_WAIT: Duration = Duration::from_secs(1);
+const RELAY_OPINION_WAIT: Duration = Duration::from_secs(3);
 /// How long a claim waits for the answer of another member.
 const CLAIM_WAIT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(20);
@@ -112,15 +112,15 @@ impl Exchange {
         loop {
             let sessions = clearances.sessions();
             let account = self.account.read();
-            let mut ready = BTreeMap::new();
+            let mut ready_sessions = BTreeMap::new();
             for (peer, _) in peers.borrow_and_update().iter() {
                 if let Some(session) = sessions.get(peer) {
-                    ready.insert(*peer, *session);
+                    ready_sessions.insert(*peer, *session);
                 }
             }
-            let (due, retry_at) = self.links.due(&account, &ready);
+            let (due, retry_at) = self.links.due(&account, &ready_sessions);
             for ((team, peer), author) in due {
-                if let Some(session) = ready.get(&peer) {
+                if let Some(session) = ready_sessions.get(&peer) {
                     asking.push(self.ask((team, peer), *session, author));
                 }
             }
@@ -128,8 +128,8 @@ impl Exchange {
                 Some(confirmed) = asking.next() => confirmed,
                 Some(confirmed) = answering.next() => confirmed,
                 Some(()) = admitting.next() => None,
-                Some(asked) = requests.recv(), if answering.len() + admitting.len() < AT_ONCE => {
-                    answering.push(self.answer(asked));
+                Some(request) = requests.recv(), if answering.len() + admitting.len() < MAX_CONCURRENT_GREETINGS => {
+                    answering.push(self.answer(request));
                     None
                 }
                 Ok(()) = peers.changed() => {
@@ -144,7 +144,7 @@ impl Exchange {
             };
             // A peer that is not ready yet is greeted once it is.
             if let Some(confirmed) = confirmed
-                && let Some(session) = ready.get(&confirmed.peer)
+                && let Some(session) = ready_sessions.get(&confirmed.peer)
             {
                 admitting.push(self.admit(*session, confirmed));
             }
@@ -234,18 +234,18 @@ impl Exchange {
             let Some(answer) = answer.filter(|answer| self.is_about(id, answer)) else {
                 return Some((GreetingStatus::Foreign, None));
             };
-            let (mut after, mut next) = self.receive_greeting(id, &answer, Some(&sent)).await?;
+            let (mut updated_record, mut next) = self.receive_greeting(id, &answer, Some(&sent)).await?;
             if next.claim.is_some() && turn_to_claim.is_none() {
                 turn_to_claim = Some(timeout(CLAIM_WAIT, self.claiming.lock()).await);
-                after = self.record(team)?;
-                next = greetings::compose(&after, me, answer.author, Some(&answer.greeting), now_ms());
+                updated_record = self.record(team)?;
+                next = greetings::compose(&updated_record, me, answer.author, Some(&answer.greeting), now_ms());
             }
             if greetings::is_over(&sent, &answer.greeting, &next) {
                 let version = Version::of(&record, me, Some(answer.author));
-                let confirmed = self.confirmed(&after, peer, &answer);
+                let confirmed = self.confirmed(&updated_record, peer, &answer);
                 return Some((GreetingStatus::Told(version.into()), confirmed));
             }
-            record = after;
+            record = updated_record;
             sent = next;
         }
         None
@@ -265,7 +265,7 @@ impl Exchange {
     /// The first member whom a node meets after an absence may be one who was removed meanwhile. So it waits a moment for another.
     fn awaits_second_opinion(&self, team: TeamId, author: AuthorId, session: Instant) -> bool {
         let Some(record) = self.record(team) else { return false };
-        let patience = if self.rosters.is_expected(&record) { RELAY_OPINION } else { SECOND_OPINION };
+        let patience = if self.rosters.is_expected(&record) { RELAY_OPINION_WAIT } else { SECOND_OPINION_WAIT };
         if session.elapsed() >= patience {
             return false;
         }
@@ -299,11 +299,11 @@ impl Exchange {
     }
 }
 
-/// A newcomer has nothing to leak, and cannot have been removed yet.
+/// Whether either author has only just joined. A newcomer has nothing to leak, and cannot have been removed yet.
 fn has_just_joined(record: &TeamRecord, either: [AuthorId; 2]) -> bool {
     record.team().log.iter().any(|entry| {
         let age = Duration::from_millis(entry.time_ms().abs_diff(now_ms()));
         let is_their_join = matches!(entry.action(), Action::Join(claim) if either.contains(&claim.member));
-        age < SECOND_OPINION && is_their_join
+        age < SECOND_OPINION_WAIT && is_their_join
     })
 }

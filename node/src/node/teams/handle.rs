@@ -146,7 +146,7 @@ impl Teams {
         self.account.read().teams.is_empty()
     }
 
-    /// One of these.
+    /// Returns the team with this name.
     ///
     /// # Errors
     /// As for [`Teams::list`], and if there is no such team.
@@ -157,7 +157,7 @@ impl Teams {
         Ok(found.ok_or(TeamError::Unknown(name))?)
     }
 
-    /// Founds a team, whose owner the user is. Returns its room `general`, to which `from` is as for [`Teams::create_room`].
+    /// Founds a team, whose owner the user is. Returns its room `general`, which shows the history of `from`: see [`Teams::create_room`].
     ///
     /// # Errors
     /// If the name is taken or not valid, or the profile has too many teams or relays.
@@ -271,12 +271,12 @@ impl Teams {
         if self.check(team, &change) == Err(TeamError::Unheard) {
             return Err(TeamError::Unheard.into());
         }
-        let going = match change {
+        let departing = match change {
             TeamChange::Remove(who) => report::came_with(&record, who).chain([who]).collect(),
             TeamChange::Leave => vec![self.account.me()],
             _ => Vec::new(),
         };
-        let tips = self.tips.read(&record, &going, Timestamp::MAX).await?;
+        let tips = self.tips.read(&record, &departing, Timestamp::MAX).await?;
         self.command(&record, TeamCommand::Change(change, tips)).await?;
         drop(trial);
         Ok(())

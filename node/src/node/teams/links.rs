@@ -33,7 +33,7 @@ pub(super) struct Version {
     heads: BTreeSet<EntryId>,
     standing: TeamStanding,
     claim: Option<Claim>,
-    /// Only for an admin: how many members are unaware.
+    /// Only for an admin: the length of the team's `unaware` list. For other peers it is 0.
     unaware: usize,
 }
 

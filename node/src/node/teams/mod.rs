@@ -63,7 +63,7 @@ impl TeamDriver {
         self.news.start(services);
     }
 
-    /// The tasks have ended.
+    /// Does the last bookkeeping. Call this after the tasks have ended.
     pub(super) async fn stop(&self) {
         let noted = self.bookkeeper.note_heard().await;
         let copied = self.bookkeeper.copy_rosters().await;
@@ -77,7 +77,7 @@ impl TeamDriver {
         self.bookkeeper.forget_rosters(before).await
     }
 
-    /// Whether somebody has spoken since the start who would know of a removal.
+    /// Whether this node has heard, since its start, from somebody who would know of a removal.
     pub(super) fn has_heard(&self, team: &TeamRecord) -> bool {
         self.exchange.has_heard(team)
     }

@@ -46,21 +46,21 @@ impl TipReader {
         let until = until.min(Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS));
         let mut tips = Vec::new();
         for room in &team.team().rooms {
-            let is_whole = self.rooms.is_in_sync(&room.name);
+            let is_in_sync = self.rooms.is_in_sync(&room.name);
             for part in self.parts(&room.name, room.topic).await? {
                 for &author in authors {
-                    let held = match &part.stored {
+                    let stored_tip = match &part.stored {
                         Some((store, number)) => store.reach(*number, author, until).await?,
                         None => None,
                     };
                     let chain = Tip::chain(part.topic, author);
-                    if !is_whole {
-                        let time = match held {
+                    if !is_in_sync {
+                        let time = match stored_tip {
                             Some((time, _)) => time.max(now),
                             None => now,
                         };
                         tips.push(Tip { chain, time, seq: u64::MAX });
-                    } else if let Some((time, seq)) = held {
+                    } else if let Some((time, seq)) = stored_tip {
                         tips.push(Tip { chain, time, seq });
                     }
                 }

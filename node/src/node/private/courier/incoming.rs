@@ -25,7 +25,7 @@ struct OpenedEnvelopes {
 /// A page of envelopes that were tried.
 struct TriedEnvelopes {
     last: MessageLocation,
-    /// Those for others.
+    /// The envelopes that are not for this node.
     foreign: Vec<MessageLocation>,
     opened: BTreeMap<AuthorId, OpenedEnvelopes>,
     /// The keys that are known after this page.
@@ -35,18 +35,18 @@ struct TriedEnvelopes {
 /// Tries all unopened envelopes, and imports those for this node. Returns whether any have to wait.
 pub(super) async fn open_envelopes(
     store: &Store,
-    own: &Arc<AuthorKey>,
+    own_key: &Arc<AuthorKey>,
     conversations: &Conversations,
 ) -> Result<bool, PrivateError> {
     let mut keys = ConversationKeys::new();
     let mut after = None;
     let mut done = Vec::new();
-    let mut waits = false;
+    let mut any_waits = false;
     loop {
         // The writer notes one page while the next is tried.
-        let (page, noted) = tokio::join!(try_page(store, own.clone(), after, keys), mark_opened(store, done));
+        let (page, noted) = tokio::join!(try_page(store, own_key.clone(), after, keys), mark_opened(store, done));
         noted?;
-        let Some(page) = page? else { return Ok(waits) };
+        let Some(page) = page? else { return Ok(any_waits) };
         after = Some(page.last);
         done = page.foreign;
         keys = page.keys;
@@ -55,7 +55,7 @@ pub(super) async fn open_envelopes(
                 Ok(()) | Err(PrivateError::Blocked(_)) => done.extend(envelopes),
                 Err(error) => {
                     tracing::debug!(%error, "envelopes wait");
-                    waits = true;
+                    any_waits = true;
                 }
             }
         }
@@ -64,7 +64,7 @@ pub(super) async fn open_envelopes(
 
 async fn try_page(
     store: &Store,
-    own: Arc<AuthorKey>,
+    own_key: Arc<AuthorKey>,
     after: Option<MessageLocation>,
     keys: ConversationKeys,
 ) -> Result<Option<TriedEnvelopes>, RoomError> {
@@ -73,7 +73,7 @@ async fn try_page(
     let mut page = TriedEnvelopes { last, foreign: Vec::new(), opened: BTreeMap::new(), keys };
     let trying = tokio::task::spawn_blocking(move || {
         for (place, envelope) in envelopes {
-            page.add(place, envelope, &own);
+            page.add(place, envelope, &own_key);
         }
         page
     });
@@ -95,13 +95,13 @@ async fn import(conversations: &Conversations, author: AuthorId, messages: Vec<V
 }
 
 impl TriedEnvelopes {
-    fn add(&mut self, place: MessageLocation, envelope: Option<Message>, own: &AuthorKey) {
+    fn add(&mut self, place: MessageLocation, envelope: Option<Message>, own_key: &AuthorKey) {
         if self.keys.len() >= MAX_CACHED_KEYS {
             self.keys.clear();
         }
         let Some(envelope) = envelope else { return self.foreign.push(place) };
         let author = envelope.author();
-        let conversation = self.keys.entry(author).or_insert_with(|| own.conversation(author));
+        let conversation = self.keys.entry(author).or_insert_with(|| own_key.conversation(author));
         let messages = conversation.as_ref().and_then(|conversation| open(&envelope, conversation));
         let Some(messages) = messages else { return self.foreign.push(place) };
         let of_author = self.opened.entry(author).or_default();

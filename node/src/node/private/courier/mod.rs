@@ -95,7 +95,7 @@ impl Courier {
         self.outbox.send(urgency).await
     }
 
-    /// Waits until the outbox is not worked on, and keeps it so until the result is dropped.
+    /// Waits until the work on the outbox has ended, and prevents further work until the guard is dropped.
     pub(super) async fn pause(&self) -> MutexGuard<'_, ()> {
         self.outbox.lock().await
     }

@@ -39,7 +39,7 @@ use crate::{
 
 /// For how long the other author must be out of reach before messages are sealed. While they are connected, however
 /// slowly, an envelope would be no faster.
-const OVERDUE: Duration = Duration::from_secs(2);
+const OVERDUE_AFTER: Duration = Duration::from_secs(2);
 
 /// Since when messages have been waiting for each author who is out of reach.
 #[derive(Default)]
@@ -49,6 +49,7 @@ pub(in crate::node::private) struct Unreachable {
 
 /// Which undelivered messages are sealed.
 pub(in crate::node::private) enum Urgency<'a> {
+    /// Those whose recipient has been out of reach for [`OVERDUE_AFTER`].
     Overdue(&'a mut Unreachable),
     /// All, into a common room that is open.
     Now,
@@ -77,13 +78,13 @@ pub(super) struct Outbox {
 /// A conversation with messages in the outbox.
 struct Undelivered {
     number: RoomNo,
-    /// The alias may come to mean another conversation meanwhile.
+    /// Used instead of the alias, which may come to mean another conversation meanwhile.
     full_name: RoomName,
     contact: Contact,
 }
 
 impl Undelivered {
-    fn places(&self, keys: &[Key]) -> Vec<MessageLocation> {
+    fn locations(&self, keys: &[Key]) -> Vec<MessageLocation> {
         keys.iter().map(|key| (self.number, *key)).collect()
     }
 }
@@ -166,17 +167,17 @@ impl Outbox {
             self.rooms.get(&conversation.full_name)
         };
         let is_reachable = room.as_ref().is_some_and(|room| has_entered(room, author));
-        let waits = !self.keys(conversation, Stage::Waiting).await?.is_empty();
+        let has_waiting = !self.keys(conversation, Stage::Waiting).await?.is_empty();
         let is_due = match urgency {
-            Urgency::Overdue(unreachable) if is_reachable || !waits => {
+            Urgency::Overdue(unreachable) if is_reachable || !has_waiting => {
                 unreachable.since.remove(&author);
                 false
             }
             Urgency::Overdue(unreachable) => {
                 let since = unreachable.since.entry(author).or_insert_with(Instant::now);
-                since.elapsed() >= OVERDUE
+                since.elapsed() >= OVERDUE_AFTER
             }
-            Urgency::Now | Urgency::OpeningRooms => waits,
+            Urgency::Now | Urgency::OpeningRooms => has_waiting,
         };
         if (is_reachable || is_due)
             && let Some(room) = room
@@ -211,7 +212,7 @@ impl Outbox {
             if done.is_empty() {
                 return Ok(());
             }
-            self.store.mark_delivered(conversation.places(&done)).await?;
+            self.store.mark_delivered(conversation.locations(&done)).await?;
         }
     }
 
@@ -238,7 +239,7 @@ impl Outbox {
                     copied = copied.and(posted.map(drop));
                 }
                 let place = (carrier.slot().number, envelope.key());
-                self.store.mark_sealed(conversation.places(&batch.keys), place).await.map_err(RoomError::from)?;
+                self.store.mark_sealed(conversation.locations(&batch.keys), place).await.map_err(RoomError::from)?;
                 copied?;
             }
         }
@@ -317,7 +318,7 @@ impl Outbox {
             let keys: Vec<Key> =
                 keys.into_iter().zip(carried).filter_map(|(key, is_carried)| is_carried.then_some(key)).collect();
             if !keys.is_empty() {
-                self.store.mark_carried(conversation.places(&keys)).await?;
+                self.store.mark_carried(conversation.locations(&keys)).await?;
                 self.events.emit(Update::Carried { room: conversation.contact.room.clone(), keys });
                 self.mail.notify_one();
             }

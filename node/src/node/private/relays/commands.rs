@@ -68,9 +68,9 @@ impl Node {
         self.await_devices().await;
         self.inner.account.read().rooms.private(room)?;
         relays.check(Some(room), relay.as_ref())?;
-        let open = self.join(room).await?;
+        let open_room = self.join(room).await?;
         let trial = match &relay {
-            Some(relay) => Some(Box::pin(Trial::run(relays, &open, relay)).await?),
+            Some(relay) => Some(Box::pin(Trial::run(relays, &open_room, relay)).await?),
             None => None,
         };
         let seen = self.inner.observer.news().await?;

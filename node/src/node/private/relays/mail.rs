@@ -85,7 +85,7 @@ pub(super) struct MailProgress {
     skipped: Option<Skipped>,
 }
 
-/// A team's room has fetched past an item that a later roster may open. The stored cursor stays before that.
+/// A team's room has fetched past an item that a later roster may open. The stored cursor stays before that item.
 #[derive(Clone, Copy)]
 struct Skipped {
     /// How many entries the roster had.
@@ -138,17 +138,18 @@ pub(super) struct RemoteMailbox {
     pub(super) place: String,
     relay: PeerId,
     pub(super) id: u64,
+    /// The tag's [number](LinkStatus::mail). If it differs from that of the last fetch, there is new mail.
     number: Option<u64>,
 }
 
 impl RemoteMailbox {
-    /// Fetches a page and deposits an item. `always` fetches also if the relay has told of nothing new.
-    pub(super) async fn exchange(&self, before: &MailProgress, always: bool) -> MailProgress {
+    /// Fetches a page and deposits an item. `always_fetch` fetches also if the relay has told of nothing new.
+    pub(super) async fn exchange(&self, before: &MailProgress, always_fetch: bool) -> MailProgress {
         let entries = self.roster().map(|roster| roster.entries().len());
         let mut skipped = before.skipped.filter(|skipped| Some(skipped.entries) == entries);
         let may_open_skipped = before.skipped.is_some() && skipped.is_none();
         let has_news = self.number != before.fetched;
-        let cursor = self.cursor(always || may_open_skipped || has_news).await;
+        let cursor = self.cursor(always_fetch || may_open_skipped || has_news).await;
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
             let Some(cursor) = cursor? else { return Ok(false) };
@@ -205,9 +206,9 @@ impl RemoteMailbox {
         };
         let content = team.keys.iter().rev().find_map(|key| key.of_room(room).open(item))?;
         let mut messages = Message::decode_all(&content).ok()?;
-        let are_known = messages.iter().all(|message| team.nicks.contains_key(&message.author()));
+        let are_authors_known = messages.iter().all(|message| team.nicks.contains_key(&message.author()));
         messages.retain(|message| team.vouches_for(room.topic(), message.author(), message.time(), message.seq()));
-        are_known.then_some(messages)
+        are_authors_known.then_some(messages)
     }
 
     /// Imports one page of the mailbox. Returns whether there is more.

@@ -33,7 +33,7 @@ use crate::{
 
 /// How long a caller waits for the resolver, which gives each of up to three name servers 5 s.
 const RESOLVE_WAIT: Duration = Duration::from_secs(20);
-/// How long it then waits for links, and in all.
+/// How long the caller then waits for the links to connect, and for the whole exchange.
 const CONNECT_WAIT: Duration = Duration::from_secs(6);
 const EXCHANGE_WAIT: Duration = Duration::from_secs(10);
 

@@ -37,7 +37,7 @@ use crate::{
 /// Whoever has made a change deposits it. The others step in after this many milliseconds, one by one.
 const STEPPING_IN_MS: std::ops::Range<u64> = 1000..4000;
 /// How often it is checked whether a roster must be renewed.
-const TICK: Duration = Duration::from_secs(60 * 60);
+const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// What the last exchange came to.
 #[derive(Clone, Default)]
@@ -53,7 +53,7 @@ impl RosterProgress {
         if self.failure.is_some() {
             return Instant::now() + RETRY;
         }
-        self.deposit_at.unwrap_or_else(|| Instant::now() + TICK)
+        self.deposit_at.unwrap_or_else(|| Instant::now() + RENEWAL_CHECK_INTERVAL)
     }
 }
 
@@ -74,7 +74,7 @@ impl RosterMail {
         }
     }
 
-    /// The relays that teams need, each with the team if it is its present one.
+    /// The relays that teams need, each with its team, or with `None` if it is a team's former relay.
     pub(super) fn wanted(&self) -> Vec<(Option<TeamId>, RelayAddress)> {
         let account = self.account.read();
         let mut wanted = Vec::new();
@@ -134,7 +134,7 @@ impl RosterMail {
     pub(super) async fn round(&self, is_urgent: bool) {
         let account = self.account.read();
         let me = self.account.me();
-        let mut all = BTreeMap::new();
+        let mut progress_by_team = BTreeMap::new();
         for team in account.teams.iter() {
             if let Some(mailbox) = self.mailbox(team.id(), mail::relay(team, me)) {
                 let mut progress = self.progress(team.id());
@@ -146,7 +146,7 @@ impl RosterMail {
                     let message = format!("changes of the team {} wait for its relay: {failure}", team.alias);
                     self.events.warn("relay-mail", message);
                 }
-                all.insert(team.id(), RosterProgress { failure, ..progress });
+                progress_by_team.insert(team.id(), RosterProgress { failure, ..progress });
             }
             if let Some(former) = self.mailbox(team.id(), team.mail.former(now_ms())) {
                 let parcels = mail::parcels(team, me, now_ms());
@@ -155,7 +155,7 @@ impl RosterMail {
                 }
             }
         }
-        self.progress.send_replace(all);
+        self.progress.send_replace(progress_by_team);
     }
 
     /// Returns `None` unless there is a relay, and it serves this node.
@@ -203,9 +203,10 @@ impl RosterMailbox<'_> {
         // The roster may have named another relay.
         let is_present_relay = mail::relay(&record, me).and_then(peer_id) == Some(self.relay);
         if is_present_relay && mail::is_due(&record, me, now_ms()) {
-            let is_own = heads.iter().filter_map(|head| record.roster.get(head)).any(|entry| entry.author() == me);
+            let is_own_change =
+                heads.iter().filter_map(|head| record.roster.get(head)).any(|entry| entry.author() == me);
             let has_waited = planned.is_some_and(|at| at <= Instant::now());
-            if is_urgent || is_own || has_waited {
+            if is_urgent || is_own_change || has_waited {
                 let parcels = mail::parcels(&record, me, now_ms());
                 self.deposit(parcels, MailInput::Deposited(heads.clone())).await?;
             } else {
@@ -218,7 +219,7 @@ impl RosterMailbox<'_> {
         }
     }
 
-    /// Returns whether there is more.
+    /// Fetches one page of the mailbox. Returns whether there is more.
     async fn fetch(&self) -> Result<bool, MailError> {
         let team = self.team;
         let after = self.record()?.mail.position(self.id);
@@ -262,7 +263,7 @@ fn open(team: TeamId, key: &AuthorKey, me: AuthorId, item: &Item) -> Option<(Aut
     Some((from, greeting))
 }
 
-/// Blocks.
+/// Encrypts a parcel for its readers. Blocks.
 fn seal(team: TeamId, key: &AuthorKey, (readers, greeting): &Parcel) -> Option<Vec<Item>> {
     let mut content = Vec::new();
     ciborium::into_writer(greeting, &mut content).ok()?;

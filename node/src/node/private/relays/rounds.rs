@@ -44,7 +44,7 @@ use crate::{
 };
 
 /// How many rooms exchange mail at once.
-const AT_ONCE: usize = 6;
+const MAX_CONCURRENT_EXCHANGES: usize = 6;
 /// The pause between two rounds, in which messages gather for one item.
 pub(super) const PAUSE: Duration = Duration::from_millis(50);
 /// How long a relay that hangs may keep the links from following the user's choice.
@@ -85,7 +85,7 @@ pub(super) struct MailRounds {
     /// The addresses on [trial](super::trial), by the rooms' full names.
     trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
     /// The former hosts of present relays that have not answered. At most one for each change by the user.
-    silent: watch::Sender<BTreeSet<RelayAddress>>,
+    silent_hosts: watch::Sender<BTreeSet<RelayAddress>>,
     client: Arc<MailboxClient>,
     rosters: Arc<RosterMail>,
     account: Arc<AccountFile>,
@@ -104,7 +104,7 @@ impl MailRounds {
             turn: Mutex::default(),
             progress: watch::Sender::default(),
             trials: watch::Sender::default(),
-            silent: watch::Sender::default(),
+            silent_hosts: watch::Sender::default(),
             client: Arc::new(MailboxClient::new(wiring, rosters)),
             rosters: rosters.clone(),
             account: wiring.account.clone(),
@@ -191,7 +191,7 @@ impl MailRounds {
         former
     }
 
-    /// The outbox of a room that has left its relay would grow with each own message.
+    /// Forgets the mailboxes of rooms that have left their relays. Otherwise their outboxes would grow with each own message.
     async fn end_unused_mailboxes(&self) {
         let _turn = self.turn.lock().await;
         let open = self.rooms.slots();
@@ -211,7 +211,7 @@ impl MailRounds {
     /// Tells the network which links are needed, and returns their addresses.
     pub(super) fn want_links(&self) -> Vec<RelayAddress> {
         let mut former = self.former();
-        former.retain(|relay| !self.silent.borrow().contains(&relay.address));
+        former.retain(|relay| !self.silent_hosts.borrow().contains(&relay.address));
         let mut pinned: Vec<RelayAddress> = self.trials.borrow().values().cloned().collect();
         pinned.extend(former.iter().filter(|relay| relay.has_moved()).map(|relay| relay.address.clone()));
 
@@ -257,9 +257,9 @@ impl MailRounds {
                 (mailbox, before, after)
             });
         }
-        let mut all = BTreeMap::new();
+        let mut new_progress = BTreeMap::new();
         let mut warnings = BTreeSet::new();
-        let mut exchanges = stream::iter(exchanges).buffer_unordered(AT_ONCE);
+        let mut exchanges = stream::iter(exchanges).buffer_unordered(MAX_CONCURRENT_EXCHANGES);
         while let Some((mailbox, before, after)) = exchanges.next().await {
             if after.failure != before.failure
                 && let Some(failure) = &after.failure
@@ -267,12 +267,12 @@ impl MailRounds {
             {
                 warnings.insert(format!("{}: {}", mailbox.slot.name, failure.problem(&mailbox.place)));
             }
-            all.insert((mailbox.id, mailbox.tag), after);
+            new_progress.insert((mailbox.id, mailbox.tag), after);
         }
         // A deposit may have added a key to a roster.
         let have_teams_changed = account_before.teams != self.account.read().teams;
-        let has_more = have_teams_changed || all.values().any(|progress| progress.has_more);
-        self.progress.send_replace(all);
+        let has_more = have_teams_changed || new_progress.values().any(|progress| progress.has_more);
+        self.progress.send_replace(new_progress);
         for warning in warnings {
             self.events.warn("relay-mail", warning);
         }
@@ -299,7 +299,7 @@ impl MailRounds {
         } else {
             let has_failed = !matches!(link.state, RelayState::Connecting | RelayState::Offline);
             if former.has_moved() && has_failed {
-                let is_new = self.silent.send_if_modified(|silent| silent.insert(address.clone()));
+                let is_new = self.silent_hosts.send_if_modified(|silent_hosts| silent_hosts.insert(address.clone()));
                 if is_new {
                     self.relay_work.notify_one();
                 }
@@ -322,7 +322,7 @@ impl MailRounds {
 
     /// Whether a former host has not answered, while the present one does.
     fn is_given_up(&self, former: &FormerRelay) -> bool {
-        let is_silent = self.silent.borrow().contains(&former.address);
+        let is_silent = self.silent_hosts.borrow().contains(&former.address);
         let present = former.room.via.relay.as_ref();
         is_silent && present.is_some_and(|present| link_status(&self.network, present).welcome.is_some())
     }
