@@ -47,7 +47,7 @@ impl Query {
 pub struct Found {
     /// The lines, the newest first.
     pub hits: Vec<Hit>,
-    /// How far the search index is, if it is incomplete. Then there may be more lines, usually older ones.
+    /// The progress of the search index, if it is incomplete. Then there may be more lines, usually older ones.
     pub indexing: Option<Indexing>,
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Secret<T>(T);
 
 impl<T> Secret<T> {
-    /// Returns the value. Each call is a place where it may leave.
+    /// Returns the value. Each call is a place where the secret may leak.
     pub fn expose(&self) -> &T {
         &self.0
     }

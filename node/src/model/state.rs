@@ -40,7 +40,7 @@ pub(crate) struct RoomMarks {
     lifetime: Option<Lifetime>,
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) notify: NotifyLevel,
-    /// Overrides `read`, which devices of all releases only move forwards.
+    /// The line that the user has marked as unread. It overrides `read`, which no release ever moves backwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unread_from: Option<Key>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -326,7 +326,7 @@ pub(crate) struct StoredState {
     /// The name that the node was started with, until the user chooses another.
     #[serde(skip)]
     pub(crate) configured_nick: Option<String>,
-    /// Whether the history was searched for the name that a release used.
+    /// Whether the history was searched for the name that was used under an earlier release.
     pub(crate) is_nick_taken_over: bool,
     /// What `chat.cbor` said when it was last taken over.
     pub(crate) taken_over: BTreeMap<String, ReleasedRoom>,

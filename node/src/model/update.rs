@@ -30,7 +30,7 @@ use super::{
 const EVENT_BUFFER: usize = 32 * 1024;
 
 /// How many warnings are kept for a node's first reader. The log has any further ones.
-const EARLY_WARNINGS: usize = 256;
+const MAX_EARLY_WARNINGS: usize = 256;
 
 /// Something that happened on a node or in one of its rooms. [`Event`] cannot grow, so later releases add variants here.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -184,7 +184,7 @@ impl<T> Subscription<T> {
     }
 }
 
-// The released streams are built on this one, and have these traits.
+// The public streams of earlier releases wrap this one, and must keep these auto traits.
 impl<T> std::panic::UnwindSafe for Subscription<T> {}
 impl<T> std::panic::RefUnwindSafe for Subscription<T> {}
 
@@ -336,7 +336,7 @@ impl EventHub {
         if let Update::Event(Event::Warning { code, message }) = &update
             && let Some(early) = &mut *self.early.lock().unwrap_or_else(PoisonError::into_inner)
         {
-            if early.len() < EARLY_WARNINGS {
+            if early.len() < MAX_EARLY_WARNINGS {
                 early.push_back(update);
             } else {
                 tracing::warn!(%code, "{message}");

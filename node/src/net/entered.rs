@@ -20,7 +20,7 @@ use libp2p::PeerId;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Entered {
     members: Arc<RwLock<Members>>,
-    /// Peers that have entered a request for a conversation. Anybody can do that, so it makes no member.
+    /// Peers that have entered a request for a conversation. Anybody can do that, so they do not count as members.
     strangers: Arc<Mutex<BTreeSet<(PeerId, u32)>>>,
     changed: Arc<AtomicBool>,
 }
@@ -35,7 +35,7 @@ struct EnteredRooms {
 
 impl Entered {
     pub(super) fn note(&self, peer: PeerId, room: u32, author: AuthorId) {
-        let mut members = self.change();
+        let mut members = self.write_and_mark_changed();
         let member = members.entry(peer).or_insert_with(|| EnteredRooms { rooms: BTreeSet::new(), author });
         member.rooms.insert(room);
         member.author = author;
@@ -59,13 +59,13 @@ impl Entered {
     /// Forgets a peer. Returns true if it had entered any room.
     pub(super) fn gone(&self, peer: &PeerId) -> bool {
         self.strangers().retain(|(stranger, _)| stranger != peer);
-        self.change().remove(peer).is_some()
+        self.write_and_mark_changed().remove(peer).is_some()
     }
 
     /// Forgets that a peer has entered a room.
     pub(super) fn take_out(&self, peer: &PeerId, room: u32) {
         self.strangers().remove(&(*peer, room));
-        let mut members = self.change();
+        let mut members = self.write_and_mark_changed();
         if let Some(EnteredRooms { rooms, .. }) = members.get_mut(peer) {
             rooms.remove(&room);
             if rooms.is_empty() {
@@ -98,7 +98,7 @@ impl Entered {
     /// Forgets a room that has been left.
     pub(super) fn left(&self, room: u32) {
         self.strangers().retain(|(_, entered)| *entered != room);
-        self.change().retain(|_, EnteredRooms { rooms, .. }| {
+        self.write_and_mark_changed().retain(|_, EnteredRooms { rooms, .. }| {
             rooms.remove(&room);
             !rooms.is_empty()
         });
@@ -114,7 +114,7 @@ impl Entered {
         self.changed.load(Ordering::Relaxed)
     }
 
-    fn change(&self) -> RwLockWriteGuard<'_, Members> {
+    fn write_and_mark_changed(&self) -> RwLockWriteGuard<'_, Members> {
         let members = self.write();
         self.changed.store(true, Ordering::Relaxed);
         members

@@ -123,10 +123,10 @@ struct PeerAccess {
     /// The rooms that the peer is in, open here or not. Gossip limits their number.
     topics: BTreeSet<Topic>,
     /// Those of `topics` that gossipsub knows of.
-    heard: BTreeSet<Topic>,
+    known_to_gossip: BTreeSet<Topic>,
     /// The rooms to which the peer was admitted, and whether it has entered each.
     admitted: BTreeMap<Topic, bool>,
-    /// The open rooms of which it has said that this network is not their home.
+    /// The open rooms of which the peer has said that this network is not their home.
     away: BTreeSet<Topic>,
 }
 
@@ -136,7 +136,7 @@ impl PeerAccess {
             candidate: UnadmittedPeer { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
             is_checked: false,
             topics: BTreeSet::new(),
-            heard: BTreeSet::new(),
+            known_to_gossip: BTreeSet::new(),
             admitted: BTreeMap::new(),
             away: BTreeSet::new(),
         }
@@ -206,7 +206,7 @@ impl Gate {
         let earlier_topics: BTreeSet<Topic> = earlier_rooms.map(|(topic, _)| *topic).collect();
 
         let mut visits = Vec::new();
-        for PeerAccess { candidate, heard, admitted, .. } in state.peers.values() {
+        for PeerAccess { candidate, known_to_gossip, admitted, .. } in state.peers.values() {
             let UnadmittedPeer { peer, route, author, waits_for, .. } = candidate;
             let mut topics = earlier_topics.clone();
             // Without home networks, a near peer waits only if it was far before.
@@ -214,11 +214,11 @@ impl Gate {
                 topics.extend(waits_for.iter().filter(|topic| state.is_public(topic)));
             }
             if route.is_far {
-                topics.extend(heard.iter().chain(admitted.keys()).filter(|topic| state.is_public(topic)));
+                topics.extend(known_to_gossip.iter().chain(admitted.keys()).filter(|topic| state.is_public(topic)));
             }
             for topic in topics {
                 let is_waiting = waits_for.contains(&topic);
-                let is_inside = heard.contains(&topic) || admitted.contains_key(&topic);
+                let is_inside = known_to_gossip.contains(&topic) || admitted.contains_key(&topic);
                 let visit = Visit { peer: *peer, topic, author: *author, is_far: route.is_far, is_waiting, is_inside };
                 if is_waiting || is_inside {
                     visits.push(visit);
@@ -337,7 +337,7 @@ impl Gate {
         let waited = connected.candidate.waits_for.remove(&topic);
         if waited {
             connected.admitted.insert(topic, false);
-            connected.heard.insert(topic);
+            connected.known_to_gossip.insert(topic);
         }
         waited
     }
@@ -355,7 +355,7 @@ impl Gate {
                     self.notify();
                 }
             } else if is_open {
-                connected.heard.insert(topic);
+                connected.known_to_gossip.insert(topic);
             }
         }
         is_open && !is_held
@@ -364,7 +364,7 @@ impl Gate {
     pub(super) fn unsubscribed(&self, peer: &PeerId, topic: &Topic) {
         if let Some(connected) = self.state().peers.get_mut(peer) {
             connected.topics.remove(topic);
-            connected.heard.remove(topic);
+            connected.known_to_gossip.remove(topic);
             if connected.candidate.waits_for.remove(topic) {
                 self.notify();
             }
@@ -412,10 +412,12 @@ impl Gate {
         } else {
             BTreeSet::new()
         };
-        if let Some(PeerAccess { candidate, heard, admitted, .. }) = state.peers.get_mut(&peer) {
+        if let Some(PeerAccess { candidate, known_to_gossip, admitted, .. }) = state.peers.get_mut(&peer) {
             if route.is_far {
-                // Without home networks, it has needed no admission so far.
-                candidate.waits_for.extend(heard.intersection(&public).filter(|topic| !admitted.contains_key(topic)));
+                // Without home networks, the peer has needed no admission so far.
+                candidate
+                    .waits_for
+                    .extend(known_to_gossip.intersection(&public).filter(|topic| !admitted.contains_key(topic)));
             }
             let is_inbound = route.is_inbound && (candidate.route.is_inbound || candidate.route.is_far);
             candidate.route = Route { is_inbound, ..route };

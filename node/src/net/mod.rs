@@ -426,7 +426,7 @@ impl Network {
         }
     }
 
-    /// Sends a request of the file protocol. Returns `None` if it fails, or the peer does not speak that.
+    /// Sends a request of the file protocol. Returns `None` if it fails, or the peer does not speak that protocol.
     pub(crate) async fn request_file(
         &self,
         peer: PeerId,
@@ -440,7 +440,7 @@ impl Network {
         self.ask(|reply| NetCommand::Device { peer, request, reply }).await
     }
 
-    /// Returns `None` if the greeting fails.
+    /// Sends a team's greeting. Returns `None` if that fails, and `Some(None)` if the peer has no greeting in return.
     pub(crate) async fn greet(&self, peer: PeerId, frame: Box<teams::Frame>) -> Option<Option<Box<teams::Frame>>> {
         self.ask(|reply| NetCommand::Greet { peer, frame, reply }).await
     }

@@ -16,12 +16,12 @@ use super::{
 };
 
 /// How many commands may wait. They are processed at once.
-const QUEUE: usize = 64;
+const COMMAND_QUEUE_LEN: usize = 64;
 
 /// Starts the task. It ends when `shutdown` is cancelled, or when the last [`Network`] handle is dropped.
 pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Network, JoinHandle<()>) {
     let me = Keypair::generate_ed25519().public().to_peer_id();
-    let (commands, mut command_queue) = mpsc::channel(QUEUE);
+    let (commands, mut command_queue) = mpsc::channel(COMMAND_QUEUE_LEN);
     let (publisher, mut publications) = publish_queue::queue();
     // No frames arrive, so there are no verdicts.
     let (judged, _) = mpsc::channel(1);
@@ -29,19 +29,19 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
     let (_, listeners) = watch::channel(Vec::new());
     let (_, peers) = watch::channel(Vec::new());
     let counting = Arc::new(LiveCounters::default());
-    let counted = counting.clone();
+    let task_counters = counting.clone();
     let members = Members::new(me);
-    let rooms = members.clone();
+    let task_members = members.clone();
     let task = tokio::spawn(async move {
         let mut last_handle = 0;
         loop {
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 command = command_queue.recv() => match command {
-                    Some(command) => on_command(command, &mut last_handle, &book, &rooms),
+                    Some(command) => on_command(command, &mut last_handle, &book, &task_members),
                     None => return,
                 },
-                Some(_) = publications.recv() => counted.publish_alone.add(),
+                Some(_) = publications.recv() => task_counters.publish_alone.add(),
             }
         }
     });

@@ -24,13 +24,13 @@ pub struct Team {
     pub name: String,
     /// Whether the user is in it.
     pub standing: TeamStanding,
-    /// The user's role, while they are.
+    /// The user's role, while they are a member.
     pub role: Option<Role>,
     /// The owner comes first, then the admins.
     pub members: Vec<TeamMember>,
     /// The aliases of all its rooms, the oldest first.
     pub rooms: Vec<RoomName>,
-    /// Those that are read-only.
+    /// The rooms that are read-only.
     pub archived: Vec<RoomName>,
     /// The invitations that can still be used.
     pub invitations: Vec<OpenInvitation>,
@@ -49,7 +49,7 @@ pub struct Team {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum TeamStanding {
-    /// They are.
+    /// They are in the team.
     Member,
     /// They have an invitation, and wait for a member to be online.
     Joining,

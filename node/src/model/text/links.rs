@@ -13,34 +13,34 @@ const WITHIN_WORDS: &str = "‐–’·・־׳״་";
 /// Returns where the `http` and `https` links in a text are, in bytes and in order.
 pub fn links(text: &str) -> Vec<Range<usize>> {
     let mut links = Vec::new();
-    let mut next = 0;
+    let mut resume_at = 0;
     let mut before = ' ';
     // The markers of italic and struck text that are open. At the end of a link, such a marker closes the formatting.
-    let mut open = Vec::new();
+    let mut open_markers = Vec::new();
     for (start, c) in text.char_indices() {
         let rest = text.get(start..).unwrap_or_default();
         let is_word_start = !before.is_alphanumeric();
         before = c;
-        if start < next {
+        if start < resume_at {
             continue;
         }
         match c {
-            '\n' => open.clear(),
+            '\n' => open_markers.clear(),
             '_' | '~' => {
-                open.retain(|marker| *marker != c);
+                open_markers.retain(|marker| *marker != c);
                 let is_opening = is_word_start && rest.chars().nth(1).is_some_and(char::is_alphanumeric);
                 if is_opening {
-                    open.push(c);
+                    open_markers.push(c);
                 }
             }
             'h' | 'H' => {
-                let Some(address) = address(rest) else { continue };
-                let (length, read) = length(address, &open);
+                let Some(address) = after_scheme(rest) else { continue };
+                let (length, scanned) = measure_address(address, &open_markers);
                 let scheme_end = text.len() - address.len();
                 if length > 0 {
                     links.push(start..scheme_end + length);
                 }
-                next = scheme_end + read;
+                resume_at = scheme_end + scanned;
             }
             _ => {}
         }
@@ -49,16 +49,16 @@ pub fn links(text: &str) -> Vec<Range<usize>> {
 }
 
 /// Returns what follows the scheme, if the text begins with one and a host.
-fn address(text: &str) -> Option<&str> {
-    let behind =
+fn after_scheme(text: &str) -> Option<&str> {
+    let split_scheme =
         |scheme: &str| text.split_at_checked(scheme.len()).filter(|(start, _)| start.eq_ignore_ascii_case(scheme));
-    let (_, address) = behind("https://").or_else(|| behind("http://"))?;
+    let (_, address) = split_scheme("https://").or_else(|| split_scheme("http://"))?;
     let has_host = address.starts_with(|c: char| c.is_alphanumeric() || c == '[');
     if has_host { Some(address) } else { None }
 }
 
 /// Returns the length of the address with which the text begins, and from where to look for the next link.
-fn length(text: &str, markers: &[char]) -> (usize, usize) {
+fn measure_address(text: &str, markers: &[char]) -> (usize, usize) {
     // A bracket is part of the link if its partner is.
     let mut brackets = Vec::new();
     let mut in_host = true;

@@ -38,7 +38,7 @@ impl Backlog {
     }
 }
 
-/// Whether it tells what somebody has done. Rooms, peers and typists are states, which a reader looks up.
+/// Whether an update tells what somebody has done. Rooms, peers and typists are states, which a reader looks up.
 fn is_news(update: &Update) -> bool {
     match update {
         Update::Presence { .. } => false,

@@ -19,7 +19,7 @@ const MAX_LEARNED: usize = 16;
 /// How long an address is remembered after it last worked.
 const LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// How often the file is written for an address that keeps working.
-const REFRESH: Duration = Duration::from_secs(3600);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// An address at which a node was reached, and which is dialled again in later runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +103,7 @@ impl AddressBook {
 
     pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
         self.saved.edit(|SavedAddresses { addresses, .. }| {
-            if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH.as_millis() as u64) {
+            if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH_INTERVAL.as_millis() as u64) {
                 return false;
             }
             if addresses.len() >= MAX_ADDRESSES && !addresses.contains_key(address) {

@@ -12,7 +12,7 @@ use tokio::net::UdpSocket;
 /// The multicast group and port of mDNS.
 const GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
 const PORT: u16 = 5353;
-/// The value from RFC 6762. Routers never forward packets to this group, whatever it is.
+/// The value from RFC 6762. Routers never forward packets to this group, whatever their time to live.
 const TIME_TO_LIVE: u32 = 255;
 /// How many packets a call sends, since some may be lost.
 pub const CALLS: usize = 4;

@@ -26,14 +26,14 @@ use crate::util::{poller::Poller, private};
 /// How long to wait after the directory was unusable. Somebody may repair it, or its disk.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// How often unchanged neighbours are reported again.
-const REPEAT: Duration = Duration::from_secs(30);
+const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 /// How many files are read.
 const MAX_ENTRIES: usize = 256;
 /// How many bytes of a file are read, and how many of its addresses are used.
 const MAX_FILE: u64 = 8192;
 const MAX_ADDRESSES: usize = 32;
 /// The age at which an unfinished file is considered abandoned.
-const STALE: Duration = Duration::from_secs(60);
+const STALE_AFTER: Duration = Duration::from_secs(60);
 /// How often the task is restarted after a panic, and the pause before that.
 const RESTARTS: usize = 5;
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
@@ -60,7 +60,7 @@ pub(crate) async fn run(
     shutdown: CancellationToken,
 ) {
     for _ in 0..RESTARTS {
-        let once = tokio::spawn(watch_dir(
+        let watcher = tokio::spawn(watch_dir(
             dir.clone(),
             me,
             listening.clone(),
@@ -68,7 +68,7 @@ pub(crate) async fn run(
             poller.clone(),
             shutdown.clone(),
         ));
-        match once.await {
+        match watcher.await {
             Ok(()) => return,
             Err(error) => warn!(%error, "the run directory's task crashed"),
         }
@@ -96,7 +96,7 @@ async fn watch_dir(
             if unusable.is_some() {
                 sleep(RETRY_PAUSE).await;
             } else if let Some((known, at)) = &last {
-                poller.until(files.change_check(known.clone(), *at + REPEAT)).await;
+                poller.until(files.change_check(known.clone(), *at + REPORT_INTERVAL)).await;
             }
         };
         tokio::select! {
@@ -105,25 +105,25 @@ async fn watch_dir(
             changed = listening.changed() => if changed.is_err() { break },
         }
         let addresses = listening.borrow_and_update().clone();
-        let looked = task::spawn_blocking(move || {
-            let result = files.keep(&addresses).and_then(|()| Ok(files.others()?));
+        let scan = task::spawn_blocking(move || {
+            let result = files.ensure_written(&addresses).and_then(|()| Ok(files.others()?));
             (files, result)
         });
-        let (back, result) = match looked.await {
-            Ok(looked) => looked,
+        let (returned_files, result) = match scan.await {
+            Ok(scan) => scan,
             // Pass on the panic, so that the caller restarts this task.
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
             // The runtime is shutting down.
             Err(_) => return,
         };
-        files = back;
+        files = returned_files;
         let news = match result {
             Ok(neighbours) => {
                 if unusable.take().is_some() {
                     debug!("the run directory can be used again");
                 }
                 let is_reported =
-                    last.as_ref().is_some_and(|(known, at)| *known == neighbours && at.elapsed() < REPEAT);
+                    last.as_ref().is_some_and(|(known, at)| *known == neighbours && at.elapsed() < REPORT_INTERVAL);
                 if is_reported {
                     continue;
                 }
@@ -199,8 +199,8 @@ impl RunFiles {
         let files = Self::new(self.dir.clone(), self.me);
         move || {
             let is_listed = ["lock", "addr"].iter().all(|extension| files.path(&files.me, extension).exists());
-            let is_repeated = !known.is_empty() && repeat_at <= Instant::now();
-            if is_repeated || !is_listed {
+            let is_report_due = !known.is_empty() && repeat_at <= Instant::now();
+            if is_report_due || !is_listed {
                 return Some(());
             }
             match files.others() {
@@ -211,7 +211,7 @@ impl RunFiles {
     }
 
     /// Makes sure that this node's files exist and contain these addresses.
-    fn keep(&mut self, addresses: &[Multiaddr]) -> Result<(), Unusable> {
+    fn ensure_written(&mut self, addresses: &[Multiaddr]) -> Result<(), Unusable> {
         let lock = self.path(&self.me, "lock");
         let addr = self.path(&self.me, "addr");
         // The files may have been deleted, for example by a cleanup of /tmp.
@@ -334,7 +334,7 @@ fn read_addresses(path: &Path) -> Option<Vec<Multiaddr>> {
 fn remove_if_stale(path: &Path) {
     let modified = fs::metadata(path).and_then(|metadata| metadata.modified());
     let age = modified.ok().and_then(|modified| SystemTime::now().duration_since(modified).ok());
-    if age.is_some_and(|age| age > STALE) {
+    if age.is_some_and(|age| age > STALE_AFTER) {
         // Another node may have removed it already, or will.
         let _ = fs::remove_file(path);
     }
@@ -358,7 +358,8 @@ fn check_own_dir(dir: &Path, own: &fs::Metadata) -> Result<(), Unusable> {
     if metadata.uid() != own.uid() {
         return Err(Unusable("it belongs to another user".to_owned()));
     }
-    if metadata.permissions().mode() & 0o022 != 0 {
+    let writable_by_group_or_others = 0o022;
+    if metadata.permissions().mode() & writable_by_group_or_others != 0 {
         return Err(Unusable("others can write to it; fix that with `chmod go-w`".to_owned()));
     }
     Ok(())
@@ -387,11 +388,11 @@ mod tests {
         let dir = temp.path().join("a/run");
         let mut a = files(&dir);
         let mut b = files(&dir);
-        a.keep(&addresses(1)).unwrap();
-        b.keep(&addresses(2)).unwrap();
+        a.ensure_written(&addresses(1)).unwrap();
+        b.ensure_written(&addresses(2)).unwrap();
         assert_eq!(a.others().unwrap(), Neighbours::from([(b.me, addresses(2))]));
         assert_eq!(b.others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
-        b.keep(&addresses(3)).unwrap();
+        b.ensure_written(&addresses(3)).unwrap();
         assert_eq!(a.others().unwrap(), Neighbours::from([(b.me, addresses(3))]));
         b.remove();
         assert_eq!(a.others().unwrap(), Neighbours::new());
@@ -403,8 +404,8 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let mut a = files(temp.path());
         let mut b = files(temp.path());
-        a.keep(&addresses(1)).unwrap();
-        b.keep(&addresses(2)).unwrap();
+        a.ensure_written(&addresses(1)).unwrap();
+        b.ensure_written(&addresses(2)).unwrap();
         drop(b);
         assert_eq!(a.others().unwrap(), Neighbours::new());
         assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 2);
@@ -416,10 +417,10 @@ mod tests {
         let dir = temp.path().join("run");
         let mut a = files(&dir);
         let mut b = files(&dir);
-        a.keep(&addresses(1)).unwrap();
+        a.ensure_written(&addresses(1)).unwrap();
         fs::remove_dir_all(&dir).unwrap();
-        a.keep(&addresses(1)).unwrap();
-        b.keep(&addresses(2)).unwrap();
+        a.ensure_written(&addresses(1)).unwrap();
+        b.ensure_written(&addresses(2)).unwrap();
         assert_eq!(b.others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
     }
 
@@ -428,8 +429,8 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let mut a = files(temp.path());
         let mut b = files(temp.path());
-        a.keep(&addresses(1)).unwrap();
-        b.keep(&addresses(2)).unwrap();
+        a.ensure_written(&addresses(1)).unwrap();
+        b.ensure_written(&addresses(2)).unwrap();
         fs::write(temp.path().join("readme.addr"), "hello").unwrap();
         fs::write(temp.path().join("x.addr.tmp"), "hello").unwrap();
         fs::write(b.path(&b.me, "addr"), [0xff, 0xfe]).unwrap();
@@ -446,14 +447,14 @@ mod tests {
         let open = temp.path().join("open");
         fs::create_dir(&open).unwrap();
         fs::set_permissions(&open, fs::Permissions::from_mode(0o777)).unwrap();
-        assert!(files(&open).keep(&addresses(1)).is_err());
+        assert!(files(&open).ensure_written(&addresses(1)).is_err());
         assert_eq!(fs::read_dir(&open).unwrap().count(), 0);
         let link = temp.path().join("link");
         symlink(temp.path(), &link).unwrap();
-        assert!(files(&link).keep(&addresses(1)).is_err());
+        assert!(files(&link).ensure_written(&addresses(1)).is_err());
         let file = temp.path().join("file");
         fs::write(&file, "").unwrap();
-        assert!(files(&file).keep(&addresses(1)).is_err());
+        assert!(files(&file).ensure_written(&addresses(1)).is_err());
     }
 
     #[cfg(not(unix))]

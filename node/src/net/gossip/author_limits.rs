@@ -22,18 +22,18 @@ use super::author_rates::{AUTHOR, AuthorRates, Speaker};
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// The fixed cost of a frame, in addition to its bytes.
-const COST: u64 = 512;
+const FRAME_COST: u64 = 512;
 /// The limit for all authors together.
-const ALL: Rate = Rate { per_second: 12 * 1024 * 1024, burst: 4 * 1024 * 1024 };
+const ALL_AUTHORS: Rate = Rate { per_second: 12 * 1024 * 1024, burst: 4 * 1024 * 1024 };
 /// How many eighths of its own author's share a node publishes. It is less than others accept, because their clocks differ.
 const OWN_EIGHTHS: u64 = 7;
 /// While many authors are connected, each may have an equal part of the total, times this factor, because not all talk at
 /// once.
-const EQUAL_PARTS: u64 = 2;
+const OVERBOOKING_FACTOR: u64 = 2;
 /// How many authors are remembered.
 pub(super) const MAX_AUTHORS: usize = 1024;
 /// The position of the author in a message, and so in a frame (PROTOCOL.md, section 3).
-const AUTHOR_AT: Range<usize> = 38..70;
+const AUTHOR_BYTES: Range<usize> = 38..70;
 
 /// What is left of each limit.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ impl AuthorLimits {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             authors: BTreeMap::new(),
-            all: TokenBucket::full(ALL, now),
+            all: TokenBucket::full(ALL_AUTHORS, now),
             own: TokenBucket::full(AUTHOR, now),
             connected: BTreeSet::new(),
             rates: AuthorRates::new(now),
@@ -84,7 +84,7 @@ impl AuthorLimits {
 
     /// Accounts for a frame by this author that brought something new.
     pub(super) fn spend(&mut self, now: Instant, author: AuthorId, bytes: usize) {
-        let cost = bytes as u64 + COST;
+        let cost = bytes as u64 + FRAME_COST;
         self.all.spend(now, cost);
         if self.authors.len() >= MAX_AUTHORS && !self.authors.contains_key(&author) {
             // Forget the author with the most left, who loses the least by it.
@@ -107,13 +107,13 @@ impl AuthorLimits {
 
     /// Accounts for a published frame of this node's author.
     pub(super) fn spend_own(&mut self, now: Instant, bytes: usize) {
-        let cost = bytes as u64 + COST;
+        let cost = bytes as u64 + FRAME_COST;
         self.rates.count(now, None, cost);
         self.own.spend(now, cost);
     }
 
     fn rate(&mut self, now: Instant, speaker: Speaker) -> Rate {
-        let part = EQUAL_PARTS * ALL.per_second / (self.connected.len() as u64).max(1);
+        let part = OVERBOOKING_FACTOR * ALL_AUTHORS.per_second / (self.connected.len() as u64).max(1);
         let Rate { per_second, burst } = self.rates.rate(now, speaker);
         Rate { per_second: part.min(per_second), burst }
     }
@@ -132,14 +132,14 @@ impl PublishLimit {
     /// Accounts for a frame of this many bytes. Returns whether the peer had already sent more than any node publishes.
     pub(super) fn spend_and_check_excess(&mut self, now: Instant, bytes: usize) -> bool {
         let too_many = self.0.wait(now).is_some();
-        self.0.spend(now, bytes as u64 + COST);
+        self.0.spend(now, bytes as u64 + FRAME_COST);
         too_many
     }
 }
 
 /// Returns the author that a frame claims to have.
 pub(super) fn author_of(frame: &[u8]) -> Option<AuthorId> {
-    frame.get(AUTHOR_AT)?.try_into().ok().map(AuthorId)
+    frame.get(AUTHOR_BYTES)?.try_into().ok().map(AuthorId)
 }
 
 #[cfg(test)]
@@ -207,7 +207,9 @@ mod tests {
 
     #[test]
     fn author_rate_is_bounded_by_the_next_loudest() {
-        for (other, rate) in [(0, AUTHOR.per_second), (100, AMONG_OTHERS), (10_000, LOUDER * 100 * (10_000 + COST))] {
+        for (other, rate) in
+            [(0, AUTHOR.per_second), (100, AMONG_OTHERS), (10_000, LOUDER * 100 * (10_000 + FRAME_COST))]
+        {
             let said = said_in_ten_seconds(other);
             assert!(said.abs_diff(10 * rate) < 3 * AUTHOR.burst, "{other}: {said} and not {}", 10 * rate);
         }
@@ -219,7 +221,7 @@ mod tests {
         let mut shares = AuthorLimits::new(now);
         shares.set_connected(BTreeSet::from([author(5000)]));
         let heard: usize = (0..1000).map(|n| heard(&mut shares, now, author(n))).sum();
-        assert!(heard as u64 * FRAME as u64 <= ALL.burst + FRAME as u64, "{heard}");
+        assert!(heard as u64 * FRAME as u64 <= ALL_AUTHORS.burst + FRAME as u64, "{heard}");
         assert!(!shares.allows(now, &author(4000)), "nobody else is heard");
         assert!(shares.allows(now, &author(5000)));
         for n in 0..200 {

@@ -35,7 +35,7 @@ pub(super) struct AuthorRates {
     /// The two loudest speakers of this period, the louder one first.
     loudest: [Volume; 2],
     /// The same for the period before.
-    before: [Volume; 2],
+    previous_loudest: [Volume; 2],
 }
 
 /// How much a speaker has said in one period.
@@ -47,7 +47,7 @@ struct Volume {
 
 impl AuthorRates {
     pub(super) fn new(now: Instant) -> Self {
-        Self { since: now, counted: BTreeMap::new(), loudest: Default::default(), before: Default::default() }
+        Self { since: now, counted: BTreeMap::new(), loudest: Default::default(), previous_loudest: Default::default() }
     }
 
     /// Counts what a speaker has said.
@@ -76,22 +76,22 @@ impl AuthorRates {
         let passed = now.saturating_duration_since(self.since);
         if passed >= PERIOD {
             let loudest = std::mem::take(&mut self.loudest);
-            self.before = if passed < 2 * PERIOD { loudest } else { Default::default() };
+            self.previous_loudest = if passed < 2 * PERIOD { loudest } else { Default::default() };
             self.counted.clear();
             self.since = now;
         }
     }
 
     /// Returns how much the loudest other speaker says in [`PERIOD`].
-    fn of_others(&mut self, now: Instant, speaker: Speaker) -> u64 {
+    fn loudest_other_bytes(&mut self, now: Instant, speaker: Speaker) -> u64 {
         self.advance_period(now);
-        let others = self.loudest.iter().chain(&self.before).filter(|volume| volume.speaker != speaker);
+        let others = self.loudest.iter().chain(&self.previous_loudest).filter(|volume| volume.speaker != speaker);
         others.map(|volume| volume.bytes).max().unwrap_or(0)
     }
 
     /// Returns how much a speaker may say.
     pub(super) fn rate(&mut self, now: Instant, speaker: Speaker) -> Rate {
-        match self.of_others(now, speaker) {
+        match self.loudest_other_bytes(now, speaker) {
             0 => AUTHOR,
             others => {
                 let bytes = AUTHOR.per_second.min(AMONG_OTHERS.max(LOUDER * others));
@@ -119,12 +119,12 @@ mod tests {
         {
             loudness.count(now, speaker, bytes);
         }
-        assert_eq!(loudness.of_others(now, Some(author(3))), 6);
-        assert_eq!(loudness.of_others(now, Some(author(1))), 6, "the own author");
+        assert_eq!(loudness.loudest_other_bytes(now, Some(author(3))), 6);
+        assert_eq!(loudness.loudest_other_bytes(now, Some(author(1))), 6, "the own author");
         loudness.count(now, Some(author(1)), 1);
-        assert_eq!(loudness.of_others(now, Some(author(1))), 6);
-        assert_eq!(loudness.of_others(now, None), 7);
-        assert_eq!(loudness.of_others(now + PERIOD, None), 7, "that was lately");
-        assert_eq!(loudness.of_others(now + 2 * PERIOD, None), 0, "that is over");
+        assert_eq!(loudness.loudest_other_bytes(now, Some(author(1))), 6);
+        assert_eq!(loudness.loudest_other_bytes(now, None), 7);
+        assert_eq!(loudness.loudest_other_bytes(now + PERIOD, None), 7, "that was lately");
+        assert_eq!(loudness.loudest_other_bytes(now + 2 * PERIOD, None), 0, "that is over");
     }
 }

@@ -23,11 +23,11 @@ use crate::util::token_bucket::{Rate, TokenBucket};
 /// How many control messages of a frame are processed.
 const MAX_PER_FRAME: usize = 4;
 /// The greatest length of a control message, as [`size`] counts it. One with a topic has some 100 bytes.
-const LONGEST: u64 = 128;
+const MAX_CONTROL_LEN: u64 = 128;
 
 /// How many PRUNEs of all peers together are processed at once, and how many a second after that. Two nodes in thousands of
 /// rooms may send each other as many.
-const PRUNES: Rate = Rate { per_second: 8, burst: 32 * 1024 };
+const PRUNE_RATE: Rate = Rate { per_second: 8, burst: 32 * 1024 };
 
 /// Drops what gossipsub should not process.
 #[derive(Debug)]
@@ -37,14 +37,14 @@ pub(super) struct ControlFilter {
 
 impl ControlFilter {
     pub(super) fn new(now: Instant) -> Self {
-        Self { prunes: TokenBucket::full(PRUNES, now) }
+        Self { prunes: TokenBucket::full(PRUNE_RATE, now) }
     }
 
     /// Returns how many messages were dropped.
     pub(super) fn strip(&mut self, now: Instant, messages: &mut Vec<impl Debug + Hash>) -> usize {
         let before = messages.len();
         messages.truncate(MAX_PER_FRAME);
-        messages.retain(|message| size(message) <= LONGEST && !is_one_of(message, &["IHave", "IWant"]));
+        messages.retain(|message| size(message) <= MAX_CONTROL_LEN && !is_one_of(message, &["IHave", "IWant"]));
         messages.retain(|message| {
             let is_prune = is_one_of(message, &["Prune"]);
             if is_prune { self.prunes.take(now) } else { true }
@@ -118,7 +118,7 @@ mod tests {
             messages.len()
         };
         let at_once = (0..100_000).map(|_| kept(now)).sum::<usize>();
-        assert!(at_once.abs_diff(PRUNES.burst as usize) <= 1, "{at_once}");
+        assert!(at_once.abs_diff(PRUNE_RATE.burst as usize) <= 1, "{at_once}");
         assert_eq!(kept(now + Duration::from_secs(1)), 1);
     }
 }

@@ -14,7 +14,7 @@ use libp2p::{PeerId, gossipsub::MessageAcceptance};
 use super::{GossipTicket, Gossipsub, acceptance, deferred::Deferred, gossip_topic};
 
 /// A longer frame is a program's output rather than a person's words.
-const BULK: usize = 4 * 1024;
+const BULK_BYTES: usize = 4 * 1024;
 
 #[derive(Default)]
 pub(super) struct Forwarding {
@@ -33,7 +33,7 @@ impl Forwarding {
         crowd: Option<&BTreeSet<PeerId>>,
     ) {
         let is_second_path = verdict == Verdict::Accept && ticket.is_from_author && self.links.is_empty();
-        if is_second_path && ticket.bytes > BULK {
+        if is_second_path && ticket.bytes > BULK_BYTES {
             gossipsub.report_message_validation_result(&ticket.id, &ticket.from, MessageAcceptance::Ignore);
             return;
         }

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use super::{FromHandler, control::is_one_of};
 
-/// How long the heartbeat goes on after a frame: until that has left the cache.
+/// How long the heartbeat goes on after a frame: until the frame has left the cache.
 const AFTER_FRAME: Duration = Duration::from_secs(6);
 /// The same after something that may change a mesh: until its back-offs are over.
 const AFTER_CHANGE: Duration = Duration::from_secs(90);
 /// The time between beats after that, while there are connections. A peer may have asked for a longer back-off.
-const RESTING: Duration = Duration::from_secs(15);
+const RESTING_INTERVAL: Duration = Duration::from_secs(15);
 
 #[derive(Debug)]
 pub(super) struct Heartbeat {
@@ -63,7 +63,7 @@ impl Heartbeat {
             return true;
         }
         match self.drained {
-            Some(drained_at) => is_connected && drained_at + RESTING <= now,
+            Some(drained_at) => is_connected && drained_at + RESTING_INTERVAL <= now,
             None => true,
         }
     }
@@ -88,7 +88,7 @@ mod tests {
         assert!(heartbeat.is_lively(later - AFTER_FRAME) && !heartbeat.is_lively(later));
         assert!(heartbeat.is_due(later, false), "the process was stopped with an event waiting");
         heartbeat.drained(later);
-        assert!(!heartbeat.is_due(later + RESTING / 2, true));
-        assert!(heartbeat.is_due(later + RESTING, true) && !heartbeat.is_due(later + RESTING, false));
+        assert!(!heartbeat.is_due(later + RESTING_INTERVAL / 2, true));
+        assert!(heartbeat.is_due(later + RESTING_INTERVAL, true) && !heartbeat.is_due(later + RESTING_INTERVAL, false));
     }
 }

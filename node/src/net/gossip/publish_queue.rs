@@ -6,16 +6,16 @@ use distchat_crdt::Topic;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 /// How many bytes of frames may wait. Frames that would wait longer are useless, because anti-entropy is faster.
-const MOST_BYTES: usize = 4 * 1024 * 1024;
+const MAX_QUEUED_BYTES: usize = 4 * 1024 * 1024;
 /// How many frames may wait.
-const MOST_FRAMES: usize = 1024;
+const MAX_QUEUED_FRAMES: usize = 1024;
 
 /// An encrypted frame to be published.
 #[derive(Debug)]
 pub(crate) struct Publication {
     pub(crate) topic: Topic,
     pub(crate) sealed: Vec<u8>,
-    /// The frame's share of [`MOST_BYTES`], which is free again when the frame is dropped.
+    /// The frame's share of [`MAX_QUEUED_BYTES`], which is free again when the frame is dropped.
     _permit: OwnedSemaphorePermit,
 }
 
@@ -30,8 +30,8 @@ pub(crate) struct Publisher {
 pub(crate) type Publications = mpsc::Receiver<Publication>;
 
 pub(crate) fn queue() -> (Publisher, Publications) {
-    let (queue, publications) = mpsc::channel(MOST_FRAMES);
-    (Publisher { queue, free_bytes: Arc::new(Semaphore::new(MOST_BYTES)) }, publications)
+    let (queue, publications) = mpsc::channel(MAX_QUEUED_FRAMES);
+    (Publisher { queue, free_bytes: Arc::new(Semaphore::new(MAX_QUEUED_BYTES)) }, publications)
 }
 
 impl Publisher {
@@ -53,7 +53,7 @@ mod tests {
         let (publisher, mut publications) = queue();
         let frame = || vec![0; LONG];
         let taken = (0..1000).take_while(|_| publisher.publish(Topic([1; 32]), frame())).count();
-        assert_eq!(taken, MOST_BYTES / LONG);
+        assert_eq!(taken, MAX_QUEUED_BYTES / LONG);
         drop(publications.try_recv());
         assert!(publisher.publish(Topic([1; 32]), frame()), "there is a place again");
         assert!(!publisher.publish(Topic([1; 32]), frame()));

@@ -20,13 +20,13 @@ pub(super) const COST: u64 = 2 * 1024;
 pub(super) const USELESS: u64 = 4 * 1024;
 /// The limit for a peer that has entered a room. It is much more than a node publishes, and forwards of what it accepts
 /// itself (see [`super::author_limits`]).
-const MEMBER: Rate = Rate { per_second: 24 * 1024 * 1024, burst: 48 * 1024 * 1024 };
+const MEMBER_RATE: Rate = Rate { per_second: 24 * 1024 * 1024, burst: 48 * 1024 * 1024 };
 /// The limit for a peer that has not. A new peer sends its topics, and gossip until it has entered.
-const STRANGER: Rate = Rate { per_second: 256 * 1024, burst: 2 * 1024 * 1024 };
-/// The limit for all of the latter together.
-const STRANGERS: Rate = Rate { per_second: 2 * 1024 * 1024, burst: 16 * 1024 * 1024 };
-/// A peer that has used more than half of its share for this long is neither new nor merely sending a lot at once.
-const PATIENCE: Duration = Duration::from_secs(10);
+const STRANGER_RATE: Rate = Rate { per_second: 256 * 1024, burst: 2 * 1024 * 1024 };
+/// The limit for all peers together that have entered no room.
+const ALL_STRANGERS_RATE: Rate = Rate { per_second: 2 * 1024 * 1024, burst: 16 * 1024 * 1024 };
+/// A peer that has used more than half of its share for this long is flooding: a mere burst would be over.
+const FLOOD_AFTER: Duration = Duration::from_secs(10);
 
 /// The limit that all peers without a room have in common.
 #[derive(Clone, Debug)]
@@ -34,7 +34,7 @@ pub(super) struct Strangers(Arc<Mutex<TokenBucket>>);
 
 impl Strangers {
     pub(super) fn new(now: Instant) -> Self {
-        Self(Arc::new(Mutex::new(TokenBucket::full(STRANGERS, now))))
+        Self(Arc::new(Mutex::new(TokenBucket::full(ALL_STRANGERS_RATE, now))))
     }
 }
 
@@ -87,16 +87,16 @@ fn locked<T>(share: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 
 impl ReadLimit {
     pub(super) fn new(now: Instant, strangers: Strangers) -> Self {
-        let own = Mutex::new(TokenBucket::full(STRANGER, now));
-        let blame = Mutex::new(Blame::new(STRANGER, now));
+        let own = Mutex::new(TokenBucket::full(STRANGER_RATE, now));
+        let blame = Mutex::new(Blame::new(STRANGER_RATE, now));
         Self { own, blame, member: AtomicBool::new(false), ended: AtomicBool::new(false), strangers }
     }
 
     /// Notes that the peer has entered a room.
     pub(super) fn promote_to_member(&self, now: Instant) {
         if !self.member.swap(true, Ordering::Relaxed) {
-            *locked(&self.own) = TokenBucket::full(MEMBER, now);
-            *locked(&self.blame) = Blame::new(MEMBER, now);
+            *locked(&self.own) = TokenBucket::full(MEMBER_RATE, now);
+            *locked(&self.blame) = Blame::new(MEMBER_RATE, now);
         }
     }
 
@@ -136,7 +136,7 @@ impl ReadLimit {
     pub(super) fn floods(&self, now: Instant) -> bool {
         let mut blame = locked(&self.blame);
         blame.refresh(now);
-        blame.low_since.is_some_and(|since| now.saturating_duration_since(since) >= PATIENCE)
+        blame.low_since.is_some_and(|since| now.saturating_duration_since(since) >= FLOOD_AFTER)
     }
 }
 
@@ -167,10 +167,10 @@ mod tests {
         let now = Instant::now();
         let limit = ReadLimit::new(now, Strangers::new(now));
         let frame = 1024;
-        let expected = (STRANGER.burst + 10 * STRANGER.per_second) / (COST + frame);
+        let expected = (STRANGER_RATE.burst + 10 * STRANGER_RATE.per_second) / (COST + frame);
         assert!(read_in(&limit, now, 10 * SECOND, frame).abs_diff(expected) < 20);
         limit.promote_to_member(now + 10 * SECOND);
-        let expected = (MEMBER.burst + 10 * MEMBER.per_second) / (COST + frame);
+        let expected = (MEMBER_RATE.burst + 10 * MEMBER_RATE.per_second) / (COST + frame);
         assert!(read_in(&limit, now + 10 * SECOND, 10 * SECOND, frame).abs_diff(expected) < expected / 50);
     }
 
@@ -180,7 +180,7 @@ mod tests {
         let strangers = Strangers::new(now);
         let limits: Vec<_> = (0..100).map(|_| ReadLimit::new(now, strangers.clone())).collect();
         let read: u64 = limits.iter().map(|limit| read_in(limit, now, SECOND, 0)).sum();
-        assert!(read * COST <= STRANGERS.burst + 2 * STRANGERS.per_second, "{read}");
+        assert!(read * COST <= ALL_STRANGERS_RATE.burst + 2 * ALL_STRANGERS_RATE.per_second, "{read}");
         let member = ReadLimit::new(now, strangers);
         member.promote_to_member(now);
         assert_eq!(member.wait(now), None, "members do not wait for strangers");
@@ -190,15 +190,15 @@ mod tests {
     fn sustained_flood_is_distinguished_from_a_burst() {
         let now = Instant::now();
         let limit = ReadLimit::new(now, Strangers::new(now));
-        limit.spend(now, STRANGER.burst);
-        assert!(!limit.floods(now + PATIENCE - SECOND));
-        assert!(!limit.floods(now + PATIENCE + SECOND), "by then its share is full again");
-        read_in(&limit, now + 2 * PATIENCE, PATIENCE + SECOND, 1024);
-        assert!(limit.floods(now + 3 * PATIENCE + SECOND));
-        limit.promote_to_member(now + 3 * PATIENCE + SECOND);
-        assert!(!limit.floods(now + 3 * PATIENCE + SECOND), "a member has more");
-        read_in(&limit, now + 4 * PATIENCE, PATIENCE + 4 * SECOND, 60_000);
-        assert!(limit.floods(now + 5 * PATIENCE + 4 * SECOND), "and not all that there is");
+        limit.spend(now, STRANGER_RATE.burst);
+        assert!(!limit.floods(now + FLOOD_AFTER - SECOND));
+        assert!(!limit.floods(now + FLOOD_AFTER + SECOND), "by then its share is full again");
+        read_in(&limit, now + 2 * FLOOD_AFTER, FLOOD_AFTER + SECOND, 1024);
+        assert!(limit.floods(now + 3 * FLOOD_AFTER + SECOND));
+        limit.promote_to_member(now + 3 * FLOOD_AFTER + SECOND);
+        assert!(!limit.floods(now + 3 * FLOOD_AFTER + SECOND), "a member has more");
+        read_in(&limit, now + 4 * FLOOD_AFTER, FLOOD_AFTER + 4 * SECOND, 60_000);
+        assert!(limit.floods(now + 5 * FLOOD_AFTER + 4 * SECOND), "and not all that there is");
     }
 
     #[test]
@@ -208,8 +208,8 @@ mod tests {
         limit.promote_to_member(now);
         for second in 0..60 {
             let now = now + second * SECOND;
-            limit.slow(now, MEMBER.per_second);
-            limit.spend(now, MEMBER.per_second / 4);
+            limit.slow(now, MEMBER_RATE.per_second);
+            limit.spend(now, MEMBER_RATE.per_second / 4);
         }
         assert!(limit.wait(now + 60 * SECOND).is_some(), "it is read slowly");
         assert!(!limit.floods(now + 60 * SECOND), "and not refused");

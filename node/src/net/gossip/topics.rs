@@ -70,7 +70,7 @@ impl DataTransform for OwnTopics {
 
 /// How many foreign topics are always noted for each peer, and how many more for all peers together. Each takes about 120
 /// bytes.
-const FOREIGN_OF_ONE: usize = 1024;
+const FOREIGN_PER_PEER: usize = 1024;
 const FOREIGN_POOL: usize = 128 * 1024;
 
 /// Decides which subscriptions of peers gossipsub notes.
@@ -110,7 +110,7 @@ impl SubscriptionFilter {
     pub(super) fn gone(&self, peer: &PeerId) {
         let mut foreign = self.lock_foreign();
         let count = foreign.by_peer.remove(peer).unwrap_or(0);
-        foreign.from_pool -= count.saturating_sub(FOREIGN_OF_ONE);
+        foreign.from_pool -= count.saturating_sub(FOREIGN_PER_PEER);
     }
 }
 
@@ -126,7 +126,7 @@ impl TopicSubscriptionFilter for SubscriptionFilter {
         let Some(peer) = foreign.current_peer else { return false };
         let ForeignSubscriptions { by_peer, from_pool, .. } = &mut *foreign;
         let count = by_peer.entry(peer).or_default();
-        if *count >= FOREIGN_OF_ONE {
+        if *count >= FOREIGN_PER_PEER {
             if *from_pool >= FOREIGN_POOL || *count >= 2 * MAX_TOPICS {
                 return false;
             }
@@ -169,16 +169,16 @@ mod tests {
             peers.push(peer);
             let count = noted(&mut filter, peer, 100..all + 100);
             if count < MAX_TOPICS {
-                assert!(count >= FOREIGN_OF_ONE);
+                assert!(count >= FOREIGN_PER_PEER);
                 break;
             }
         }
         assert!(peers.len() > FOREIGN_POOL / MAX_TOPICS);
         let late = PeerId::random();
-        assert_eq!(noted(&mut filter, late, 0..all), 100 + FOREIGN_OF_ONE, "the pool is empty");
+        assert_eq!(noted(&mut filter, late, 0..all), 100 + FOREIGN_PER_PEER, "the pool is empty");
         filter.gone(&peers[0]);
         assert!(
-            noted(&mut filter, PeerId::random(), 100..all + 100) > MAX_TOPICS - FOREIGN_OF_ONE,
+            noted(&mut filter, PeerId::random(), 100..all + 100) > MAX_TOPICS - FOREIGN_PER_PEER,
             "what was his is free"
         );
         for peer in peers.iter().chain([&late]) {

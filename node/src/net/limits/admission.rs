@@ -28,21 +28,21 @@ pub(crate) const MAX_INBOUND: usize = 192;
 /// (quinn-proto 0.11, `send_window`), which a peer may put off for ever. Nodes that can also connect over TCP prefer that.
 pub(super) const MAX_OVER_QUIC: usize = 32;
 /// How many of them may come from one address. Many machines may share one (containers, a router).
-const MAX_OF_ONE: usize = 64;
+const MAX_PER_ORIGIN: usize = 64;
 /// How long a peer may stay without entering a room before its connection is the first to be closed.
-const WELCOME: Duration = Duration::from_secs(5);
+const TIME_TO_ENTER: Duration = Duration::from_secs(5);
 /// How many connections of room members are never closed.
-const KEPT: usize = 16;
+const KEPT_MEMBERS: usize = 16;
 /// How often a member that is alone at its address makes way for a newcomer. It would dial again and displace the next
 /// one, so without a limit a crowd would never settle.
 const ROTATION: Duration = Duration::from_secs(60);
 /// How many handshakes an address may begin at once, and how many a second after that.
-const ATTEMPTS: Rate = Rate { burst: 64, per_second: 8 };
+const ATTEMPT_RATE: Rate = Rate { burst: 64, per_second: 8 };
 /// How many addresses are remembered for that.
 const MAX_ORIGINS: usize = 1024;
 
-/// What circuits count as. They have no address, and a whole team may come that way.
-const CIRCUITS: Origin = Origin(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+/// The origin under which circuits through a relay are counted. They have no address, and a whole team may come that way.
+const CIRCUIT_ORIGIN: Origin = Origin(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
 
 /// Why a connection is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -76,7 +76,7 @@ impl AttemptLimiter {
                 }
             }
         }
-        self.0.entry(origin).or_insert_with(|| TokenBucket::full(ATTEMPTS, now)).take(now)
+        self.0.entry(origin).or_insert_with(|| TokenBucket::full(ATTEMPT_RATE, now)).take(now)
     }
 }
 
@@ -105,7 +105,7 @@ struct InboundConnections {
 /// The connection with the highest rank is closed first. The fields are compared in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct EvictionRank {
-    /// Whether the peer has entered no room within [`WELCOME`].
+    /// Whether the peer has entered no room within [`TIME_TO_ENTER`].
     is_idle: bool,
     /// How many connections come from the same address.
     from_origin: usize,
@@ -124,7 +124,7 @@ impl InboundConnections {
             *by_origin.entry(inbound.origin).or_default() += 1;
         }
         let count = |origin: &Origin| by_origin.get(origin).copied().unwrap_or(0);
-        if count(&inbound.origin) >= MAX_OF_ONE && inbound.origin != CIRCUITS {
+        if count(&inbound.origin) >= MAX_PER_ORIGIN && inbound.origin != CIRCUIT_ORIGIN {
             return Err(Denied::OfOne);
         }
         let too_much_quic =
@@ -151,7 +151,7 @@ impl InboundConnections {
         let kept = self.kept(&entered);
         let rank = |other: &InboundConnection| {
             let age = inbound.since.saturating_duration_since(other.since);
-            EvictionRank { is_idle: age >= WELCOME && !entered(&other.peer), from_origin: count(&other.origin) }
+            EvictionRank { is_idle: age >= TIME_TO_ENTER && !entered(&other.peer), from_origin: count(&other.origin) }
         };
         let frees_a_place = |other: &InboundConnection| other.is_quic || !too_much_quic;
         let candidates = self.connections.iter().filter(|(id, other)| !kept.contains(id) && frees_a_place(other));
@@ -189,7 +189,7 @@ impl InboundConnections {
         members.sort_by_key(|(_, inbound)| inbound.since);
         let mut origins = BTreeSet::new();
         members.retain(|(_, inbound)| origins.insert(inbound.origin));
-        members.into_iter().take(KEPT).map(|(id, _)| *id).collect()
+        members.into_iter().take(KEPT_MEMBERS).map(|(id, _)| *id).collect()
     }
 }
 
@@ -223,7 +223,7 @@ impl Admission {
         remote: &Multiaddr,
         has_circuit: bool,
     ) -> Result<Option<Evicted>, Denied> {
-        let origin = Origin::of(remote).unwrap_or(CIRCUITS);
+        let origin = Origin::of(remote).unwrap_or(CIRCUIT_ORIGIN);
         // A peer that has a circuit is punching a hole and cannot choose TCP, so the limit on QUIC does not apply.
         let is_quic = !has_circuit && remote.iter().any(|part| part == Protocol::QuicV1);
         let inbound = InboundConnection { peer, origin, is_quic, since: Instant::now() };

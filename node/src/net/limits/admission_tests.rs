@@ -50,7 +50,7 @@ fn connection_that_enters_no_room_is_evicted() {
     fixture.members.insert(member);
     let idle = [fixture.connect(now, 1).0, fixture.connect(now, 2).0];
     assert_eq!(fixture.connect(now, 1).1, Err(Denied::Full), "these may still enter");
-    let (_, evicted) = fixture.connect(now + WELCOME, 3);
+    let (_, evicted) = fixture.connect(now + TIME_TO_ENTER, 3);
     assert!(evicted.unwrap().is_some_and(|evicted| idle.contains(&evicted)));
     assert!(fixture.has(&member));
 }
@@ -97,9 +97,9 @@ fn host_with_many_keys_shuts_nobody_out() {
 
 #[test]
 fn oldest_connections_are_never_evicted() {
-    let mut fixture = AdmissionFixture::with(KEPT + 4);
+    let mut fixture = AdmissionFixture::with(KEPT_MEMBERS + 4);
     let now = Instant::now();
-    let old: Vec<_> = (0..KEPT as u8).map(|n| fixture.connect(now, n).0).collect();
+    let old: Vec<_> = (0..KEPT_MEMBERS as u8).map(|n| fixture.connect(now, n).0).collect();
     fixture.members.extend(&old);
     for n in 0..1000_usize {
         let (peer, _) = fixture.connect(now + SECOND, 100 + (n % 100) as u8);
@@ -112,17 +112,17 @@ fn oldest_connections_are_never_evicted() {
 fn connections_and_attempts_are_limited_per_address() {
     let mut fixture = AdmissionFixture::with(1000);
     let now = Instant::now();
-    for _ in 0..MAX_OF_ONE {
+    for _ in 0..MAX_PER_ORIGIN {
         assert_eq!(fixture.connect(now, 1).1, Ok(None));
     }
     assert_eq!(fixture.connect(now, 1).1, Err(Denied::OfOne));
     assert_eq!(fixture.connect(now, 2).1, Ok(None));
 
     let mut attempts = AttemptLimiter::default();
-    assert_eq!((0..1000).filter(|_| attempts.try_attempt(now, origin(1))).count(), ATTEMPTS.burst as usize);
+    assert_eq!((0..1000).filter(|_| attempts.try_attempt(now, origin(1))).count(), ATTEMPT_RATE.burst as usize);
     assert!(attempts.try_attempt(now, origin(2)));
     let later = now + SECOND;
-    assert_eq!((0..1000).filter(|_| attempts.try_attempt(later, origin(1))).count(), ATTEMPTS.per_second as usize);
+    assert_eq!((0..1000).filter(|_| attempts.try_attempt(later, origin(1))).count(), ATTEMPT_RATE.per_second as usize);
     for n in 0..10_000_u32 {
         attempts.try_attempt(later, Origin(IpAddr::from(n.to_be_bytes())));
     }
@@ -138,13 +138,13 @@ fn ipv6_prefix_counts_as_one_address() {
 
 #[test]
 fn full_node_rotates_members_slowly() {
-    let mut fixture = AdmissionFixture::with(KEPT + 4);
+    let mut fixture = AdmissionFixture::with(KEPT_MEMBERS + 4);
     let now = Instant::now();
     let mut admitted = |at, from| {
         let (peer, evicted) = fixture.connect(at, from);
         fixture.members.insert(peer);
         evicted.is_ok()
     };
-    assert_eq!((0..100).filter(|from| admitted(now, *from)).count(), KEPT + 4 + 1);
+    assert_eq!((0..100).filter(|from| admitted(now, *from)).count(), KEPT_MEMBERS + 4 + 1);
     assert_eq!((100..200).filter(|from| admitted(now + ROTATION, *from)).count(), 1);
 }

@@ -5,7 +5,7 @@
 //! and with those that it has taken by the time it asks again. A peer that catches up is at full speed after a few round
 //! trips. An answer that would be too long is shortened instead of refused, and the peer asks again for the rest.
 //!
-//! A connection gets at most [`START`] bytes, plus [`FOR_ASKING`] for each byte of its requests, plus [`FOR_TAKING`] for
+//! A connection gets at most [`INITIAL_BYTES`] bytes, plus [`REQUEST_FACTOR`] for each byte of its requests, plus [`TAKEN_FACTOR`] for
 //! each byte that it has taken before it asked again. Two things come on top: the first message of each answer, which is
 //! never cut, and [`PER_SECOND`] bytes a second, so that no peer is stuck. The initial allowance comes out of a fund for the
 //! connection's address (see [`Funds`]), so reconnecting gains nothing.
@@ -18,18 +18,18 @@ use super::origin::Origin;
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// What a connection begins with, and the minimum when the fund of its address is used up.
-const START: u64 = 256 * 1024;
-const LEAST_START: u64 = 64 * 1024;
+const INITIAL_BYTES: u64 = 256 * 1024;
+const MIN_INITIAL_BYTES: u64 = 64 * 1024;
 /// How many bytes of answers are earned by each byte of a request, and by each byte of an answer that was taken.
-const FOR_ASKING: u64 = 16;
-const FOR_TAKING: u64 = 3;
+const REQUEST_FACTOR: u64 = 16;
+const TAKEN_FACTOR: u64 = 3;
 /// How many bytes are earned each second, up to what a connection begins with.
 const PER_SECOND: u64 = 16 * 1024;
 /// How much may be saved up.
 const MAX_SAVED: i64 = 64 * 1024 * 1024;
 /// The greatest length limit of an answer, whatever was earned: a page. And the smallest one.
 const MAX_ANSWER: u64 = 1024 * 1024;
-const LEAST_ANSWER: u64 = 4 * 1024;
+const MIN_ANSWER: u64 = 4 * 1024;
 /// How many bytes an address's fund holds, and how many a second it regains.
 const FUND: Rate = Rate { burst: 2 * 1024 * 1024, per_second: 64 * 1024 };
 /// How many addresses have a fund of their own.
@@ -46,21 +46,24 @@ pub(crate) struct Allowance {
 
 impl Allowance {
     pub(crate) fn new(now: Instant, start: u64) -> Self {
-        Self { bucket: TokenBucket::holding(start, Rate { per_second: PER_SECOND, burst: START }, now), taken: 0 }
+        Self {
+            bucket: TokenBucket::holding(start, Rate { per_second: PER_SECOND, burst: INITIAL_BYTES }, now),
+            taken: 0,
+        }
     }
 
     /// Handles a request of this many bytes, for at most `wanted` bytes. Returns the length limit of its answer, or `None`
     /// if the peer has to wait.
     pub(crate) fn ask(&mut self, now: Instant, bytes: u64, wanted: u64) -> Option<u64> {
-        let earned = FOR_ASKING.saturating_mul(bytes).saturating_add(FOR_TAKING.saturating_mul(self.taken));
+        let earned = REQUEST_FACTOR.saturating_mul(bytes).saturating_add(TAKEN_FACTOR.saturating_mul(self.taken));
         self.bucket.credit(now, earned, MAX_SAVED);
         self.taken = 0;
         let left = u64::try_from(self.bucket.left(now)).ok()?;
-        if left < LEAST_ANSWER {
+        if left < MIN_ANSWER {
             return None;
         }
         // The peer may send more requests before this one is answered.
-        let limit = (left / 2).min(wanted).clamp(LEAST_ANSWER, MAX_ANSWER);
+        let limit = (left / 2).min(wanted).clamp(MIN_ANSWER, MAX_ANSWER);
         self.bucket.spend(now, limit);
         Some(limit)
     }
@@ -84,17 +87,17 @@ pub(crate) struct Funds(BTreeMap<Origin, TokenBucket>);
 impl Funds {
     /// Returns the initial allowance of a new connection from this address.
     pub(crate) fn start(&mut self, now: Instant, origin: Option<Origin>) -> u64 {
-        let Some(origin) = origin else { return LEAST_START };
+        let Some(origin) = origin else { return MIN_INITIAL_BYTES };
         if self.0.len() >= MAX_FUNDS && !self.0.contains_key(&origin) {
             self.0.retain(|_, fund| !fund.is_full(now));
             if self.0.len() >= MAX_FUNDS {
-                return LEAST_START;
+                return MIN_INITIAL_BYTES;
             }
         }
         let fund = self.0.entry(origin).or_insert_with(|| TokenBucket::full(FUND, now));
-        let start = START.min(fund.left(now).cast_unsigned());
+        let start = INITIAL_BYTES.min(fund.left(now).cast_unsigned());
         fund.spend(now, start);
-        start.max(LEAST_START)
+        start.max(MIN_INITIAL_BYTES)
     }
 }
 
@@ -136,21 +139,21 @@ mod tests {
     #[test]
     fn peer_that_takes_nothing_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
         let now = Instant::now();
-        let mut allowance = Allowance::new(now, START);
+        let mut allowance = Allowance::new(now, INITIAL_BYTES);
         let mut out = 0;
         for _ in 0..1000 {
             let Some(limit) = allowance.ask(now, REQUEST, MAX_ANSWER) else { continue };
             allowance.answered(now, limit, limit);
             out += limit;
         }
-        assert!(out <= START + FOR_ASKING * 1000 * REQUEST, "{out}");
-        assert!(out >= START, "{out}");
+        assert!(out <= INITIAL_BYTES + REQUEST_FACTOR * 1000 * REQUEST, "{out}");
+        assert!(out >= INITIAL_BYTES, "{out}");
     }
 
     #[test]
     fn peer_that_takes_its_answers_reaches_full_speed() {
         let now = Instant::now();
-        let mut allowance = Allowance::new(now, START);
+        let mut allowance = Allowance::new(now, INITIAL_BYTES);
         let limits: Vec<u64> = (0..8)
             .map(|_| {
                 let limit = allowance.ask(now, REQUEST, MAX_ANSWER).unwrap();
@@ -165,14 +168,14 @@ mod tests {
     #[test]
     fn initial_allowance_covers_six_requests() {
         let now = Instant::now();
-        let mut allowance = Allowance::new(now, START);
+        let mut allowance = Allowance::new(now, INITIAL_BYTES);
         assert!((0..6).all(|_| allowance.ask(now, REQUEST, MAX_ANSWER).is_some()));
     }
 
     #[test]
     fn allowance_never_blocks_for_good() {
         let now = Instant::now();
-        let mut allowance = Allowance::new(now, LEAST_START);
+        let mut allowance = Allowance::new(now, MIN_INITIAL_BYTES);
         while let Some(limit) = allowance.ask(now, 0, MAX_ANSWER) {
             allowance.answered(now, limit, 2 * limit);
         }
@@ -185,10 +188,10 @@ mod tests {
         let now = Instant::now();
         let mut funds = Funds::default();
         let given: u64 = (0..100).map(|_| funds.start(now, origin(1))).sum();
-        assert!(given <= FUND.burst + 100 * LEAST_START);
-        assert_eq!(funds.start(now, origin(1)), LEAST_START);
-        assert_eq!(funds.start(now, origin(2)), START, "of another address that is no concern");
-        assert_eq!(funds.start(now + 60 * SECOND, origin(1)), START);
+        assert!(given <= FUND.burst + 100 * MIN_INITIAL_BYTES);
+        assert_eq!(funds.start(now, origin(1)), MIN_INITIAL_BYTES);
+        assert_eq!(funds.start(now, origin(2)), INITIAL_BYTES, "of another address that is no concern");
+        assert_eq!(funds.start(now + 60 * SECOND, origin(1)), INITIAL_BYTES);
         for n in 0..2000 {
             funds.start(now, Origin::of(&format!("/ip4/10.1.{}.{}/tcp/1", n / 250, n % 250).parse().unwrap()));
         }

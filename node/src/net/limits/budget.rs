@@ -20,11 +20,11 @@ pub(crate) const ANSWERS: Rate = Rate { burst: 64 * 1024 * 1024, per_second: 64 
 const MIN_COST: u64 = 1024;
 /// The factor by which an offer's bytes are charged if they brought nothing new. A bad signature must be checked
 /// individually, and a mebibyte holds thousands. So a peer can afford two mebibytes of them a second.
-const USELESS_OFFER: u64 = 32;
+const USELESS_OFFER_FACTOR: u64 = 32;
 /// How many offences are tolerated.
 const MAX_OFFENCES: u32 = 8;
 /// How long it takes until one offence is forgiven.
-const FORGIVEN: Duration = Duration::from_secs(60);
+const FORGIVE_AFTER: Duration = Duration::from_secs(60);
 /// How long a peer is refused after too many offences.
 pub(crate) const REFUSED: Duration = Duration::from_secs(10 * 60);
 /// How many offenders are remembered.
@@ -45,7 +45,7 @@ pub(crate) fn cost(response: &Response) -> u64 {
 /// Returns the additional cost of an offer with this many bytes. Bytes that brought new messages are free.
 pub(crate) fn cost_of_offer(bytes: u64, response: &Response) -> u64 {
     let Response::Offered(new) = response else { return bytes };
-    USELESS_OFFER * bytes.saturating_sub(u64::from(*new) * MAX_MESSAGE as u64)
+    USELESS_OFFER_FACTOR * bytes.saturating_sub(u64::from(*new) * MAX_MESSAGE as u64)
 }
 
 /// The length of an encoded key in bytes, including what surrounds it.
@@ -117,7 +117,7 @@ impl Offences {
             }
         }
         let OffenceCount { count, since } = self.charged.entry(peer).or_insert(OffenceCount { count: 0, since: now });
-        let forgiven = now.saturating_duration_since(*since).as_secs() / FORGIVEN.as_secs();
+        let forgiven = now.saturating_duration_since(*since).as_secs() / FORGIVE_AFTER.as_secs();
         if forgiven > 0 {
             *count = count.saturating_sub(u32::try_from(forgiven).unwrap_or(u32::MAX));
             *since = now;
@@ -207,8 +207,8 @@ mod tests {
         assert!((0..MAX_OFFENCES).all(|_| !offences.charge(start, peer)));
         assert!(offences.charge(start, peer), "the ninth");
         assert!((0..MAX_OFFENCES).all(|_| !offences.charge(start, peer)), "counted from the start again");
-        assert!(!offences.charge(start + FORGIVEN, peer), "one was forgiven");
-        assert!(offences.charge(start + FORGIVEN, peer));
+        assert!(!offences.charge(start + FORGIVE_AFTER, peer), "one was forgiven");
+        assert!(offences.charge(start + FORGIVE_AFTER, peer));
     }
 
     #[test]

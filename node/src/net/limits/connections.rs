@@ -28,7 +28,7 @@ pub(crate) const MAX_FOUND_DIALLED: usize = 128;
 /// kept for the user's addresses.
 const MAX_DIALLED: usize = MAX_FOUND_DIALLED + 16;
 /// How many connections there may be with one peer, whichever side opened them.
-const MAX_WITH_ONE: usize = 4;
+const MAX_PER_PEER: usize = 4;
 
 /// The behaviour that enforces these limits. It must come before the behaviours that record connections, and after all
 /// others that may deny them.
@@ -57,7 +57,7 @@ impl Limits {
     }
 
     fn check_peer_limit(&self, peer: &PeerId) -> Result<(), Denied> {
-        if self.per_peer.get(peer).is_some_and(|count| *count >= MAX_WITH_ONE) { Err(Denied::WithOne) } else { Ok(()) }
+        if self.per_peer.get(peer).is_some_and(|count| *count >= MAX_PER_PEER) { Err(Denied::WithOne) } else { Ok(()) }
     }
 
     fn deny_inbound(&self, why: Denied) -> ConnectionDenied {
@@ -218,7 +218,7 @@ mod tests {
         let mut fixture = ConnectionsFixture::empty();
         let peer = PeerId::random();
         let ids: Vec<_> = (0..10).filter_map(|n| fixture.connect(peer, n % 2 == 0)).collect();
-        assert_eq!(ids.len(), MAX_WITH_ONE);
+        assert_eq!(ids.len(), MAX_PER_PEER);
         assert!(fixture.connect(PeerId::random(), false).is_some(), "that is no concern of others");
         fixture.disconnect(peer, ids[0]);
         assert_eq!((0..10).filter_map(|_| fixture.connect(peer, false)).count(), 1);

@@ -10,7 +10,7 @@ pub(crate) const PROTOCOL: &str = "/distchat/presence/1";
 pub(crate) const MAX_FRAME: usize = 32 * 1024;
 /// How many signs a frame may have.
 pub(crate) const MAX_SIGNS: usize = 256;
-const TAG: &[u8] = b"distchat/1/hosted\0";
+const SIGNATURE_TAG: &[u8] = b"distchat/1/hosted\0";
 
 /// A request.
 pub(crate) type Frame = (Topic, Signs);
@@ -49,7 +49,7 @@ pub(crate) struct Guest(AuthorId, Signature);
 
 impl Guest {
     pub(crate) fn sign(guest: &dyn Signer, room: &RoomId, host: &PeerId) -> Self {
-        Self(guest.author(), guest.sign(&signed(room, host)))
+        Self(guest.author(), guest.sign(&bytes_to_sign(room, host)))
     }
 
     pub(crate) fn author(&self) -> AuthorId {
@@ -65,10 +65,10 @@ impl Guest {
 
     pub(crate) fn is_of(&self, verifier: &dyn Verifier, room: &RoomId, host: &PeerId) -> bool {
         let Self(author, signature) = self;
-        verifier.verify(author, &signed(room, host), signature)
+        verifier.verify(author, &bytes_to_sign(room, host), signature)
     }
 }
 
-fn signed(room: &RoomId, host: &PeerId) -> Vec<u8> {
-    [TAG, room.as_bytes(), &host.to_bytes()].concat()
+fn bytes_to_sign(room: &RoomId, host: &PeerId) -> Vec<u8> {
+    [SIGNATURE_TAG, room.as_bytes(), &host.to_bytes()].concat()
 }

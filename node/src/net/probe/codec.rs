@@ -13,6 +13,7 @@ pub(super) const MAX_ECHO: usize = 16 * 1024;
 
 pub(in crate::net) type ProbeCodec = ShortFrames<Request, Answer, MAX_FRAME>;
 pub(in crate::net) type Echo = Blob<MAX_ECHO>;
+/// CBOR puts a header of three bytes before the longest echo.
 pub(in crate::net) type EchoCodec = ShortFrames<Echo, Echo, { MAX_ECHO + 3 }>;
 
 /// The protocol's name, in libp2p's type.

@@ -20,9 +20,9 @@ use crate::{
 };
 
 /// How long a dial may take.
-const DIAL: Duration = Duration::from_secs(3);
+const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Ports below this are not dialled, because they belong to other programs.
-const FIRST_PORT: u16 = 1024;
+const MIN_DIALLED_PORT: u16 = 1024;
 /// How many interfaces are used for listening.
 const MAX_LINKS: usize = 32;
 
@@ -48,7 +48,7 @@ pub(in crate::net) async fn help(request: Request, asker: IpAddr, mdns: bool) ->
         Request::Multicast(asker_nonce, own_nonce) => {
             Answer::Multicast(multicast(link, &links, asker_nonce, own_nonce).await)
         }
-        Request::Dial(_, port, _) if port < FIRST_PORT => Answer::Refused(Refusal::Never),
+        Request::Dial(_, port, _) if port < MIN_DIALLED_PORT => Answer::Refused(Refusal::Never),
         Request::Dial(Via::Tcp, port, _) => Answer::Dial(dial_tcp(SocketAddr::new(asker, port)).await),
         Request::Dial(Via::Udp, port, nonce) => Answer::Dial(dial_udp(SocketAddr::new(asker, port), nonce).await),
     }
@@ -107,7 +107,7 @@ async fn await_nonces(interface: String, socket: UdpSocket, asker_nonce: u64, ow
 }
 
 async fn dial_tcp(to: SocketAddr) -> Outcome {
-    match timeout(DIAL, TcpStream::connect(to)).await {
+    match timeout(DIAL_TIMEOUT, TcpStream::connect(to)).await {
         Ok(Ok(_)) => Outcome::Done,
         Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => Outcome::Closed,
         Ok(Err(error)) if error.kind() == io::ErrorKind::TimedOut => Outcome::Silence,

@@ -26,15 +26,15 @@ use crate::net::{
 /// The protocol version in identify.
 const PROTOCOL_VERSION: &str = "/distchat/1";
 /// How long a peer may take to identify itself, including the dial.
-const MEETING: Duration = Duration::from_secs(8);
+const MEET_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long an answer may take. The longest request takes three seconds.
-const ANSWER: Duration = Duration::from_secs(8);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 /// How many of a peer's versions of the sync protocol are reported.
 const MAX_VERSIONS: usize = 8;
 /// The least time between two echoes, which keeps a test at 80 KiB a second.
 const ECHO_PAUSE: Duration = Duration::from_millis(200);
 /// How long an echo may take. At 64 kbit/s it takes five seconds.
-const ECHO_TIME: Duration = Duration::from_secs(10);
+const ECHO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A connection to one peer, made to test the network.
 pub struct Prober {
@@ -126,7 +126,7 @@ impl Prober {
         let identify = identify::Config::new(PROTOCOL_VERSION.to_owned(), keypair.public())
             .with_agent_version(concat!("distchat-doctor/", env!("CARGO_PKG_VERSION")).to_owned())
             .with_cache_size(0);
-        let probe = request_response::Config::default().with_request_timeout(ANSWER);
+        let probe = request_response::Config::default().with_request_timeout(ANSWER_TIMEOUT);
         let behaviour = Behaviour {
             identify: identify::Behaviour::new(identify),
             // The prober answers no requests. But nodes would take a peer that does not list this protocol for a foreign
@@ -134,10 +134,10 @@ impl Prober {
             probe: request_response::Behaviour::new([(protocol(), ProtocolSupport::Full)], probe),
             echo: request_response::Behaviour::new(
                 [(ECHO_PROTOCOL, ProtocolSupport::Outbound)],
-                request_response::Config::default().with_request_timeout(ECHO_TIME),
+                request_response::Config::default().with_request_timeout(ECHO_TIMEOUT),
             ),
         };
-        let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(2 * ANSWER);
+        let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(2 * ANSWER_TIMEOUT);
         let swarm = Swarm::new(transport, behaviour, keypair.public().to_peer_id(), settings);
         Ok(Self { swarm, peer: None })
     }
@@ -169,7 +169,7 @@ impl Prober {
                 }
             }
         };
-        let met = timeout(MEETING, met).await;
+        let met = timeout(MEET_TIMEOUT, met).await;
         let (peer, info) = match met {
             Ok(identified) => identified?,
             Err(_) if connected => return Err(Unmet::Mute),
@@ -215,7 +215,7 @@ impl Prober {
                 }
             }
         };
-        timeout(2 * ANSWER, answered).await.unwrap_or_else(|_| Err(AskError::Lost("timed out".to_owned())))
+        timeout(2 * ANSWER_TIMEOUT, answered).await.unwrap_or_else(|_| Err(AskError::Lost("timed out".to_owned())))
     }
 
     /// Sends data to the peer that was met, and has it sent back, for about this time. Returns `None` if no peer was met,
@@ -234,7 +234,7 @@ impl Prober {
                 }
                 Err(OutboundFailure::UnsupportedProtocols) => return None,
                 // The transport itself ends a connection on which nothing moves.
-                Err(_) if sent.elapsed() > ECHO_TIME / 2 => transfer.stalled = true,
+                Err(_) if sent.elapsed() > ECHO_TIMEOUT / 2 => transfer.stalled = true,
                 Err(_) => transfer.dropped = true,
             }
             transfer.took = began.elapsed();

@@ -34,7 +34,7 @@ use crate::model::private::{
 /// How long a relay holds back the answer to a wait at most.
 pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
 /// How long the first attempt to punch takes at most.
-const FIRST_PUNCH: Duration = Duration::from_secs(5);
+const FIRST_PUNCH_TIME: Duration = Duration::from_secs(5);
 
 pub(crate) type Requests = request_response::Behaviour<ShortFrames<wire::Request, wire::Response, { wire::MAX_FRAME }>>;
 
@@ -94,7 +94,7 @@ pub(super) struct Far {
 
 impl Far {
     fn describe(&self) -> FarPeer {
-        let has_tried_punch = self.relayed_since.is_some_and(|since| since.elapsed() >= FIRST_PUNCH);
+        let has_tried_punch = self.relayed_since.is_some_and(|since| since.elapsed() >= FIRST_PUNCH_TIME);
         let punch_failure = if has_tried_punch { self.obstacle } else { None };
         FarPeer { peer_id: self.peer, is_relayed: self.relayed_since.is_some(), punch_failure }
     }

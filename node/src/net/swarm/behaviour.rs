@@ -101,11 +101,11 @@ impl Behaviour {
         circuits: client::Behaviour,
     ) -> Result<Self, String> {
         let link = RelayClient { circuits, requests: relay::requests(ProtocolSupport::Outbound) };
-        let others = relays.clone();
+        let relays_for_chat = relays.clone();
         Ok(Self {
             refused: allow_block_list::Behaviour::default(),
             limits: Limits::new(entered, Arc::clone(&counting)),
-            chat: Scoped::new(Chat::new(keypair, gate, counting)?, move |peer, _| !others.has(peer)),
+            chat: Scoped::new(Chat::new(keypair, gate, counting)?, move |peer, _| !relays_for_chat.has(peer)),
             link: Scoped::new(link, move |peer, address| relays.has(peer) && tcp(address).is_some()),
             punch: Punch::new(keypair.public().to_peer_id()),
             ping: transport::pings(),

@@ -24,7 +24,7 @@ pub(super) struct DeviceRequests {
 
 impl NetworkTask {
     pub(super) fn ask_device(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
-        // Otherwise libp2p would dial the peer.
+        // libp2p would dial a peer that is not connected.
         if self.peers.is_ready(&peer) {
             let id = self.swarm.behaviour_mut().chat.devices.send_request(&peer, request);
             self.devices.outbound.insert(id, reply);

@@ -250,7 +250,7 @@ impl NetworkTask {
         self.refuse(peer);
     }
 
-    /// Handles the identify message of a peer that speaks the sync protocol. Only the first one counts.
+    /// Handles the identify message of a peer that speaks the sync protocol. Only its first such message counts.
     fn on_identified(&mut self, peer: PeerId, info: &identify::Info) {
         let Some(known) = self.peers.get(&peer) else { return };
         if known.ready {

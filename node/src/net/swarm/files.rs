@@ -29,7 +29,7 @@ pub(super) struct FileRequests {
 
 impl NetworkTask {
     pub(super) fn request_file(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
-        // Otherwise libp2p would dial the peer.
+        // libp2p would dial a peer that is not connected.
         if self.peers.is_ready(&peer) {
             let id = self.swarm.behaviour_mut().chat.files.send_request(&peer, request);
             self.files.outbound.insert(id, reply);

@@ -24,7 +24,7 @@ use crate::net::{
 };
 
 /// How long to wait for the previous port. After that, another program must be using it.
-const PATIENCE: Duration = Duration::from_secs(15);
+const PORT_WAIT: Duration = Duration::from_secs(15);
 
 /// Why a task is created.
 pub(super) enum Start {
@@ -104,12 +104,12 @@ impl Listeners {
         expected.filter_map(|slot| slot.listener).all(|id| self.active.iter().any(|(active, _)| *active == id))
     }
 
-    /// Tries again to listen on the previous ports, and after [`PATIENCE`] on the addresses that were configured.
+    /// Tries again to listen on the previous ports, and after [`PORT_WAIT`] on the addresses that were configured.
     pub(super) fn retry(&mut self, swarm: &mut Swarm<Behaviour>, now: Instant) {
         for (nth, slot) in self.slots.iter_mut().enumerate() {
             let Some(retry) = &mut slot.retry else { continue };
-            let late = now.saturating_duration_since(retry.since) >= PATIENCE;
-            if late && let Some(first) = self.supervised.initial_listen_addresses().into_iter().nth(nth) {
+            let is_wait_over = now.saturating_duration_since(retry.since) >= PORT_WAIT;
+            if is_wait_over && let Some(first) = self.supervised.initial_listen_addresses().into_iter().nth(nth) {
                 slot.address = first;
             }
             let check_port = true;
@@ -119,7 +119,7 @@ impl Listeners {
                     slot.listener = Some(listener);
                     slot.retry = None;
                 }
-                Err(error) if late && !retry.warned => {
+                Err(error) if is_wait_over && !retry.warned => {
                     retry.warned = true;
                     self.supervised.out.warn("listen-failed", format!("{error}; trying again every second"));
                 }
@@ -175,7 +175,7 @@ pub(crate) fn listen_on(
     check_port: bool,
 ) -> Result<ListenerId, NetError> {
     if check_port {
-        probe(address)?;
+        check_port_is_free(address)?;
     }
     swarm.listen_on(address.clone()).map_err(|error| listen_error(address, &error))
 }
@@ -183,7 +183,7 @@ pub(crate) fn listen_on(
 /// Checks whether a port is free. This is necessary for two reasons. The TCP transport shares its ports (`SO_REUSEPORT`), so
 /// it would silently listen beside another program of the same user, and each would get some of the other's connections. And
 /// the QUIC transport wraps the system's error beyond recognition.
-fn probe(address: &Multiaddr) -> Result<(), NetError> {
+fn check_port_is_free(address: &Multiaddr) -> Result<(), NetError> {
     let Some(ip) = ip(address) else { return Ok(()) };
     let bound = match address.iter().nth(1) {
         Some(Protocol::Tcp(port @ 1..)) => port::bind((ip, port).into(), Type::STREAM),
@@ -269,7 +269,7 @@ mod tests {
         let (mut task, mut heard) = restarted(&address, &address).await;
         assert!(heard.try_recv().is_err(), "it may be a moment");
         for _ in 0..3 {
-            task.listeners.retry(&mut task.swarm, Instant::now() + PATIENCE);
+            task.listeners.retry(&mut task.swarm, Instant::now() + PORT_WAIT);
         }
         let Ok(NetEvent::Warning { code, message }) = heard.try_recv() else { panic!("nothing is told") };
         assert_eq!(code, "listen-failed");
@@ -285,7 +285,7 @@ mod tests {
     async fn optional_port_falls_back_to_another() {
         let (_socket, address) = taken();
         let (mut task, mut heard) = restarted(&"/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap(), &address).await;
-        task.listeners.retry(&mut task.swarm, Instant::now() + PATIENCE);
+        task.listeners.retry(&mut task.swarm, Instant::now() + PORT_WAIT);
         let chosen = listens(&mut task).await;
         assert_ne!(chosen, address);
         assert_eq!(task.supervised.listened(), [chosen], "after the next crash it is to be found there");

@@ -80,7 +80,7 @@ const MAX_LINKS: usize = 32;
 /// How often the counters are logged, if they have changed.
 const LOG_COUNTERS: Duration = Duration::from_secs(60);
 /// How soon delivery to a room whose inbox was full is tried again.
-const RETRY: Duration = Duration::from_millis(2);
+const INBOX_RETRY_INTERVAL: Duration = Duration::from_millis(2);
 /// How often unchanged members are reviewed: discovery may have found or lost them. In a crowd that is costly.
 const REVIEW_MEMBERS: Duration = Duration::from_secs(10);
 /// How often member records are refreshed.
@@ -88,7 +88,7 @@ const REFRESH_MEMBERS: Duration = Duration::from_secs(300);
 /// How often peers are sent changes of member records.
 const MEMBER_UPDATES: Duration = Duration::from_millis(250);
 /// How often due rooms are woken.
-const WAKE: Duration = Duration::from_millis(50);
+const WAKE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The network task's state.
 struct NetworkTask {
@@ -170,8 +170,8 @@ impl NetworkTask {
         let mut refresh = Every::new(Instant::now(), REFRESH_MEMBERS);
         let mut log = Every::new(Instant::now(), LOG_COUNTERS);
         let mut logged = Counters::default();
-        let mut retry = ticker(RETRY);
-        let mut wake = ticker(WAKE);
+        let mut retry = ticker(INBOX_RETRY_INTERVAL);
+        let mut wake = ticker(WAKE_INTERVAL);
         let mut member_updates = ticker(MEMBER_UPDATES);
         loop {
             self.dial_due();
@@ -455,8 +455,8 @@ impl NetworkTask {
         let links =
             members.into_iter().filter(|peer| !self.peers.is_far(peer)).filter(is_link).take(MAX_LINKS).collect();
         self.swarm.behaviour_mut().chat.gossip.set_links(links);
-        let here = self.rooms.entered.authors();
-        self.swarm.behaviour_mut().chat.gossip.set_connected_authors(here);
+        let authors = self.rooms.entered.authors();
+        self.swarm.behaviour_mut().chat.gossip.set_connected_authors(authors);
     }
 
     /// Drops the peers that have not identified themselves in time, whose gossip stream is broken, or that flood.

@@ -8,11 +8,11 @@ use std::{
 use libp2p::StreamProtocol;
 
 /// How long the same program version is not reported again.
-const QUIET: Duration = Duration::from_secs(60 * 60);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// How many program versions are remembered.
-const MAX_KINDS: usize = 64;
+const MAX_VERSIONS: usize = 64;
 /// How many characters of a program's name are shown.
-const SHOWN: usize = 48;
+const MAX_SHOWN_CHARS: usize = 48;
 
 /// The program versions that users have been told of, and when.
 #[derive(Debug, Default)]
@@ -28,24 +28,24 @@ impl VersionWarnings {
         agent: &str,
         protocols: &[StreamProtocol],
     ) -> Option<String> {
-        let speaks: Vec<&str> = protocols.iter().map(AsRef::as_ref).filter(|name| is_sync(name)).collect();
-        if speaks.is_empty() && !agent.starts_with("distchat/") {
+        let sync_protocols: Vec<&str> = protocols.iter().map(AsRef::as_ref).filter(|name| is_sync(name)).collect();
+        if sync_protocols.is_empty() && !agent.starts_with("distchat/") {
             return None;
         }
-        let agent: String = agent.chars().take(SHOWN).collect();
-        let speaks: String = match speaks.first() {
-            Some(name) => name.chars().take(SHOWN).collect(),
+        let agent: String = agent.chars().take(MAX_SHOWN_CHARS).collect();
+        let protocol: String = match sync_protocols.first() {
+            Some(name) => name.chars().take(MAX_SHOWN_CHARS).collect(),
             None => String::new(),
         };
-        self.0.retain(|_, at| now.saturating_duration_since(*at) < QUIET);
-        if self.0.contains_key(&agent) || self.0.len() >= MAX_KINDS {
+        self.0.retain(|_, at| now.saturating_duration_since(*at) < WARNING_INTERVAL);
+        if self.0.contains_key(&agent) || self.0.len() >= MAX_VERSIONS {
             return None;
         }
         self.0.insert(agent.clone(), now);
-        let speaks = if speaks.is_empty() {
+        let speaks = if protocol.is_empty() {
             "no version of the protocol".to_owned()
         } else {
-            format!("\"{speaks}\", which this version does not")
+            format!("\"{protocol}\", which this version does not")
         };
         Some(format!(
             "\"{agent}\" at {place} speaks {speaks}; it is ignored for ten minutes. Update the older of the two"
@@ -78,7 +78,7 @@ mod tests {
         );
         assert_eq!(foreign.warning(now, "10.0.0.8", "distchat/9.9.9", &newer), None);
         assert!(foreign.warning(now, "10.0.0.8", "distchat/9.9.8", &newer).is_some());
-        assert!(foreign.warning(now + QUIET, "10.0.0.8", "distchat/9.9.9", &newer).is_some());
+        assert!(foreign.warning(now + WARNING_INTERVAL, "10.0.0.8", "distchat/9.9.9", &newer).is_some());
     }
 
     #[test]
@@ -87,7 +87,7 @@ mod tests {
         let now = Instant::now();
         assert_eq!(foreign.warning(now, "10.0.0.7", "kubo/0.30", &protocols(&["/ipfs/kad/1.0.0"])), None);
         let warned = (0..1000).filter(|n| foreign.warning(now, "x", &format!("distchat/{n}"), &[]).is_some()).count();
-        assert_eq!(warned, MAX_KINDS);
+        assert_eq!(warned, MAX_VERSIONS);
         let long =
             VersionWarnings::default().warning(now, "x", &format!("distchat/{}", "9".repeat(10_000)), &[]).unwrap();
         assert!(long.len() < 400);

@@ -13,13 +13,13 @@ use crate::{
 };
 
 /// How long a peer may take to identify itself.
-const INTRODUCTION: Duration = Duration::from_secs(10);
+const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a prober may stay, which is a peer that only tests the network.
-const VISIT: Duration = Duration::from_secs(60);
+const MAX_PROBER_STAY: Duration = Duration::from_secs(60);
 /// A connection that has lasted this long was not merely the loser of a race between two dials.
-const SETTLED: Duration = Duration::from_secs(3);
-/// By then, DCUtR has used up its tries on a circuit.
-const PUNCHING: Duration = Duration::from_secs(18);
+const SETTLED_AFTER: Duration = Duration::from_secs(3);
+/// On a circuit of this age, libp2p's hole punching (DCUtR) has used up its tries.
+const PUNCHING_TIME: Duration = Duration::from_secs(18);
 
 /// The connected peers.
 #[derive(Debug, Default)]
@@ -51,7 +51,7 @@ pub(super) struct Connection {
 
 impl Connection {
     fn is_settled(&self, now: Instant) -> bool {
-        now.saturating_duration_since(self.since) >= SETTLED
+        now.saturating_duration_since(self.since) >= SETTLED_AFTER
     }
 }
 
@@ -157,8 +157,8 @@ impl Peers {
             Path::Punched | Path::Circuit if peer.connections.values().any(replaces) => return End::Remains,
             _ => {}
         }
-        let oldest = peer.connections.values().all(|remaining| remaining.since >= gone.since);
-        if gone.is_settled(now) && oldest { End::Reset } else { End::Remains }
+        let was_oldest = peer.connections.values().all(|remaining| remaining.since >= gone.since);
+        if gone.is_settled(now) && was_oldest { End::Reset } else { End::Remains }
     }
 
     fn connections<'a>(&'a self, id: &PeerId) -> impl Iterator<Item = &'a Connection> + use<'a> {
@@ -222,7 +222,7 @@ impl Peers {
             (Path::Ordinary, _) => all().any(|(_, other)| other.path == Path::Ordinary && !other.is_inbound),
             (Path::Punched, Path::Circuit) => true,
             (Path::Punched, Path::Punched) => chooses,
-            (Path::Circuit, _) => chooses && now.saturating_duration_since(connection.since) >= PUNCHING,
+            (Path::Circuit, _) => chooses && now.saturating_duration_since(connection.since) >= PUNCHING_TIME,
         };
         all().filter(|(id, connection)| *id != kept && is_replaced(connection)).map(|(id, _)| *id).collect()
     }
@@ -248,7 +248,7 @@ impl Peers {
     pub(super) fn strangers(&self, now: Instant) -> Vec<PeerId> {
         let late = |peer: &Peer| {
             let since = peer.connections.values().map(|connection| connection.since).min();
-            let limit = if peer.prober { VISIT } else { INTRODUCTION };
+            let limit = if peer.prober { MAX_PROBER_STAY } else { IDENTIFY_TIMEOUT };
             !peer.ready && since.is_some_and(|since| now.saturating_duration_since(since) >= limit)
         };
         self.0.iter().filter(|(_, peer)| late(peer)).map(|(id, _)| *id).collect()
@@ -261,7 +261,7 @@ impl Peer {
         self.connections.values().min_by_key(|connection| (connection.path, connection.since))
     }
 
-    /// The peer's address: the remote one of that connection.
+    /// The peer's address: the remote one of its best connection.
     pub(super) fn address(&self) -> Option<Multiaddr> {
         self.best().map(|connection| connection.address.clone())
     }
@@ -288,12 +288,12 @@ mod tests {
         let mut peers = Peers::default();
         let now = Instant::now();
         let peer = PeerId::random();
-        let later = now + 3 * SETTLED;
+        let later = now + 3 * SETTLED_AFTER;
         peers.opened(peer, connection(1), by(Path::Circuit, now));
         peers.opened(peer, connection(2), by(Path::Punched, later));
         assert_eq!(peers.replaced(later, &peer, true), [], "the other side may still refuse it");
-        assert_eq!(peers.replaced(later + SETTLED, &peer, false), [connection(1)]);
-        assert_eq!(peers.closed(later + SETTLED, &peer, connection(1)), End::Remains);
+        assert_eq!(peers.replaced(later + SETTLED_AFTER, &peer, false), [connection(1)]);
+        assert_eq!(peers.closed(later + SETTLED_AFTER, &peer, connection(1)), End::Remains);
         assert!(peers.is_far(&peer));
     }
 
@@ -328,12 +328,16 @@ mod tests {
         let mut peers = Peers::default();
         let now = Instant::now();
         let peer = PeerId::random();
-        let later = now + 100 * SETTLED;
+        let later = now + 100 * SETTLED_AFTER;
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
         peers.opened(peer, connection(2), by(Path::Ordinary, later));
         peers.opened(peer, connection(3), by(Path::Ordinary, later));
-        assert_eq!(peers.closed(later + SETTLED, &peer, connection(3)), End::Remains, "the older one is still there");
-        assert_eq!(peers.closed(later + SETTLED, &peer, connection(1)), End::Reset);
+        assert_eq!(
+            peers.closed(later + SETTLED_AFTER, &peer, connection(3)),
+            End::Remains,
+            "the older one is still there"
+        );
+        assert_eq!(peers.closed(later + SETTLED_AFTER, &peer, connection(1)), End::Reset);
     }
 
     #[test]
@@ -344,9 +348,9 @@ mod tests {
         let elsewhere: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.left(now, &peer, &elsewhere).count(), 0, "both are just coming");
-        assert_eq!(peers.left(now + SETTLED, &peer, &elsewhere).collect::<Vec<_>>(), [address()]);
-        assert_eq!(peers.left(now + SETTLED, &peer, &address()).count(), 0, "from the same host");
-        assert_eq!(peers.left(now + SETTLED, &PeerId::random(), &elsewhere).count(), 0, "somebody else");
+        assert_eq!(peers.left(now + SETTLED_AFTER, &peer, &elsewhere).collect::<Vec<_>>(), [address()]);
+        assert_eq!(peers.left(now + SETTLED_AFTER, &peer, &address()).count(), 0, "from the same host");
+        assert_eq!(peers.left(now + SETTLED_AFTER, &PeerId::random(), &elsewhere).count(), 0, "somebody else");
     }
 
     #[test]
@@ -356,11 +360,11 @@ mod tests {
         let peer = PeerId::random();
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.strangers(now), []);
-        assert_eq!(peers.strangers(now + INTRODUCTION), [peer]);
+        assert_eq!(peers.strangers(now + IDENTIFY_TIMEOUT), [peer]);
         peers.welcome(&peer);
-        assert_eq!(peers.strangers(now + INTRODUCTION), [], "a prober may stay for a while");
-        assert_eq!(peers.strangers(now + VISIT), [peer]);
+        assert_eq!(peers.strangers(now + IDENTIFY_TIMEOUT), [], "a prober may stay for a while");
+        assert_eq!(peers.strangers(now + MAX_PROBER_STAY), [peer]);
         peers.get(&peer).unwrap().ready = true;
-        assert_eq!(peers.strangers(now + VISIT), []);
+        assert_eq!(peers.strangers(now + MAX_PROBER_STAY), []);
     }
 }

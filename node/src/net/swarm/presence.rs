@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How many signs a peer may send. This is enough for 200 guests who all type.
-const SIGNS: Rate = Rate { per_second: 128, burst: 1024 };
+const SIGN_RATE: Rate = Rate { per_second: 128, burst: 1024 };
 
 impl NetworkTask {
     pub(super) fn send_signs(&mut self, handle: u32, peers: &[PeerId], signs: &Signs) {
@@ -50,11 +50,11 @@ impl NetworkTask {
     fn pass_on(&mut self, peer: PeerId, (topic, signs): Frame) -> Option<()> {
         let handle = self.rooms.of_topic(&topic).filter(|handle| self.rooms.entered.has(&peer, *handle))?;
         let now = Instant::now();
-        let allowed = self.peers.get(&peer)?.signs.get_or_insert_with(|| TokenBucket::full(SIGNS, now));
-        if allowed.left(now) <= 0 {
+        let bucket = self.peers.get(&peer)?.signs.get_or_insert_with(|| TokenBucket::full(SIGN_RATE, now));
+        if bucket.left(now) <= 0 {
             return None;
         }
-        allowed.spend(now, signs.len().max(1) as u64);
+        bucket.spend(now, signs.len().max(1) as u64);
         self.supervised.config.presence.as_ref()?.try_send(ReceivedSigns { handle, peer, signs }).ok()
     }
 }

@@ -18,7 +18,7 @@ use crate::net::{
 };
 
 /// How many requests are processed at the same time.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT: usize = 4;
 
 /// An answer, and the channel on which it is sent.
 pub(super) type Done = (ResponseChannel<Answer>, Answer);
@@ -60,7 +60,7 @@ impl NetworkTask {
     fn help(&mut self, peer: PeerId, connection: ConnectionId, request: Request, channel: ResponseChannel<Answer>) {
         let asker: Option<IpAddr> = self.peers.remote_address(&peer, connection).and_then(ip);
         let Some(asker) = asker else { return self.answer_probe((channel, Answer::Refused(Refusal::Foreign))) };
-        if self.probes.working.len() >= AT_ONCE {
+        if self.probes.working.len() >= MAX_CONCURRENT {
             return self.answer_probe((channel, Answer::Refused(Refusal::Often)));
         }
         let is_within_rate = self.probes.rates.take(Instant::now(), asker);

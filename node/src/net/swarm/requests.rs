@@ -86,12 +86,12 @@ impl NetworkTask {
 
     /// Removes a request that has ended, and sends the next one that waits for the same peer. Returns the peer and the rooms
     /// that asked.
-    fn ended(&mut self, id: OutboundRequestId) -> Option<(PeerId, Vec<RequestPart>)> {
-        let ended = self.outbound.ended(&id)?;
-        if let Some(next) = ended.next {
+    fn finish_request(&mut self, id: OutboundRequestId) -> Option<(PeerId, Vec<RequestPart>)> {
+        let finished = self.outbound.ended(&id)?;
+        if let Some(next) = finished.next {
             self.send(next);
         }
-        Some((ended.peer, ended.parts))
+        Some((finished.peer, finished.parts))
     }
 
     /// Tells the rooms that there is no response.
@@ -165,7 +165,7 @@ impl NetworkTask {
                 self.on_request(peer, request_id, request, channel);
             }
             SyncEvent::Message { message: Message::Response { request_id, response }, .. } => {
-                let Some((peer, parts)) = self.ended(request_id) else { return };
+                let Some((peer, parts)) = self.finish_request(request_id) else { return };
                 match split(parts, response) {
                     Ok(shares) => {
                         for (part, response) in shares {
@@ -173,17 +173,17 @@ impl NetworkTask {
                         }
                     }
                     Err(parts) => {
-                        self.malformed(peer, "an answer that does not fit the request");
+                        self.charge_malformed(peer, "an answer that does not fit the request");
                         self.give_up(peer, parts, RequestError::Malformed);
                     }
                 }
             }
             SyncEvent::OutboundFailure { request_id, error, .. } => {
-                let Some((peer, parts)) = self.ended(request_id) else { return };
+                let Some((peer, parts)) = self.finish_request(request_id) else { return };
                 debug!(%peer, %error, "a request failed");
                 let reason = request_error(&error);
                 if reason == RequestError::Malformed {
-                    self.malformed(peer, "an answer that does not decode");
+                    self.charge_malformed(peer, "an answer that does not decode");
                 }
                 self.give_up(peer, parts, reason);
             }
@@ -218,12 +218,12 @@ impl NetworkTask {
             Err(malformed) => {
                 debug!(%peer, %malformed, "a request that does not decode");
                 self.respond(channel, Response::Refused(Refusal::Malformed));
-                self.malformed(peer, "a request that does not decode");
+                self.charge_malformed(peer, "a request that does not decode");
             }
         }
     }
 
-    fn malformed(&mut self, peer: PeerId, what: &'static str) {
+    fn charge_malformed(&mut self, peer: PeerId, what: &'static str) {
         debug!(%peer, what, "malformed");
         self.out.counting.malformed.add();
         self.charge(peer, Offence::Frame);

@@ -16,7 +16,7 @@ const PEER_TIMEOUT: Duration = Duration::from_millis(700);
 /// How long publishing the last messages may take while peers keep answering, as on a slow link or a busy machine.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Frames published longer ago than this have been sent.
-const LATELY: Duration = Duration::from_secs(2);
+const SURELY_SENT_AFTER: Duration = Duration::from_secs(2);
 /// How long after the first answer the other peers are waited for, before more is published.
 const SLOW_PEER_WAIT: Duration = Duration::from_millis(100);
 /// How many frames, and how many bytes of them, are published before peers are asked whether they have arrived. A yamux
@@ -46,8 +46,8 @@ impl NetworkTask {
         let mut slow = HashSet::new();
         loop {
             let asked = self.ask_what_has_arrived(&slow);
-            timeout(PEER_TIMEOUT, self.answered(&asked, 1)).await?;
-            if timeout(SLOW_PEER_WAIT, self.answered(&asked, asked.len())).await.is_err() {
+            timeout(PEER_TIMEOUT, self.wait_for_answers(&asked, 1)).await?;
+            if timeout(SLOW_PEER_WAIT, self.wait_for_answers(&asked, asked.len())).await.is_err() {
                 slow.extend(asked.iter().filter_map(|id| self.outbound.awaited(id)));
             }
             if !self.publish_a_few(publications) {
@@ -55,7 +55,7 @@ impl NetworkTask {
             }
         }
         let asked = self.ask_what_has_arrived(&HashSet::new());
-        timeout(PEER_TIMEOUT, self.answered(&asked, asked.len())).await
+        timeout(PEER_TIMEOUT, self.wait_for_answers(&asked, asked.len())).await
     }
 
     /// Publishes as much as cannot be overtaken by a question asked afterwards. Returns whether there may be more.
@@ -76,14 +76,14 @@ impl NetworkTask {
     /// Asks every peer except these a question, whose answer shows that the frames published before it have arrived. That is
     /// necessary because a frame may still be queued in the connection, and closing the connection discards it.
     fn ask_what_has_arrived(&mut self, except: &HashSet<PeerId>) -> Vec<OutboundRequestId> {
-        if self.published.is_none_or(|at| at.elapsed() > LATELY) {
+        if self.published.is_none_or(|at| at.elapsed() > SURELY_SENT_AFTER) {
             return Vec::new();
         }
         let mut asked = Vec::new();
         for (peer, _) in self.peers.ready().filter(|(peer, _)| !except.contains(peer)) {
             // No room has this handle, so the question costs the peer nothing.
-            let nothing = Request::Have(Have { handle: 0, keys: List::default() });
-            let id = self.swarm.behaviour_mut().chat.sync.send_request(&peer, Ok(nothing));
+            let empty_request = Request::Have(Have { handle: 0, keys: List::default() });
+            let id = self.swarm.behaviour_mut().chat.sync.send_request(&peer, Ok(empty_request));
             self.outbound.sent(id, peer, Vec::new());
             asked.push(id);
         }
@@ -91,7 +91,7 @@ impl NetworkTask {
     }
 
     /// Waits until `count` of these questions have been answered or have failed.
-    async fn answered(&mut self, asked: &[OutboundRequestId], count: usize) {
+    async fn wait_for_answers(&mut self, asked: &[OutboundRequestId], count: usize) {
         while asked.iter().filter(|id| self.outbound.awaited(id).is_none()).count() < count.min(asked.len()) {
             let event = self.swarm.select_next_some().await;
             self.on_swarm_event(event);

@@ -43,17 +43,17 @@ use crate::net::{
 };
 
 /// How long to wait for the first addresses. Then, how long to wait for more of them: after the last event, and at most.
-const FIRST_ADDRESSES: Duration = Duration::from_secs(5);
-const MORE_ADDRESSES: Duration = Duration::from_millis(30);
-const MORE_AT_MOST: Duration = Duration::from_secs(1);
+const FIRST_ADDRESSES_TIMEOUT: Duration = Duration::from_secs(5);
+const NEXT_ADDRESS_WAIT: Duration = Duration::from_millis(30);
+const MORE_ADDRESSES_TIMEOUT: Duration = Duration::from_secs(1);
 /// How many commands may wait. A request may carry up to a mebibyte.
-const COMMANDS: usize = 256;
+const COMMAND_QUEUE_LEN: usize = 256;
 /// How many verdicts may wait.
-const JUDGED: usize = 1024;
+const VERDICT_QUEUE_LEN: usize = 1024;
 /// How many listings of the run directory may wait.
-const LISTINGS: usize = 4;
+const LISTING_QUEUE_LEN: usize = 4;
 /// How many batches of mDNS results may wait. Their rate is limited.
-const FINDS: usize = 16;
+const MDNS_QUEUE_LEN: usize = 16;
 
 /// Starts the listeners and the network task.
 ///
@@ -95,11 +95,11 @@ pub(crate) async fn start(
     }
     info!(peer = %me, listeners = ?listeners.borrow(), "listening");
 
-    let (commands, command_queue) = mpsc::channel(COMMANDS);
-    let (judged, verdicts) = mpsc::channel(JUDGED);
+    let (commands, command_queue) = mpsc::channel(COMMAND_QUEUE_LEN);
+    let (judged, verdicts) = mpsc::channel(VERDICT_QUEUE_LEN);
     let (publisher, publications) = publish_queue::queue();
-    let (run_dir_in, run_dir_events) = mpsc::channel(LISTINGS);
-    let (found_in, found) = mpsc::channel(FINDS);
+    let (run_dir_in, run_dir_events) = mpsc::channel(LISTING_QUEUE_LEN);
+    let (found_in, found) = mpsc::channel(MDNS_QUEUE_LEN);
     let poller = supervised.config.poller.clone();
     let dir = run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_in, poller.clone(), shutdown.clone()));
     let mdns = supervised.config.mdns.then(|| {
@@ -194,7 +194,7 @@ pub(super) async fn task(
 
 /// Waits until every listener has reported an address. A node that starts without knowing its own addresses announces none.
 async fn first_addresses(task: &mut NetworkTask) {
-    let all = timeout(FIRST_ADDRESSES, async {
+    let all = timeout(FIRST_ADDRESSES_TIMEOUT, async {
         while !task.listeners.have_reported() {
             let event = task.swarm.select_next_some().await;
             task.on_swarm_event(event);
@@ -204,8 +204,8 @@ async fn first_addresses(task: &mut NetworkTask) {
         debug!("some listeners have no address yet");
     }
     // Events caused by strangers count as well. Without a limit they could keep this node from starting.
-    let more = timeout(MORE_AT_MOST, async {
-        while let Ok(event) = timeout(MORE_ADDRESSES, task.swarm.select_next_some()).await {
+    let more = timeout(MORE_ADDRESSES_TIMEOUT, async {
+        while let Ok(event) = timeout(NEXT_ADDRESS_WAIT, task.swarm.select_next_some()).await {
             task.on_swarm_event(event);
         }
     });

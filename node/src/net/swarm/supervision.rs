@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// How long a member's VPN address waits after the start, so that colleagues in one office meet over its LAN.
-const LAN_FIRST: Duration = Duration::from_secs(2);
+const VPN_DIAL_DELAY: Duration = Duration::from_secs(2);
 
 /// The state of the network that does not depend on the task.
 pub(super) struct Supervised {
@@ -168,7 +168,7 @@ impl Supervised {
             task.dialer.want(Instant::now(), address, *reason)?;
         }
         for remembered in self.book().addresses() {
-            let delay = if self.book().is_vpn(&remembered.address) { LAN_FIRST } else { Duration::ZERO };
+            let delay = if self.book().is_vpn(&remembered.address) { VPN_DIAL_DELAY } else { Duration::ZERO };
             if let Err(error) = task.dialer.want(Instant::now() + delay, &remembered.address, Reason::Remembered) {
                 debug!(%error, "a remembered address is not dialled");
             }
@@ -192,7 +192,7 @@ impl Supervised {
     }
 }
 
-/// Runs the task, and restarts it whenever it crashes, up to OTP's restart intensity. Returns when the task has ended by
+/// Runs the task, and restarts it whenever it crashes, as often as [`Intensity`] allows. Returns when the task has ended by
 /// itself, or has crashed too often.
 pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<NetworkTask>, inputs: TaskInputs) {
     let shutdown = inputs.shutdown.clone();

@@ -28,7 +28,7 @@ pub(super) struct TeamRequests {
 
 impl NetworkTask {
     pub(super) fn greet(&mut self, peer: PeerId, frame: Box<Frame>, reply: GreetingReply) {
-        // Otherwise libp2p would dial the peer.
+        // libp2p would dial a peer that is not connected.
         if self.peers.is_ready(&peer) && !self.teams.expelled.contains(&peer) {
             let id = self.swarm.behaviour_mut().chat.teams.send_request(&peer, frame);
             self.teams.outbound.insert(id, reply);

@@ -35,44 +35,44 @@ impl Pace {
 
 pub(super) struct Upkeep {
     timer: Pin<Box<Sleep>>,
-    done: Option<Instant>,
+    last_run: Option<Instant>,
 }
 
 impl Upkeep {
     pub(super) fn new(now: Instant) -> Self {
-        Self { timer: Box::pin(sleep_until(now.into())), done: None }
+        Self { timer: Box::pin(sleep_until(now.into())), last_run: None }
     }
 
     /// Waits until the work is due. Cancel safe.
     pub(super) async fn due(&mut self, pace: Pace) {
-        if let Some(done) = self.done.filter(|done| done.elapsed() < TICK) {
-            let at = (done + pace.pause()).into();
+        if let Some(last_run) = self.last_run.filter(|last_run| last_run.elapsed() < TICK) {
+            let at = (last_run + pace.pause()).into();
             // A timer that is merely reset to a later time still wakes the runtime at the earlier one.
             if self.timer.deadline() != at {
                 self.timer.set(sleep_until(at));
             }
             self.timer.as_mut().await;
         }
-        self.done = Some(Instant::now());
+        self.last_run = Some(Instant::now());
     }
 }
 
 /// Work that is done in only some of the ticks.
 pub(super) struct Every {
     period: Duration,
-    done: Instant,
+    last_run: Instant,
 }
 
 impl Every {
     pub(super) fn new(now: Instant, period: Duration) -> Self {
-        Self { period, done: now }
+        Self { period, last_run: now }
     }
 
     /// Whether the work is to be done now.
     pub(super) fn take(&mut self, now: Instant) -> bool {
-        let is_due = now.saturating_duration_since(self.done) >= self.period;
+        let is_due = now.saturating_duration_since(self.last_run) >= self.period;
         if is_due {
-            self.done = now;
+            self.last_run = now;
         }
         is_due
     }

@@ -31,16 +31,16 @@ const LENGTH_BYTES: usize = 4;
 /// The longest request that carries no messages, in bytes.
 const MAX_QUESTION: usize = 256 * 1024;
 /// The first bytes of a request that carries messages: a map with one entry, with this key.
-const OFFER: &[u8] = b"\xa1\x65offer";
+const OFFER_PREFIX: &[u8] = b"\xa1\x65offer";
 /// How deep a frame may be nested. The deepest valid one has about ten levels.
 const MAX_DEPTH: usize = 32;
 /// The size of the pieces in which a frame is held.
-const PIECE: usize = 16 * 1024;
+const PIECE_LEN: usize = 16 * 1024;
 /// How much of a piece is allocated before any of it has arrived. It then doubles each time it is full.
 const FIRST_READ: usize = 1024;
 /// How long the length of a request may take to arrive.
 const GRACE: Duration = Duration::from_secs(3);
-/// How many times as long each further [`PIECE`], and the end, may take. Only progress counts, so any length can pass a
+/// How many times as long each further [`PIECE_LEN`], and the end, may take. Only progress counts, so any length can pass a
 /// slow link.
 const PIECE_GRACES: u32 = 4;
 
@@ -137,7 +137,7 @@ pub(crate) async fn end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<()> {
 
 /// Reads the next piece of a frame. Memory is allocated for what arrives, not for what was announced.
 async fn read_piece<T: AsyncRead + Unpin>(io: &mut T, missing: usize) -> io::Result<Vec<u8>> {
-    let length = PIECE.min(missing);
+    let length = PIECE_LEN.min(missing);
     let mut piece = Vec::new();
     while piece.len() < length {
         let arrived = piece.len();
@@ -173,8 +173,8 @@ impl Codec {
     ) -> io::Result<Request> {
         let mut pieces = Buffer::default();
         if length > MAX_QUESTION {
-            let start = self.in_time(read_piece(io, OFFER.len())).await?;
-            if start != OFFER {
+            let start = self.in_time(read_piece(io, OFFER_PREFIX.len())).await?;
+            if start != OFFER_PREFIX {
                 return Err(Malformed::TooLong(length).into());
             }
             pieces.push(start);

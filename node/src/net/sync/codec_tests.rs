@@ -137,7 +137,7 @@ fn every_answer_round_trips() {
 #[test]
 fn an_offer_begins_as_the_reader_expects() {
     let offer = Request::Offer(Offer { handle: 2, messages: Blob::default() });
-    assert!(encode(&offer).unwrap()[4..].starts_with(OFFER));
+    assert!(encode(&offer).unwrap()[4..].starts_with(OFFER_PREFIX));
 }
 
 #[test]
@@ -207,9 +207,9 @@ impl AsyncRead for Trickle {
 
 #[test]
 fn piece_grows_with_what_arrives() {
-    for missing in [1, FIRST_READ, FIRST_READ + 1, 5000, PIECE, MAX_FRAME] {
+    for missing in [1, FIRST_READ, FIRST_READ + 1, 5000, PIECE_LEN, MAX_FRAME] {
         let piece = block_on(read_piece(&mut Trickle { sent: 0 }, missing)).unwrap();
-        let expected: Vec<u8> = (0..=255).cycle().take(missing.min(PIECE)).collect();
+        let expected: Vec<u8> = (0..=255).cycle().take(missing.min(PIECE_LEN)).collect();
         assert_eq!(piece, expected);
     }
 }

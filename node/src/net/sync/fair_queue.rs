@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 /// How many items may wait: of one source, and of all together.
-const MAX_OF_ONE: usize = 128;
-const MAX_OF_ALL: usize = 256;
+const MAX_PER_SOURCE: usize = 128;
+const MAX_TOTAL: usize = 256;
 
 /// The waiting items by source.
 #[derive(Debug)]
@@ -30,11 +30,11 @@ impl<K: Copy + Ord, T> FairQueue<K, T> {
     /// of the longest queue.
     pub(super) fn push(&mut self, source: K, item: T) -> Option<T> {
         let own_len = self.queues.get(&source).map_or(0, VecDeque::len);
-        if own_len >= MAX_OF_ONE {
+        if own_len >= MAX_PER_SOURCE {
             return Some(item);
         }
         let mut lost = None;
-        if self.waiting >= MAX_OF_ALL {
+        if self.waiting >= MAX_TOTAL {
             let longest = self.queues.values_mut().max_by_key(|queue| queue.len());
             match longest {
                 Some(queue) if queue.len() > own_len + 1 => lost = queue.pop_back(),
@@ -109,16 +109,16 @@ mod tests {
     fn longest_queue_loses_first() {
         let mut fair = FairQueue::default();
         let taken = (0..1000).filter(|n| fair.push(0, *n).is_none()).count();
-        assert_eq!(taken, MAX_OF_ONE, "nobody fills it alone");
+        assert_eq!(taken, MAX_PER_SOURCE, "nobody fills it alone");
         for source in 1..100 {
-            for n in 0..MAX_OF_ONE {
+            for n in 0..MAX_PER_SOURCE {
                 fair.push(source, n);
             }
         }
-        assert_eq!(fair.waiting, MAX_OF_ALL);
+        assert_eq!(fair.waiting, MAX_TOTAL);
         let lost = fair.push(1000, usize::MAX).expect("somebody else's makes way for it");
         assert_ne!(lost, usize::MAX);
-        assert_eq!(fair.waiting, MAX_OF_ALL);
+        assert_eq!(fair.waiting, MAX_TOTAL);
         let before_it = std::iter::from_fn(|| fair.pop()).position(|n| n == usize::MAX).unwrap();
         assert!(before_it <= 100, "{before_it} came before it");
     }

@@ -18,8 +18,8 @@ use crate::{
 };
 
 /// How many requests may wait for rooms, and how many of these may carry messages.
-const OF_ONE: Load = Load { requests: 64, offers: 8 };
-const OF_ALL: Load = Load { requests: 512, offers: 32 };
+const MAX_PEER_LOAD: Load = Load { requests: 64, offers: 8 };
+const MAX_TOTAL_LOAD: Load = Load { requests: 512, offers: 32 };
 
 #[derive(Debug, Default)]
 pub(crate) struct Inbound {
@@ -93,7 +93,8 @@ impl Inbound {
         let wanted = if let Request::Fetch(fetch) = request { fetch.page_limit() } else { MAX_PAGE };
         let quota = self.quotas.get_mut(&peer)?;
         let is_offer = offered.is_some();
-        let has_space = self.load.has_space(is_offer, &OF_ALL) && quota.load.has_space(is_offer, &OF_ONE);
+        let has_space =
+            self.load.has_space(is_offer, &MAX_TOTAL_LOAD) && quota.load.has_space(is_offer, &MAX_PEER_LOAD);
         if !has_space || quota.budget.left(now) <= 0 {
             return None;
         }

@@ -24,7 +24,7 @@ use tokio::sync::mpsc::{
 use crate::net::NetInput;
 
 /// The number of bytes of messages at which an inbox is full.
-const FULL: usize = 16 * 1024;
+const FULL_BYTES: usize = 16 * 1024;
 
 /// Stands between the network and a room that may be asleep.
 pub(crate) trait RoomWaker: Debug + Send + Sync {
@@ -51,21 +51,21 @@ struct SizedInput {
 pub(crate) struct InputSender {
     sender: mpsc::Sender<Box<SizedInput>>,
     /// How many bytes of messages are in the queue.
-    held: Arc<AtomicUsize>,
+    queued_bytes: Arc<AtomicUsize>,
 }
 
 /// The receiving end of an inbox.
 #[derive(Debug)]
 pub(crate) struct Inputs {
     receiver: mpsc::Receiver<Box<SizedInput>>,
-    held: Arc<AtomicUsize>,
+    queued_bytes: Arc<AtomicUsize>,
 }
 
 /// Creates both ends of an inbox with this many places.
 pub(crate) fn inputs(places: usize) -> (InputSender, Inputs) {
     let (sender, receiver) = mpsc::channel(places);
-    let held = Arc::new(AtomicUsize::new(0));
-    (InputSender { sender, held: Arc::clone(&held) }, Inputs { receiver, held })
+    let queued_bytes = Arc::new(AtomicUsize::new(0));
+    (InputSender { sender, queued_bytes: Arc::clone(&queued_bytes) }, Inputs { receiver, queued_bytes })
 }
 
 impl Inputs {
@@ -87,7 +87,7 @@ impl Inputs {
     }
 
     fn release(&self, SizedInput { input, bytes }: SizedInput) -> NetInput {
-        self.held.fetch_sub(bytes, Ordering::Relaxed);
+        self.queued_bytes.fetch_sub(bytes, Ordering::Relaxed);
         input
     }
 }
@@ -116,17 +116,17 @@ impl Inbox {
     /// Reserves a place, or fails if the inbox is full or closed.
     pub(crate) fn place(&self) -> Result<InboxPermit<'_>, TrySendError<()>> {
         let permit = self.sender.sender.try_reserve()?;
-        if self.sender.held.load(Ordering::Relaxed) >= FULL {
+        if self.sender.queued_bytes.load(Ordering::Relaxed) >= FULL_BYTES {
             return Err(TrySendError::Full(()));
         }
-        Ok(InboxPermit { permit, held: &self.sender.held, bell: &*self.bell })
+        Ok(InboxPermit { permit, queued_bytes: &self.sender.queued_bytes, bell: &*self.bell })
     }
 }
 
 /// A reserved place in a room's inbox.
 pub(crate) struct InboxPermit<'a> {
     permit: mpsc::Permit<'a, Box<SizedInput>>,
-    held: &'a AtomicUsize,
+    queued_bytes: &'a AtomicUsize,
     bell: &'a dyn RoomWaker,
 }
 
@@ -135,7 +135,7 @@ impl InboxPermit<'_> {
     pub(crate) fn put(self, input: NetInput) {
         let bytes = input.message_bytes();
         // The bytes are added before the input can be taken out.
-        self.held.fetch_add(bytes, Ordering::Relaxed);
+        self.queued_bytes.fetch_add(bytes, Ordering::Relaxed);
         // The bell must ring after the input is in: a room that is just falling asleep then either sees the input or
         // hears the bell.
         self.permit.send(Box::new(SizedInput { input, bytes }));
@@ -216,15 +216,15 @@ pub(crate) mod tests {
     #[test]
     fn messages_in_greetings_count_towards_the_inbox_limit() {
         let (inbox, _inputs) = inbox(16);
-        inbox.place().unwrap().put(greetings(FULL));
+        inbox.place().unwrap().put(greetings(FULL_BYTES));
         assert!(inbox.place().is_err());
     }
 
     #[test]
     fn inbox_is_bounded_by_bytes_and_entries() {
         let (inbox, mut inputs) = inbox(16);
-        inbox.place().unwrap().put(page(FULL - 1));
-        inbox.place().unwrap().put(page(10 * FULL));
+        inbox.place().unwrap().put(page(FULL_BYTES - 1));
+        inbox.place().unwrap().put(page(10 * FULL_BYTES));
         assert!(matches!(inbox.place(), Err(TrySendError::Full(()))));
         inputs.try_recv().unwrap();
         assert!(inbox.place().is_err(), "a long one fills it by itself");

@@ -22,16 +22,16 @@ use tokio::{
 use super::codec::Malformed;
 
 /// How many bytes of a request are read before it takes a part of [`MEMORY`].
-const SHORT: usize = 16 * 1024;
-/// How many KiB of requests, beyond the first [`SHORT`] bytes of each, may be in memory while they are read. They are taken
+const FREE_BYTES: usize = 16 * 1024;
+/// How many KiB of requests, beyond the first [`FREE_BYTES`] bytes of each, may be in memory while they are read. They are taken
 /// as bytes arrive, so a merely announced length blocks nobody.
 pub(super) const MEMORY: usize = 16 * 1024;
 /// How many requests may wait for a part of that. Meanwhile their data stays in their connections, up to 256 KiB each, which
 /// is what any stream may hold unread (see [`crate::net::transport::muxer`]). Further requests are put off.
-const WAITING: usize = 32;
+const MAX_WAITING: usize = 32;
 /// How long they may wait. Each waiting request may itself hold a part that others wait for, and its unread data can hold up
 /// its connection (see [`crate::net::transport::unread`]); after 9 s the other side would take the connection for dead.
-const PATIENCE: Duration = Duration::from_secs(4);
+const MEMORY_TIMEOUT: Duration = Duration::from_secs(4);
 /// For how long a request cannot be put off in favour of another.
 const UNDISTURBED: Duration = Duration::from_secs(1);
 
@@ -49,7 +49,7 @@ impl Default for LongReads {
     fn default() -> Self {
         Self {
             memory: Semaphore::new(MEMORY),
-            waiting: Semaphore::new(WAITING),
+            waiting: Semaphore::new(MAX_WAITING),
             holding: Mutex::default(),
             last: AtomicU64::new(0),
         }
@@ -62,7 +62,7 @@ struct ReadProgress {
     began: Instant,
     bytes: AtomicU64,
     /// For how many milliseconds the request had to wait for memory, and whether it does now.
-    waited: AtomicU64,
+    waited_ms: AtomicU64,
     is_waiting: AtomicBool,
     put_off: Notify,
 }
@@ -71,7 +71,7 @@ impl ReadProgress {
     /// Returns the average rate in bytes a second, not counting the time for which it had to wait.
     fn rate(&self, now: Instant) -> u64 {
         let millis = u64::try_from(now.saturating_duration_since(self.began).as_millis()).unwrap_or(u64::MAX);
-        let took = millis.saturating_sub(self.waited.load(Ordering::Relaxed)).max(1);
+        let took = millis.saturating_sub(self.waited_ms.load(Ordering::Relaxed)).max(1);
         self.bytes.load(Ordering::Relaxed) * 1000 / took
     }
 
@@ -91,7 +91,7 @@ impl LongReads {
         let progress = Arc::new(ReadProgress {
             began,
             bytes: AtomicU64::new(0),
-            waited: AtomicU64::new(0),
+            waited_ms: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
             put_off: Notify::new(),
         });
@@ -133,16 +133,16 @@ impl<'a> LongRead<'a> {
     pub(super) async fn grow(&mut self, bytes: usize) -> io::Result<()> {
         self.progress.bytes.store(bytes as u64, Ordering::Relaxed);
         let held = self.held.as_ref().map_or(0, SemaphorePermit::num_permits);
-        let missing = bytes.saturating_sub(SHORT).div_ceil(1024).saturating_sub(held);
-        if missing == 0 {
+        let missing_kib = bytes.saturating_sub(FREE_BYTES).div_ceil(1024).saturating_sub(held);
+        if missing_kib == 0 {
             return Ok(());
         }
-        let missing = u32::try_from(missing).map_err(io::Error::other)?;
-        let more = match self.all.memory.try_acquire_many(missing) {
+        let missing_kib = u32::try_from(missing_kib).map_err(io::Error::other)?;
+        let more = match self.all.memory.try_acquire_many(missing_kib) {
             Ok(more) => more,
             Err(_) => {
                 self.all.put_off_a_slower_one(&self.progress);
-                self.wait(missing).await?
+                self.wait(missing_kib).await?
             }
         };
         match &mut self.held {
@@ -160,9 +160,9 @@ impl<'a> LongRead<'a> {
         let progress = &self.progress;
         let since = Instant::now();
         progress.is_waiting.store(true, Ordering::Relaxed);
-        let more = timeout(PATIENCE, self.all.memory.acquire_many(kib)).await;
+        let more = timeout(MEMORY_TIMEOUT, self.all.memory.acquire_many(kib)).await;
         progress.is_waiting.store(false, Ordering::Relaxed);
-        progress.waited.fetch_add(since.elapsed().as_millis() as u64, Ordering::Relaxed);
+        progress.waited_ms.fetch_add(since.elapsed().as_millis() as u64, Ordering::Relaxed);
         // The semaphore is never closed.
         match more {
             Ok(Ok(permit)) => Ok(permit),
@@ -209,7 +209,7 @@ mod tests {
             let all = Arc::clone(all);
             tokio::spawn(async move {
                 let mut read = all.begin_at(began);
-                read.grow(SHORT + 512 * 1024).await.unwrap();
+                read.grow(FREE_BYTES + 512 * 1024).await.unwrap();
                 read.put_off().await
             });
         }
@@ -224,7 +224,7 @@ mod tests {
         stall(&all).await;
         let reads = (0..10).map(|_| async {
             let mut read = all.begin();
-            for bytes in (0..=MIB).step_by(SHORT) {
+            for bytes in (0..=MIB).step_by(FREE_BYTES) {
                 read.grow(bytes).await.unwrap();
             }
         });
@@ -237,7 +237,7 @@ mod tests {
         let all = Arc::<LongReads>::default();
         stall(&all).await;
         let mut slow = all.begin_at(Instant::now() - 10 * UNDISTURBED);
-        let waited = timeout(Duration::from_millis(50), slow.grow(SHORT + 1)).await;
-        assert!(waited.is_err() && all.free() == 0);
+        let waited_ms = timeout(Duration::from_millis(50), slow.grow(FREE_BYTES + 1)).await;
+        assert!(waited_ms.is_err() && all.free() == 0);
     }
 }

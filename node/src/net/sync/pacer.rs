@@ -25,9 +25,9 @@ const MAX_PACED: usize = 2 * PAGE;
 /// The shortest page whose time can be compared with that of others.
 const MIN_TIMED: usize = PAGE * 3 / 4;
 /// Pages are held only while at least this many peers are fetching.
-const CROWD: usize = 3;
+const MIN_CROWD: usize = 3;
 /// A peer that has acknowledged a page this quickly is not behind a slow link.
-const FAST: Duration = Duration::from_millis(20);
+const FAST_ACK: Duration = Duration::from_millis(20);
 /// How much longer than its peer's quickest a page should take. Beyond that it is late.
 const QUEUE_DELAY: Duration = Duration::from_millis(80);
 /// By what part of the gap one page changes the gap, and moves the next turn. Without the latter the queue would swing.
@@ -48,7 +48,7 @@ const MAX_CREDIT: i8 = 4;
 /// How long a page is held at most. Askers wait 15 s.
 const MAX_HOLD: Duration = Duration::from_secs(4);
 /// For how long after its last page a peer counts as fetching.
-const FETCHING: Duration = Duration::from_secs(5);
+const FETCHING_WINDOW: Duration = Duration::from_secs(5);
 /// How many unacknowledged pages of a peer are remembered.
 const MAX_SENT: usize = 16;
 
@@ -155,7 +155,7 @@ impl<T> Pacer<T> {
             flow.credit = (flow.credit + 1).min(MAX_CREDIT);
         }
         // If pages are late although they are too far apart to meet, a longer gap would not help.
-        flow.is_exempt = took < FAST || (is_late && self.gap > alone * 3 / 2);
+        flow.is_exempt = took < FAST_ACK || (is_late && self.gap > alone * 3 / 2);
         if is_holding && !is_first {
             // The limit keeps one retransmission from counting as a long queue.
             let queued =
@@ -183,7 +183,7 @@ impl<T> Pacer<T> {
 
     /// Adds a page, which [`Self::next`] returns when it may be sent.
     pub(crate) fn add(&mut self, now: Instant, page: PacedPage, item: T) {
-        self.flows.retain(|_, flow| !flow.held.is_empty() || flow.served.is_some_and(|at| now < at + FETCHING));
+        self.flows.retain(|_, flow| !flow.held.is_empty() || flow.served.is_some_and(|at| now < at + FETCHING_WINDOW));
         if self.flows.is_empty() {
             *self = Self::new(now);
         }
@@ -244,7 +244,7 @@ impl<T> Pacer<T> {
     }
 
     fn is_crowded(&self) -> bool {
-        self.flows.values().filter(|flow| !flow.is_exempt).count() >= CROWD
+        self.flows.values().filter(|flow| !flow.is_exempt).count() >= MIN_CROWD
     }
 }
 

@@ -60,7 +60,7 @@ struct RoomQueues {
     topic: Topic,
     inbox: Inbox,
     backlog: VecDeque<NetInput>,
-    fair: FairQueue<PeerId, NetInput>,
+    droppable: FairQueue<PeerId, NetInput>,
 }
 
 impl Rooms {
@@ -100,7 +100,8 @@ impl Rooms {
             self.awaits_reception = false;
         }
         self.topics.insert(topic, handle);
-        self.rooms.insert(handle, RoomQueues { topic, inbox, backlog: VecDeque::new(), fair: FairQueue::default() });
+        self.rooms
+            .insert(handle, RoomQueues { topic, inbox, backlog: VecDeque::new(), droppable: FairQueue::default() });
     }
 
     /// Removes a room. Returns its topic unless another room has it by now.
@@ -156,7 +157,7 @@ impl Rooms {
                 return;
             }
             // The peer is gone, so nobody waits for the answers to its requests.
-            room.fair.retain(peer, |waiting| !matches!(waiting, NetInput::Request { .. }));
+            room.droppable.retain(peer, |waiting| !matches!(waiting, NetInput::Request { .. }));
         }
         room.backlog.push_back(input);
         if !room.flush() {
@@ -179,7 +180,7 @@ impl Rooms {
             return false;
         }
         let mut taken = true;
-        match room.fair.push(peer, input) {
+        match room.droppable.push(peer, input) {
             Some(NetInput::Gossip { from, .. }) if from != peer => self.displaced += 1,
             // Dropping the other peer's request answers it with "busy".
             Some(NetInput::Request { peer: asker, .. }) if asker != peer => {}
@@ -312,10 +313,10 @@ impl RoomQueues {
 
     /// Moves waiting inputs into the inbox while there is space, the backlog first. Returns false if any are left.
     fn flush(&mut self) -> bool {
-        while !self.backlog.is_empty() || !self.fair.is_empty() {
+        while !self.backlog.is_empty() || !self.droppable.is_empty() {
             match self.inbox.place() {
                 Ok(place) => {
-                    if let Some(input) = self.backlog.pop_front().or_else(|| self.fair.pop()) {
+                    if let Some(input) = self.backlog.pop_front().or_else(|| self.droppable.pop()) {
                         place.put(input);
                     }
                 }
@@ -325,7 +326,7 @@ impl RoomQueues {
         }
         // Emptied queues would keep their buffers, some kilobytes for each room, also while it sleeps.
         self.backlog = VecDeque::new();
-        self.fair.clear();
+        self.droppable.clear();
         true
     }
 }

@@ -28,12 +28,12 @@ const WELL_CONNECTED: usize = 8;
 /// crowd fills its mesh no faster than its machines and its network can, and chats meanwhile.
 const REST_FACTOR: u32 = 20;
 const MAX_REST: Duration = Duration::from_secs(10);
-/// Such a node dials a new peer after a random delay, of at most this for each further peer. Otherwise a whole crowd would
+/// A well connected node dials a new peer after a random delay, of at most this for each further peer. Otherwise a whole crowd would
 /// dial a newcomer at once, and no handshake would finish before all do.
-const SPREAD: Duration = Duration::from_millis(25);
-/// A connection that ends sooner than this was refused. The pause after it doubles each time, up to [`REFUSED_PAUSE`].
-const BRIEF: Duration = Duration::from_secs(1);
-const REFUSED_PAUSE: Duration = Duration::from_secs(60);
+const SPREAD_PER_PEER: Duration = Duration::from_millis(25);
+/// A connection that ends sooner than this was refused. The pause after it doubles each time, up to [`MAX_REFUSED_PAUSE`].
+const BRIEF_CONNECTION: Duration = Duration::from_secs(1);
+const MAX_REFUSED_PAUSE: Duration = Duration::from_secs(60);
 /// How long the node with the higher peer id waits for the other one to dial.
 pub(super) const WAIT: Duration = Duration::from_secs(3);
 /// How long a node that has just started on this machine is left to finish its own dial.
@@ -69,9 +69,9 @@ struct FoundPeer {
     pause: Duration,
     seen: Instant,
     /// When the peer was last connected.
-    met: Option<Instant>,
-    /// On which host, if that is known.
-    met_on: Option<IpAddr>,
+    last_connected: Option<Instant>,
+    /// The host of that connection, if that is known.
+    last_host: Option<IpAddr>,
     /// How many connections in a row ended at once.
     refusals: u32,
     dialing: bool,
@@ -150,7 +150,7 @@ impl FoundPeers {
         }
 
         let further_peers = connected.len().saturating_sub(WELL_CONNECTED);
-        let spread = SPREAD.mul_f64(further_peers as f64 * random.random::<f64>());
+        let spread = SPREAD_PER_PEER.mul_f64(further_peers as f64 * random.random::<f64>());
         let next = now + self.dial_delay(&peer) + spread;
         let found = self.peers.entry(peer).or_insert_with(|| FoundPeer {
             addresses: VecDeque::new(),
@@ -159,8 +159,8 @@ impl FoundPeers {
             next,
             pause: FIRST_PAUSE,
             seen: now,
-            met: connected.contains(&peer).then_some(now),
-            met_on: None,
+            last_connected: connected.contains(&peer).then_some(now),
+            last_host: None,
             refusals: 0,
             dialing: false,
             dialled_at: None,
@@ -191,8 +191,8 @@ impl FoundPeers {
         self.penalties.host_answered(address);
         if let Some(found) = self.peers.get_mut(peer) {
             found.seen = now;
-            found.met = Some(now);
-            found.met_on = ip(address);
+            found.last_connected = Some(now);
+            found.last_host = ip(address);
             found.pause = FIRST_PAUSE;
             found.tried = 0;
             found.failed_dials = 0;
@@ -206,12 +206,14 @@ impl FoundPeers {
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
         let yield_delay = self.dial_delay(peer);
         if let Some(found) = self.peers.get_mut(peer) {
-            let refused = found.met.is_some_and(|met| now.saturating_duration_since(met) < BRIEF);
+            let refused = found
+                .last_connected
+                .is_some_and(|last_connected| now.saturating_duration_since(last_connected) < BRIEF_CONNECTION);
             found.refusals = if refused { found.refusals.saturating_add(1) } else { 0 };
             let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(found.refusals.saturating_sub(1)));
-            let next = now + jittered(random, pause.min(REFUSED_PAUSE)) + yield_delay;
+            let next = now + jittered(random, pause.min(MAX_REFUSED_PAUSE)) + yield_delay;
             found.seen = now;
-            found.met = Some(now);
+            found.last_connected = Some(now);
             found.tried = 0;
             found.next = next;
         }
@@ -236,9 +238,9 @@ impl FoundPeers {
         failure: Failure,
         random: &mut StdRng,
     ) {
-        let sure = !self.unsure.values().any(|dialled| dialled == peer);
+        let was_sure = !self.unsure.values().any(|dialled| dialled == peer);
         self.unsure.retain(|_, dialled| dialled != peer);
-        if !sure && failure != Failure::Unneeded {
+        if !was_sure && failure != Failure::Unneeded {
             self.penalties.failed(now, address, random);
         }
 
@@ -355,18 +357,18 @@ impl FoundPeers {
             *on_host.entry(host).or_default() += 1;
         }
         let host = if source == AnnouncedBy::Machine { None } else { ip(address) };
-        let full = host.filter(|host| on_host.get(host).is_some_and(|count| *count >= MAX_ON_HOST));
-        if full.is_none() && self.peers.len() < MAX_KNOWN {
+        let full_host = host.filter(|host| on_host.get(host).is_some_and(|count| *count >= MAX_ON_HOST));
+        if full_host.is_none() && self.peers.len() < MAX_KNOWN {
             return true;
         }
 
         let evictable = idle().filter_map(|(peer, found)| Some((peer, found, found.announced_host()?)));
-        let evictable = evictable.filter(|(.., host)| full.is_none_or(|full| full == *host));
-        let crowd = |host: &IpAddr| on_host.get(host).copied().unwrap_or_default();
+        let evictable = evictable.filter(|(.., host)| full_host.is_none_or(|full_host| full_host == *host));
+        let peers_on = |host: &IpAddr| on_host.get(host).copied().unwrap_or_default();
         let evicted = evictable.max_by_key(|(_, found, host)| {
             (
-                found.met.is_none(),
-                crowd(host),
+                found.last_connected.is_none(),
+                peers_on(host),
                 found.failed_dials,
                 self.penalties.rank(Some(*host)),
                 Reverse(found.seen),
@@ -393,10 +395,11 @@ impl FoundPeer {
 
     /// Whether the peer is at this address, judging only by what this node knows for itself.
     fn is_sure(&self, now: Instant, address: &KnownAddress) -> bool {
-        let lately = self.met.is_some_and(|met| now.saturating_duration_since(met) < FORGET);
+        let was_connected_lately =
+            self.last_connected.is_some_and(|last_connected| now.saturating_duration_since(last_connected) < FORGET);
         // Otherwise dials to a program that has ended would hold up those to the next one on its host.
-        let was_there = address.reached || self.met_on.is_some_and(|host| ip(&address.address) == Some(host));
-        address.source == AnnouncedBy::Machine || (was_there && lately)
+        let was_there = address.reached || self.last_host.is_some_and(|host| ip(&address.address) == Some(host));
+        address.source == AnnouncedBy::Machine || (was_there && was_connected_lately)
     }
 
     fn take(&mut self, address: &Multiaddr) -> Option<KnownAddress> {

@@ -26,7 +26,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(5 * 60);
 /// How many dials to a host may fail before there is a pause: enough for two peers, each with TCP and QUIC.
 const FREE_FAILURES: u32 = 4;
 /// How long after the end of its pause a failure is forgotten.
-const FORGET: Duration = Duration::from_secs(10 * 60);
+const FORGET_AFTER: Duration = Duration::from_secs(10 * 60);
 /// How many ports and how many hosts are remembered.
 const MAX_ENTRIES: usize = 1024;
 
@@ -95,8 +95,8 @@ impl Penalties {
 
     /// Forgets failures whose pause has been over for long.
     pub(super) fn forget(&mut self, now: Instant) {
-        self.ports.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET);
-        self.hosts.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET);
+        self.ports.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET_AFTER);
+        self.hosts.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET_AFTER);
     }
 }
 
@@ -116,13 +116,13 @@ fn note_failure<K: Ord + Clone>(
     penalties: &mut BTreeMap<K, Penalty>,
     now: Instant,
     key: K,
-    free: u32,
+    free_failures: u32,
     random: &mut StdRng,
 ) {
     let penalty = entry(penalties, now, key);
     penalty.failures = penalty.failures.saturating_add(1);
-    if let Some(doubled) = penalty.failures.checked_sub(free.max(1)) {
-        let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(doubled)).min(MAX_PAUSE);
+    if let Some(doublings) = penalty.failures.checked_sub(free_failures.max(1)) {
+        let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(doublings)).min(MAX_PAUSE);
         penalty.until = now + jittered(random, pause);
     }
 }
@@ -194,7 +194,7 @@ mod tests {
         }
         assert_eq!((penalties.hosts.len(), penalties.ports.len()), (MAX_ENTRIES, MAX_ENTRIES));
         assert_eq!(penalties.rank(ip(&addr(1, 1))).failures, 9);
-        penalties.forget(now + MAX_PAUSE + FORGET);
+        penalties.forget(now + MAX_PAUSE + FORGET_AFTER);
         assert_eq!((penalties.hosts.len(), penalties.ports.len()), (0, 0));
     }
 }

@@ -17,10 +17,10 @@ pub(crate) const MAX_WANTED: usize = 64;
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(15);
 /// The pause after a connection was lost.
-const LOST: Duration = Duration::from_millis(500);
+const PAUSE_AFTER_LOSS: Duration = Duration::from_millis(500);
 
 /// The longest pause for an address that is only remembered. Its host may be on another network for weeks.
-const REMEMBERED_PAUSE: Duration = Duration::from_secs(60);
+const MAX_REMEMBERED_PAUSE: Duration = Duration::from_secs(60);
 
 /// Why an address is dialled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +100,7 @@ impl WantedPeers {
     }
 
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
-        let next = now + jittered(random, LOST);
+        let next = now + jittered(random, PAUSE_AFTER_LOSS);
         for wanted in self.addresses_of(peer) {
             wanted.next = wanted.next.max(next);
         }
@@ -132,7 +132,7 @@ impl WantedPeers {
             return false;
         }
         let is_given = wanted.reason != Reason::Remembered;
-        wanted.pause = (wanted.pause * 2).min(if is_given { MAX_PAUSE } else { REMEMBERED_PAUSE });
+        wanted.pause = (wanted.pause * 2).min(if is_given { MAX_PAUSE } else { MAX_REMEMBERED_PAUSE });
         if !is_given || wanted.warned {
             return false;
         }

@@ -22,12 +22,12 @@ const MAX_ADDRESSES: usize = 32;
 /// How soon a peer that is announced again is reported again.
 const REPORT_AGAIN: Duration = Duration::from_secs(30);
 /// When a silent host is forgotten.
-const FORGET: Duration = Duration::from_secs(6 * 60);
+const FORGET_AFTER: Duration = Duration::from_secs(6 * 60);
 /// Limits on parsed packets: for one host, and for all.
-const PACKETS_OF_ONE: Rate = Rate { burst: 32, per_second: 4 };
-const PACKETS: Rate = Rate { burst: 1024, per_second: 1024 };
+const HOST_PACKET_RATE: Rate = Rate { burst: 32, per_second: 4 };
+const TOTAL_PACKET_RATE: Rate = Rate { burst: 1024, per_second: 1024 };
 /// The limit on reported results.
-const PASSED_ON: Rate = Rate { burst: 256, per_second: 64 };
+const REPORT_RATE: Rate = Rate { burst: 256, per_second: 64 };
 
 /// Everything that hosts have announced.
 #[derive(Debug)]
@@ -60,8 +60,8 @@ impl AnnouncementCache {
         Self {
             hosts: BTreeMap::new(),
             turns: VecDeque::new(),
-            packets: TokenBucket::full(PACKETS, now),
-            passed_on: TokenBucket::full(PASSED_ON, now),
+            packets: TokenBucket::full(TOTAL_PACKET_RATE, now),
+            passed_on: TokenBucket::full(REPORT_RATE, now),
         }
     }
 
@@ -74,7 +74,7 @@ impl AnnouncementCache {
             }
         }
         let host = self.hosts.entry(from).or_insert_with(|| Host {
-            packets: TokenBucket::full(PACKETS_OF_ONE, now),
+            packets: TokenBucket::full(HOST_PACKET_RATE, now),
             known: VecDeque::new(),
             last_seen: now,
         });
@@ -133,7 +133,8 @@ impl AnnouncementCache {
             return None;
         }
         let is_spent = self.passed_on.clone().wait(now).is_some();
-        let wait = if is_spent { Duration::from_secs(1).div_f64(PASSED_ON.per_second as f64) } else { Duration::ZERO };
+        let wait =
+            if is_spent { Duration::from_secs(1).div_f64(REPORT_RATE.per_second as f64) } else { Duration::ZERO };
         Some(now + wait)
     }
 
@@ -147,7 +148,7 @@ impl AnnouncementCache {
 
     /// Forgets hosts that are silent.
     pub(super) fn forget(&mut self, now: Instant) {
-        self.hosts.retain(|_, host| host.has_news() || now.saturating_duration_since(host.last_seen) < FORGET);
+        self.hosts.retain(|_, host| host.has_news() || now.saturating_duration_since(host.last_seen) < FORGET_AFTER);
     }
 
     /// Makes room for another host. Returns false if all known hosts still have results to report.
@@ -215,9 +216,9 @@ mod tests {
         assert!(cache.admits(now, ip(200)));
         cache.insert(now, ip(200), honest, address.clone());
         let passed_on = all(&mut cache, now);
-        assert_eq!(passed_on.len(), PASSED_ON.burst as usize);
+        assert_eq!(passed_on.len(), REPORT_RATE.burst as usize);
         assert!(passed_on[..101].contains(&(honest, address)));
-        assert_eq!(all(&mut cache, now + Duration::from_secs(1)).len(), PASSED_ON.per_second as usize);
+        assert_eq!(all(&mut cache, now + Duration::from_secs(1)).len(), REPORT_RATE.per_second as usize);
     }
 
     #[test]
@@ -245,7 +246,7 @@ mod tests {
             later += Duration::from_secs(1);
             assert!(!all(&mut cache, later).is_empty(), "everybody has his turn");
         }
-        cache.forget(later + FORGET);
+        cache.forget(later + FORGET_AFTER);
         assert_eq!(cache.hosts.len(), 0);
     }
 

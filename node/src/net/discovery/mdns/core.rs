@@ -55,7 +55,7 @@ struct LinkState {
     /// The addresses at which this node can be reached on the link.
     own: Vec<Multiaddr>,
     /// The id of the last question, by which the node recognises its own questions.
-    asked: u16,
+    question_id: u16,
     /// Whether a browser waits for the name of the service.
     enumerated: bool,
 }
@@ -85,7 +85,7 @@ impl Core {
                 let mut delays = StdRng::seed_from_u64(seed);
                 let own = own_addresses(&self.listening, link);
                 let schedule = SendSchedule::new(now, &mut delays);
-                self.links.insert(link.clone(), LinkState { schedule, delays, own, asked: 0, enumerated: false });
+                self.links.insert(link.clone(), LinkState { schedule, delays, own, question_id: 0, enumerated: false });
             }
         }
     }
@@ -131,7 +131,7 @@ impl Core {
         }
         let peers = self.connected.len();
         match wire::parse(packet, &self.name) {
-            Some(Packet::Asks(id)) if from == on.address && id == state.asked => {}
+            Some(Packet::Asks(id)) if from == on.address && id == state.question_id => {}
             Some(Packet::Asks(_)) => state.schedule.on_question(now, peers, &mut state.delays),
             Some(parsed @ (Packet::Browses | Packet::Enumerates)) => {
                 state.enumerated |= parsed == Packet::Enumerates;
@@ -180,8 +180,8 @@ impl Core {
                 self.cache.forget(now);
                 let packet = match outgoing {
                     DuePacket::Question => {
-                        state.asked = self.random.random();
-                        Some(wire::question(state.asked))
+                        state.question_id = self.random.random();
+                        Some(wire::question(state.question_id))
                     }
                     DuePacket::Answer => {
                         wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.enumerated))

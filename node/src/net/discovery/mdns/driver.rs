@@ -45,7 +45,7 @@ use crate::{
 /// How many links are served.
 const MAX_LINKS: usize = 96;
 /// How many packets are read from a socket before others have their turn.
-const BATCH: usize = 32;
+const READ_BATCH: usize = 32;
 
 /// What the driver needs from the rest of the node.
 #[derive(Clone)]
@@ -124,7 +124,7 @@ impl Driver {
     }
 
     async fn run(mut self) {
-        let mut change = pin!(self.change(Renewal::new(Instant::now(), SystemTime::now())));
+        let mut change = pin!(self.next_change(Renewal::new(Instant::now(), SystemTime::now())));
         let shutdown = self.context.shutdown.clone();
         let mut buffer = vec![0; MAX_PACKET];
         self.note_peers();
@@ -135,7 +135,7 @@ impl Driver {
                 () = shutdown.cancelled() => return,
                 (renewal, due) = &mut change => {
                     self.refresh_links(due).await;
-                    change.set(self.change(renewal));
+                    change.set(self.next_change(renewal));
                 }
                 changed = self.context.listeners.changed() => match changed {
                     Ok(()) => self.refresh_links(SocketRepair::Nothing).await,
@@ -148,7 +148,7 @@ impl Driver {
                 (port, received) = receive(&self.ports, &mut self.turn, &mut buffer) => self.on_received(port, received, &mut buffer),
                 () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {}
             }
-            self.perform();
+            self.perform_due();
         }
     }
 
@@ -158,7 +158,7 @@ impl Driver {
     }
 
     /// Waits until the interfaces differ from the known ones, or something is due.
-    fn change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, SocketRepair)> + use<> {
+    fn next_change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, SocketRepair)> + use<> {
         let MdnsContext { poller, peers, subnets, .. } = self.context.clone();
         let has_failed_links = self.has_failed_links.clone();
         let mut is_skipped = false;
@@ -195,7 +195,7 @@ impl Driver {
     }
 
     /// The links that have no socket.
-    fn missing(&self) -> impl Iterator<Item = &Link> {
+    fn unserved_links(&self) -> impl Iterator<Item = &Link> {
         self.links.iter().filter(|link| !self.ports.iter().any(|port| port.links.contains(link)))
     }
 
@@ -218,7 +218,7 @@ impl Driver {
                 }
             }
         }
-        self.failed = self.missing().cloned().collect();
+        self.failed = self.unserved_links().cloned().collect();
         self.has_failed_links.store(!self.failed.is_empty(), Ordering::Relaxed);
         if let Some(error) = failure
             && self.ports.is_empty()
@@ -243,7 +243,7 @@ impl Driver {
     /// Handles the first packet from a port, and others that already wait there.
     fn on_received(&mut self, at: usize, first: io::Result<(usize, SocketAddr)>, buffer: &mut [u8]) {
         let mut first = Some(first);
-        for _ in 0..BATCH {
+        for _ in 0..READ_BATCH {
             let port = &self.ports[at];
             let received = match first.take() {
                 Some(first) => first,
@@ -251,11 +251,11 @@ impl Driver {
             };
             match received {
                 Ok((length, from)) => {
-                    let looked_at = match socket::link_of(&port.links, from) {
+                    let was_handled = match socket::link_of(&port.links, from) {
                         Some(link) => self.core.on_packet(Instant::now(), link, from.ip(), &buffer[..length]),
                         None => false,
                     };
-                    if !looked_at {
+                    if !was_handled {
                         self.context.counting.mdns_ignored.add();
                     }
                 }
@@ -270,7 +270,7 @@ impl Driver {
     }
 
     /// Does what is due. All results are passed on together, so that the best of a peer's addresses can be chosen.
-    fn perform(&mut self) {
+    fn perform_due(&mut self) {
         let now = Instant::now();
         let mut found = Vec::new();
         while let Some(output) = self.core.next(now) {

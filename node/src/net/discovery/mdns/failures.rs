@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 /// How many sends in a row must fail. A node that has just started sends that many within four seconds.
-const LIMIT: u32 = 5;
+const FAILURES_TO_WARN: u32 = 5;
 
 /// The number of consecutive failures on each watched interface.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ impl SendFailures {
     pub(super) fn failed(&mut self, interface: &str) -> bool {
         let Some(count) = self.0.get_mut(interface) else { return false };
         *count = count.saturating_add(1);
-        *count == LIMIT
+        *count == FAILURES_TO_WARN
     }
 }
 
@@ -36,7 +36,9 @@ mod tests {
     #[test]
     fn lasting_failure_warns_once_per_outage() {
         let mut failures = SendFailures::default();
-        for (length, expected) in [(LIMIT - 1, 0), (LIMIT - 1, 0), (10 * LIMIT, 1), (LIMIT, 1)] {
+        for (length, expected) in
+            [(FAILURES_TO_WARN - 1, 0), (FAILURES_TO_WARN - 1, 0), (10 * FAILURES_TO_WARN, 1), (FAILURES_TO_WARN, 1)]
+        {
             let mut warnings = 0;
             for _ in 0..length {
                 failures.watch(["eth0".to_owned()].iter());

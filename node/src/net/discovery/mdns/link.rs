@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use if_addrs::{IfAddr, Interface};
 
 /// The start of 100.64.0.0/10, from which Tailscale and others take their addresses.
-const SHARED: Ipv4Addr = Ipv4Addr::new(100, 64, 0, 0);
+const SHARED_RANGE: Ipv4Addr = Ipv4Addr::new(100, 64, 0, 0);
 
 /// How packets reach the other hosts of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,7 +49,7 @@ impl Link {
     /// range is a guess: the shared range of RFC 6598, or else the /16 of a private address.
     fn shares_vpn(&self, other: Ipv4Addr) -> bool {
         let IpAddr::V4(own) = self.address else { return false };
-        let is_shared = |ip: Ipv4Addr| share_prefix(ip, SHARED, 10);
+        let is_shared = |ip: Ipv4Addr| share_prefix(ip, SHARED_RANGE, 10);
         let is_near = self.prefix >= 30 && own.is_private() && share_prefix(own, other, 16);
         self.is_tunnel() && (self.holds(other.into()) || is_near || (is_shared(own) && is_shared(other)))
     }
@@ -62,9 +62,10 @@ impl Link {
 
     /// Whether two links use the same socket. There is one for each interface and IP version, and one for broadcasts.
     pub(super) fn shares_socket(&self, other: &Self) -> bool {
-        let place = |link: &Self| (link.index, link.address.is_ipv4());
+        let index_and_family = |link: &Self| (link.index, link.address.is_ipv4());
         self.medium == other.medium
-            && (self.medium == Medium::Broadcast || (self.interface == other.interface && place(self) == place(other)))
+            && (self.medium == Medium::Broadcast
+                || (self.interface == other.interface && index_and_family(self) == index_and_family(other)))
     }
 }
 

@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant, SystemTime};
 
 /// How often sockets are reopened while the node has no peers.
-const ALONE: Duration = Duration::from_secs(60);
+const RENEW_WHEN_ALONE: Duration = Duration::from_secs(60);
 /// How soon an interface that is not served is tried again, and how often this time is doubled. That way a permanent failure
 /// is not retried all the time.
 const FIRST_RETRY: Duration = Duration::from_secs(2);
 const MAX_DOUBLINGS: u32 = 5;
 /// A gap between two checks that is longer than this means that the machine or the process was asleep.
-const ASLEEP: Duration = Duration::from_secs(6);
+const SLEEP_GAP: Duration = Duration::from_secs(6);
 
 /// What to do now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,8 +47,8 @@ impl Renewal {
     /// Returns what is due. It must be called every few seconds, because a longer gap between calls is taken for sleep. On
     /// some systems only the calendar clock runs during sleep, so that is checked as well.
     pub(super) fn due(&mut self, now: Instant, clock: SystemTime, alone: bool, has_failed_links: bool) -> SocketRepair {
-        let has_slept = now.saturating_duration_since(self.checked_at) >= ASLEEP
-            || clock.duration_since(self.checked_clock).is_ok_and(|gap| gap >= ASLEEP);
+        let has_slept = now.saturating_duration_since(self.checked_at) >= SLEEP_GAP
+            || clock.duration_since(self.checked_clock).is_ok_and(|gap| gap >= SLEEP_GAP);
         self.checked_at = now;
         self.checked_clock = clock;
 
@@ -57,7 +57,8 @@ impl Renewal {
         } else if self.alone_since.is_none() {
             self.alone_since = Some(now);
         }
-        let is_alone_for_long = self.alone_since.is_some_and(|since| now.saturating_duration_since(since) >= ALONE);
+        let is_alone_for_long =
+            self.alone_since.is_some_and(|since| now.saturating_duration_since(since) >= RENEW_WHEN_ALONE);
 
         let is_retry_due = self.take_retry(now, has_failed_links);
         if has_slept || is_alone_for_long {

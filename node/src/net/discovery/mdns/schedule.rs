@@ -23,16 +23,16 @@ const QUESTION_PAUSE_PER_PEER: Duration = Duration::from_secs(2);
 /// The same while the node has no peers.
 const QUESTION_PAUSE_ALONE: Duration = Duration::from_secs(10);
 /// How long an answer is delayed, in milliseconds.
-const HELD_BACK: std::ops::Range<u64> = 20..120;
+const SEND_DELAY_MS: std::ops::Range<u64> = 20..120;
 /// How much longer an answer may be delayed for each peer, so that a node hears the answers of others first.
-const SPREAD: Duration = Duration::from_millis(5);
+const SPREAD_PER_PEER: Duration = Duration::from_millis(5);
 /// The least time between two answers.
 const MIN_ANSWER_PAUSE: Duration = Duration::from_secs(1);
 /// How much longer that is for each answer heard meanwhile, and at most.
 const CROWD_PAUSE_PER_ANSWER: Duration = Duration::from_millis(200);
 const MAX_CROWD_PAUSE: Duration = Duration::from_secs(20);
 /// How many answers of its peers make a node's own answer unnecessary.
-const ENOUGH: usize = 8;
+const ENOUGH_ANSWERS: usize = 8;
 /// The pause between announcements: at least, and for each peer.
 const MIN_ANNOUNCE_PAUSE: Duration = Duration::from_secs(60);
 const ANNOUNCE_PAUSE_PER_PEER: Duration = Duration::from_secs(4);
@@ -67,26 +67,26 @@ struct ScheduledAnswer {
 
 impl SendSchedule {
     pub(super) fn new(now: Instant, random: &mut StdRng) -> Self {
-        let at = now + held_back(random);
+        let at = now + send_delay(random);
         Self { ask_at: at, asked: 0, announce_at: at, answer: None, answered: None, answers_seen: 0 }
     }
 
     /// Begins discovery anew: other nodes may have come or gone, or may have missed a packet.
     pub(super) fn begin(&mut self, now: Instant, random: &mut StdRng) {
-        self.ask_at = now + held_back(random);
+        self.ask_at = now + send_delay(random);
         self.asked = 0;
         self.announce(now, random);
     }
 
     /// Schedules an answer for which no other node's can stand in.
     pub(super) fn announce(&mut self, now: Instant, random: &mut StdRng) {
-        self.announce_at = self.announce_at.min(now + held_back(random));
+        self.announce_at = self.announce_at.min(now + send_delay(random));
     }
 
     /// Schedules the answer to a question that is put to all nodes.
     pub(super) fn answer(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
-        let spread = SPREAD.mul_f64(peers as f64 * random.random::<f64>());
-        let mut due = now + held_back(random) + spread;
+        let spread = SPREAD_PER_PEER.mul_f64(peers as f64 * random.random::<f64>());
+        let mut due = now + send_delay(random) + spread;
         if let Some(pending) = &self.answer {
             due = due.min(pending.due);
         }
@@ -106,7 +106,7 @@ impl SendSchedule {
         self.answers_seen = self.answers_seen.saturating_add(1);
         if is_peer && let Some(pending) = &mut self.answer {
             pending.peer_answers += 1;
-            if pending.peer_answers >= ENOUGH {
+            if pending.peer_answers >= ENOUGH_ANSWERS {
                 self.answer = None;
             }
         }
@@ -117,12 +117,12 @@ impl SendSchedule {
             let pause = FIRST_PAUSES.get(self.asked).map(|seconds| Duration::from_secs(*seconds));
             self.ask_at = now + pause.unwrap_or_else(|| question_pause(peers, random));
             // Repeat the announcement for nodes that missed it. In a crowd, others introduce this node to them.
-            if pause.is_some() && (self.asked < 2 || peers < ENOUGH) {
+            if pause.is_some() && (self.asked < 2 || peers < ENOUGH_ANSWERS) {
                 self.announce(now, random);
             }
-            let repeats = (1..=FIRST_PAUSES.len()).contains(&self.asked);
+            let is_early_repeat = (1..=FIRST_PAUSES.len()).contains(&self.asked);
             self.asked = self.asked.saturating_add(1);
-            if !repeats || peers == 0 {
+            if !is_early_repeat || peers == 0 {
                 return Some(DuePacket::Question);
             }
         }
@@ -147,14 +147,14 @@ impl SendSchedule {
             None => self.announce_at,
         };
         let Some(answered) = self.answered else { return due };
-        let surplus_answers = self.answers_seen.saturating_sub(ENOUGH as u32);
+        let surplus_answers = self.answers_seen.saturating_sub(ENOUGH_ANSWERS as u32);
         let crowd_pause = CROWD_PAUSE_PER_ANSWER.saturating_mul(surplus_answers).min(MAX_CROWD_PAUSE);
         due.max(answered + MIN_ANSWER_PAUSE + crowd_pause)
     }
 }
 
-fn held_back(random: &mut StdRng) -> Duration {
-    Duration::from_millis(random.random_range(HELD_BACK))
+fn send_delay(random: &mut StdRng) -> Duration {
+    Duration::from_millis(random.random_range(SEND_DELAY_MS))
 }
 
 /// The pause before the next question. It is random, so that nodes that were started together do not always ask together.
@@ -201,7 +201,7 @@ mod tests {
     fn questions_back_off() {
         let sent = run(35, 0, |_| 0);
         let asked = times(&sent, DuePacket::Question);
-        assert!(HELD_BACK.contains(&asked[0]), "{asked:?}");
+        assert!(SEND_DELAY_MS.contains(&asked[0]), "{asked:?}");
         assert_eq!(pauses(&asked)[..4], [1000, 2000, 4000, 8000]);
         assert!(pauses(&asked)[4..].iter().all(|pause| (7_500..10_000).contains(pause)), "{asked:?}");
         assert_eq!(times(&sent, DuePacket::Answer).len(), 4, "it announces itself");
@@ -221,7 +221,7 @@ mod tests {
         let start = Instant::now();
         let mut random = StdRng::seed_from_u64(7);
         let mut schedule = SendSchedule::new(start, &mut random);
-        let now = start + Duration::from_millis(HELD_BACK.end);
+        let now = start + Duration::from_millis(SEND_DELAY_MS.end);
         while schedule.next(now, 0, &mut random).is_some() {}
         schedule.on_question(now, 0, &mut random);
         assert_eq!(schedule.answer_at(), now + MIN_ANSWER_PAUSE);

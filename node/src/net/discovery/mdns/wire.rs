@@ -11,16 +11,16 @@ use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 /// The service name that all libp2p programs ask for.
 const SERVICE: &str = "_p2p._udp.local.";
 /// The name under which DNS-SD browsers ask which services there are.
-const SERVICES: &str = "_services._dns-sd._udp.local.";
+const SERVICE_ENUMERATION: &str = "_services._dns-sd._udp.local.";
 /// The service name as it is encoded in a packet.
-const LABELS: &[u8] = b"\x04_p2p\x04_udp\x05local\0";
+const SERVICE_LABELS: &[u8] = b"\x04_p2p\x04_udp\x05local\0";
 /// The prefix of an address in a TXT record.
 const DNSADDR: &str = "dnsaddr=";
 /// The greatest length of an mDNS packet, in bytes.
 pub(super) const MAX_PACKET: usize = 9000;
 /// How many addresses are read from a packet, and how many are announced in one.
 pub(super) const MAX_ADDRESSES: usize = 32;
-const MAX_TOLD: usize = 8;
+const MAX_ANNOUNCED: usize = 8;
 /// The time to live of an answer, in seconds.
 const TTL: u32 = 6 * 60;
 /// The lengths of the shortest question and the shortest record, in bytes.
@@ -61,7 +61,7 @@ pub(super) fn parse(packet: &[u8], name: &str) -> Option<Packet> {
         return None;
     }
     match message.metadata.message_type {
-        MessageType::Query => asked(&message, name),
+        MessageType::Query => parse_query(&message, name),
         MessageType::Response => {
             let announced = announcements(&message);
             if announced.is_empty() { None } else { Some(Packet::Announces(announced)) }
@@ -69,7 +69,7 @@ pub(super) fn parse(packet: &[u8], name: &str) -> Option<Packet> {
     }
 }
 
-fn asked(message: &Message, name: &str) -> Option<Packet> {
+fn parse_query(message: &Message, name: &str) -> Option<Packet> {
     let is_own = |full: &Name| full.iter().next().is_some_and(|label| label.eq_ignore_ascii_case(name.as_bytes()));
     let asks = |wanted: &str| message.queries.iter().any(|query| query.name().to_utf8() == wanted);
     // A known answer counts while it has half of its time to live.
@@ -83,7 +83,7 @@ fn asked(message: &Message, name: &str) -> Option<Packet> {
         Some(Packet::Asks(message.metadata.id))
     } else if asks(SERVICE) && !knows(&is_own) {
         Some(Packet::Browses)
-    } else if asks(SERVICES) && !knows(&|service| service.to_utf8() == SERVICE) {
+    } else if asks(SERVICE_ENUMERATION) && !knows(&|service| service.to_utf8() == SERVICE) {
         Some(Packet::Enumerates)
     } else {
         None
@@ -139,7 +139,7 @@ pub(super) fn question(id: u16) -> Vec<u8> {
     let mut packet = id.to_be_bytes().to_vec();
     // The header of a query with one question. The question is for a PTR record of the Internet class.
     packet.extend_from_slice(&[0, 0, 0, 1, 0, 0, 0, 0, 0, 0]);
-    packet.extend_from_slice(LABELS);
+    packet.extend_from_slice(SERVICE_LABELS);
     packet.extend_from_slice(&[0, 12, 0, 1]);
     packet
 }
@@ -147,9 +147,9 @@ pub(super) fn question(id: u16) -> Vec<u8> {
 /// Encodes the answer of a node that calls itself `name`, which is a single label. With `enumerated`, it also names the
 /// service. Returns `None` if there is nothing to announce.
 pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], enumerated: bool) -> Option<Vec<u8>> {
-    let addresses = addresses.get(..MAX_TOLD).unwrap_or(addresses);
-    let places: Vec<(IpAddr, u16)> = addresses.iter().filter_map(place).collect();
-    let (_, port) = *places.first()?;
+    let addresses = addresses.get(..MAX_ANNOUNCED).unwrap_or(addresses);
+    let endpoints: Vec<(IpAddr, u16)> = addresses.iter().filter_map(host_and_port).collect();
+    let (_, port) = *endpoints.first()?;
     let service = Name::from_ascii(SERVICE).ok()?;
     let instance = service.prepend_label(name).ok()?;
     let host = Name::from_ascii("local.").ok()?.prepend_label(name).ok()?;
@@ -157,14 +157,18 @@ pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], enumerated
     message.metadata.authoritative = true;
     message.add_answer(Record::from_rdata(service.clone(), TTL, RData::PTR(rdata::PTR(instance.clone()))));
     if enumerated {
-        message.add_answer(Record::from_rdata(Name::from_ascii(SERVICES).ok()?, TTL, RData::PTR(rdata::PTR(service))));
+        message.add_answer(Record::from_rdata(
+            Name::from_ascii(SERVICE_ENUMERATION).ok()?,
+            TTL,
+            RData::PTR(rdata::PTR(service)),
+        ));
     }
     let texts = addresses.iter().map(|address| format!("{DNSADDR}{address}/p2p/{me}")).collect();
     let mut own = vec![
         (instance.clone(), RData::TXT(rdata::TXT::new(texts))),
         (instance, RData::SRV(rdata::SRV::new(0, 0, port, host.clone()))),
     ];
-    let hosts: BTreeSet<IpAddr> = places.iter().map(|(ip, _)| *ip).collect();
+    let hosts: BTreeSet<IpAddr> = endpoints.iter().map(|(ip, _)| *ip).collect();
     own.extend(hosts.into_iter().map(|ip| (host.clone(), RData::from(ip))));
     for (name, data) in own {
         let mut record = Record::from_rdata(name, TTL, data);
@@ -176,7 +180,7 @@ pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], enumerated
 }
 
 /// Returns the host and port of an address.
-fn place(address: &Multiaddr) -> Option<(IpAddr, u16)> {
+fn host_and_port(address: &Multiaddr) -> Option<(IpAddr, u16)> {
     let mut parts = address.iter();
     match (parts.next()?, parts.next()?) {
         (Protocol::Ip4(ip), Protocol::Tcp(port) | Protocol::Udp(port)) => Some((ip.into(), port)),
@@ -235,12 +239,12 @@ mod tests {
 
     #[test]
     fn browsers_are_answered_unless_they_know_the_answer() {
-        let ask = |asked: &str, known: Option<(&str, u32)>| {
+        let ask = |parse_query: &str, known: Option<(&str, u32)>| {
             let name = |text| Name::from_ascii(text).unwrap();
             let mut message = Message::new(0, MessageType::Query, OpCode::Query);
-            message.add_query(hickory_proto::op::Query::query(name(asked), hickory_proto::rr::RecordType::ANY));
+            message.add_query(hickory_proto::op::Query::query(name(parse_query), hickory_proto::rr::RecordType::ANY));
             if let Some((known, ttl)) = known {
-                message.add_answer(Record::from_rdata(name(asked), ttl, RData::PTR(rdata::PTR(name(known)))));
+                message.add_answer(Record::from_rdata(name(parse_query), ttl, RData::PTR(rdata::PTR(name(known)))));
             }
             let packet = message.to_vec().unwrap();
             if is_about_nodes(&packet, "a-name") { parse(&packet) } else { None }
@@ -251,8 +255,8 @@ mod tests {
         assert_eq!(ask("a-name._p2p._udp.local.", None), Some(Packet::Resolves));
         assert_eq!(ask("a-name.local.", None), Some(Packet::Resolves));
         assert_eq!(ask("other._p2p._udp.local.", None), None);
-        assert_eq!(ask(SERVICES, None), Some(Packet::Enumerates));
-        assert_eq!(ask(SERVICES, Some((SERVICE, TTL))), None);
+        assert_eq!(ask(SERVICE_ENUMERATION, None), Some(Packet::Enumerates));
+        assert_eq!(ask(SERVICE_ENUMERATION, Some((SERVICE, TTL))), None);
     }
 
     /// A packet as libp2p 0.57's mDNS writes it: an instance of one label, without compression.

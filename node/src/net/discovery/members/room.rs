@@ -13,10 +13,10 @@ use super::wire::{Record, Signed, Update};
 /// How long a record is valid, in milliseconds. It is renewed after half of that, so clocks may differ by hours.
 const LIFETIME_MS: u64 = 24 * 3600 * 1000;
 /// How many peers are watched in any case, and how many if each further one is on another network.
-const WATCHED: usize = 4;
+const MIN_WATCHED: usize = 4;
 const MAX_WATCHED: usize = 12;
 /// How many peers make a crowd.
-const CROWD: usize = 9;
+const MIN_CROWD: usize = 9;
 /// How many records a watched peer may relay: more than it can have connections.
 const MAX_RELAYED: usize = 384;
 /// How many records any other peer may relay: of members that its user has connected to by address.
@@ -139,7 +139,7 @@ impl RoomRecords {
     }
 
     pub(super) fn enter(&mut self, peer: PeerId) {
-        match self.get(&peer) {
+        match self.neighbour_mut(&peer) {
             // The peer's room is a new one, which has none of the records.
             Some(neighbour) => neighbour.begin_anew(),
             None => {
@@ -159,7 +159,7 @@ impl RoomRecords {
 
     /// Notes the outcome of an update. Returns whether to send another one.
     pub(super) fn acknowledged(&mut self, peer: &PeerId, accepted: bool) -> bool {
-        let Some(neighbour) = self.get(peer) else { return false };
+        let Some(neighbour) = self.neighbour_mut(peer) else { return false };
         neighbour.refusals = if accepted { 0 } else { neighbour.refusals + 1 };
         if !accepted {
             neighbour.sent.clear();
@@ -225,10 +225,10 @@ impl RoomRecords {
         let signed_records = update.records.into_inner().into_iter();
         let records: Vec<Option<Arc<Record>>> = signed_records.map(|signed| self.verify(verifier, signed)).collect();
 
-        if self.get(&peer).is_none() {
+        if self.neighbour_mut(&peer).is_none() {
             self.enter(peer);
         }
-        let Some(neighbour) = self.get(&peer) else { return applied };
+        let Some(neighbour) = self.neighbour_mut(&peer) else { return applied };
         neighbour.network = Some(network);
         neighbour.watches = update.watch;
         neighbour.refusals = 0;
@@ -239,7 +239,7 @@ impl RoomRecords {
         neighbour.relayed.retain(|record| !update.reset && !gone.contains(&record.peer));
 
         // A neighbour keeps relaying until it is told that it is not watched any more.
-        let most = if neighbour.watched || neighbour.sent_watch { MAX_RELAYED } else { MAX_INTRODUCED };
+        let relay_limit = if neighbour.watched || neighbour.sent_watch { MAX_RELAYED } else { MAX_INTRODUCED };
         for record in records {
             match record {
                 Some(record) if record.peer == peer => {
@@ -248,7 +248,9 @@ impl RoomRecords {
                     }
                     neighbour.record = Some(record);
                 }
-                Some(record) if space > 0 && (neighbour.relayed.len() < most || neighbour.relays(&record.peer)) => {
+                Some(record)
+                    if space > 0 && (neighbour.relayed.len() < relay_limit || neighbour.relays(&record.peer)) =>
+                {
                     space -= 1;
                     replace(&mut neighbour.relayed, &record);
                     applied.relayed.push(record);
@@ -292,7 +294,7 @@ impl RoomRecords {
 
     /// The peers to which all watched peers are connected, too, if they are many. They are taken to be connected to everybody.
     pub(super) fn crowd(&mut self) -> Option<Arc<BTreeSet<PeerId>>> {
-        if self.peers.len() < CROWD {
+        if self.peers.len() < MIN_CROWD {
             return None;
         }
         let crowd = self.crowd.get_or_insert_with(|| {
@@ -304,13 +306,13 @@ impl RoomRecords {
             }
             Arc::new(crowd)
         });
-        (crowd.len() >= CROWD).then(|| Arc::clone(crowd))
+        (crowd.len() >= MIN_CROWD).then(|| Arc::clone(crowd))
     }
 
     /// Watches the peer with the next id in place of another on its network. Otherwise the watched peers would be those that
     /// came first. If these are wired servers, they reach clients that cannot reach each other, and those would seem a crowd.
     fn watch_next(&mut self) {
-        if self.peers.len() < CROWD {
+        if self.peers.len() < MIN_CROWD {
             return;
         }
         let Some(own) = &self.own else { return };
@@ -335,7 +337,8 @@ impl RoomRecords {
         let watched = self.peers.iter().filter(|neighbour| neighbour.watched);
         let mut networks: Vec<Option<IpAddr>> = watched.map(|neighbour| neighbour.network).collect();
         for neighbour in self.peers.iter_mut().filter(|neighbour| !neighbour.watched && neighbour.network.is_some()) {
-            if networks.len() < WATCHED || (networks.len() < MAX_WATCHED && !networks.contains(&neighbour.network)) {
+            if networks.len() < MIN_WATCHED || (networks.len() < MAX_WATCHED && !networks.contains(&neighbour.network))
+            {
                 neighbour.watched = true;
                 networks.push(neighbour.network);
             }
@@ -343,7 +346,7 @@ impl RoomRecords {
         self.watch_next();
     }
 
-    fn get(&mut self, peer: &PeerId) -> Option<&mut Neighbour> {
+    fn neighbour_mut(&mut self, peer: &PeerId) -> Option<&mut Neighbour> {
         self.peers.iter_mut().find(|neighbour| neighbour.peer == *peer)
     }
 }

@@ -17,11 +17,11 @@ use super::{
 use crate::net::address::is_routable;
 
 /// How long a peer waits for its next update, for each connected peer. In a crowd, changes then travel in batches.
-const PAUSE: Duration = Duration::from_millis(25);
+const PAUSE_PER_PEER: Duration = Duration::from_millis(25);
 /// How long it waits after an update has failed.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// How many records of a peer are checked between two calls of [`Roster::tick`]. Nodes send fewer than half as many.
-const CHECKS: usize = 512;
+const MAX_CHECKS_PER_TICK: usize = 512;
 /// How many relayed records are kept in all rooms together.
 const MAX_RELAYED: usize = 32 * 1024;
 
@@ -35,7 +35,7 @@ pub(crate) struct Roster {
     channels: BTreeMap<PeerId, Channel>,
     /// Whether any channel may have an update to send.
     busy: bool,
-    /// At least the number of relayed records.
+    /// An upper bound on the number of relayed records. [`Roster::tick`] recounts them when it gets high.
     relayed: usize,
 }
 
@@ -187,7 +187,7 @@ impl Roster {
     /// Returns the requests to send now. The outcome of each must be reported to [`Roster::acknowledged`].
     pub(crate) fn due(&mut self, now: Instant, now_ms: u64) -> Vec<(PeerId, Updates)> {
         let own = LocalNode { peer: self.me, addresses: &self.addresses, introduced: &self.introduced, now_ms };
-        let pause = PAUSE * self.channels.len() as u32;
+        let pause = PAUSE_PER_PEER * self.channels.len() as u32;
         let mut due = Vec::new();
         for (peer, channel) in &mut self.channels {
             if !channel.in_flight.is_empty() || now < channel.not_before {
@@ -220,7 +220,7 @@ impl Roster {
         for (n, handle) in std::mem::take(&mut channel.in_flight).into_iter().enumerate() {
             let accepted = accepted.get(n) == Some(&true);
             if !accepted {
-                channel.not_before = now + RETRY;
+                channel.not_before = now + RETRY_PAUSE;
             }
             let Some(room) = self.rooms.get_mut(&handle) else { continue };
             // Even an accepted update may need another one, for the records that did not fit.
@@ -234,7 +234,7 @@ impl Roster {
 
     /// Applies the update of a peer that has entered this room. Returns `None` if it is refused.
     pub(crate) fn apply(&mut self, handle: u32, peer: PeerId, update: Update) -> Option<Applied> {
-        let channel = self.channels.get_mut(&peer).filter(|channel| channel.checks < CHECKS)?;
+        let channel = self.channels.get_mut(&peer).filter(|channel| channel.checks < MAX_CHECKS_PER_TICK)?;
         channel.checks += update.records.len().max(1);
         let space = MAX_RELAYED.saturating_sub(self.relayed);
         let room = self.rooms.get_mut(&handle)?;

@@ -18,7 +18,7 @@ pub(crate) const MAX_ADDRESSES: usize = 8;
 /// The longest nick, peer id or address in a record, and its longest body, in bytes.
 const MAX_FIELD: usize = 128;
 const MAX_BODY: usize = 512;
-const TAG: &[u8] = b"distchat/1/member\0";
+const SIGNATURE_TAG: &[u8] = b"distchat/1/member\0";
 
 type Field = Blob<MAX_FIELD>;
 /// Author, peer id, expiry, nick and addresses.
@@ -55,7 +55,7 @@ impl Record {
             (signer.author(), Blob::cut(peer.to_bytes()), expires_ms, Blob::cut(nick.to_vec()), addresses);
         let mut bytes = Vec::new();
         ciborium::into_writer(&body, &mut bytes).ok()?;
-        let signature = signer.sign(&[TAG, room.as_bytes(), &bytes].concat());
+        let signature = signer.sign(&[SIGNATURE_TAG, room.as_bytes(), &bytes].concat());
         Self::decode(Signed(Blob::new(bytes)?, signature))
     }
 
@@ -63,7 +63,7 @@ impl Record {
     pub(crate) fn verify(room: &RoomId, verifier: &dyn Verifier, signed: Signed) -> Option<Self> {
         let record = Self::decode(signed)?;
         let Signed(body, signature) = &record.signed;
-        let is_authentic = verifier.verify(&record.author, &[TAG, room.as_bytes(), body].concat(), signature);
+        let is_authentic = verifier.verify(&record.author, &[SIGNATURE_TAG, room.as_bytes(), body].concat(), signature);
         if is_authentic { Some(record) } else { None }
     }
 

@@ -18,7 +18,7 @@ use crate::{
 /// libp2p's relay drops what is beyond ten requests on a connection.
 const MAX_DIALLING: usize = 8;
 /// The destination's connection has that limit, too. So dials are spread over this time for each further peer.
-const SPREAD: Duration = Duration::from_millis(60);
+const SPREAD_PER_PEER: Duration = Duration::from_millis(60);
 /// How long the side that is not the first to dial waits, and either side for a peer that the LAN may bring.
 const YIELD_DELAY: Duration = Duration::from_secs(2);
 /// The first and the longest pause after a failed or lost circuit.
@@ -49,14 +49,14 @@ impl Schedule {
         self.due = Some(now + pause.mul_f64(rand::random_range(1.0..1.25)));
     }
 
-    fn back_off(&mut self, now: Instant, least: Duration) {
-        self.dial_after(now, self.pause + least);
+    fn back_off(&mut self, now: Instant, extra_delay: Duration) {
+        self.dial_after(now, self.pause + extra_delay);
         self.pause = (2 * self.pause).min(MAX_PAUSE);
     }
 }
 
 fn dial_delay(listed: &Listed, is_nearby: bool, peers: usize) -> Duration {
-    let spread = SPREAD * u32::try_from(peers.saturating_sub(1)).unwrap_or(u32::MAX);
+    let spread = SPREAD_PER_PEER * u32::try_from(peers.saturating_sub(1)).unwrap_or(u32::MAX);
     let mut delay = spread.mul_f64(rand::random());
     if !listed.earlier {
         // The peer came to the relay after this node, so it dials first.
@@ -142,7 +142,8 @@ impl Circuits {
         }
     }
 
-    /// Notes that the last connection has ended. A peer that never got ready may have too many, and is left alone for longer.
+    /// Notes that the last connection has ended. A peer that never got ready may have too many connections,
+    /// and is left alone for longer.
     pub(super) fn lost(&mut self, now: Instant, peer: &PeerId, was_ready: bool, is_nearby: bool) {
         let peers = self.peers.len();
         if let Some(schedule) = self.peers.get_mut(peer) {
@@ -150,8 +151,8 @@ impl Circuits {
                 schedule.pause = FIRST_PAUSE;
                 schedule.punch_pause = FIRST_PUNCH_PAUSE;
             }
-            let least = schedule.listed.values().map(|listed| dial_delay(listed, is_nearby, peers)).min();
-            schedule.back_off(now, least.unwrap_or_default());
+            let extra_delay = schedule.listed.values().map(|listed| dial_delay(listed, is_nearby, peers)).min();
+            schedule.back_off(now, extra_delay.unwrap_or_default());
         }
     }
 
@@ -188,8 +189,8 @@ mod tests {
         circuits.set_peers_of(now, relay, &[listed(PeerId::random(), false)], |_| false);
         assert_eq!((circuits.next(now), circuits.deadline()), (None, Some(now + YIELD_DELAY)));
         circuits.set_peers_of(now, relay, &[(); 20].map(|()| listed(PeerId::random(), true)), |_| false);
-        assert!(circuits.peers.values().any(|schedule| schedule.due > Some(now + SPREAD)));
-        let now = now + 20 * SPREAD;
+        assert!(circuits.peers.values().any(|schedule| schedule.due > Some(now + SPREAD_PER_PEER)));
+        let now = now + 20 * SPREAD_PER_PEER;
         for id in 0..MAX_DIALLING {
             let (peer, relay) = circuits.next(now).unwrap();
             circuits.dialled(ConnectionId::new_unchecked(id), peer, relay);

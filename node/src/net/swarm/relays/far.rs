@@ -22,9 +22,9 @@ use crate::net::{
 
 pub(in crate::net::swarm) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/near/1");
 /// For how long after the end of its circuit a punch may still arrive.
-const LATE_PUNCH: Duration = Duration::from_secs(15);
+const LATE_PUNCH_WINDOW: Duration = Duration::from_secs(15);
 /// For how long a peer may still take this node for far.
-const REMEMBERED: Duration = Duration::from_secs(120);
+const REMEMBER_FAR_FOR: Duration = Duration::from_secs(120);
 
 pub(in crate::net::swarm) type NearCodec = ShortFrames<(), (), 1>;
 
@@ -58,7 +58,7 @@ impl NetworkTask {
             return Path::Circuit;
         }
         let was_far =
-            self.peers.is_far(&peer) || self.relays.was_far.get(&peer).is_some_and(|at| now - *at < LATE_PUNCH);
+            self.peers.is_far(&peer) || self.relays.was_far.get(&peer).is_some_and(|at| now - *at < LATE_PUNCH_WINDOW);
         if was_far && !is_ordinary_dial { Path::Punched } else { Path::Ordinary }
     }
 
@@ -112,7 +112,7 @@ impl NetworkTask {
                 self.cut_off(peer);
             }
         }
-        self.relays.was_far.retain(|_, at| now - *at < REMEMBERED);
+        self.relays.was_far.retain(|_, at| now - *at < REMEMBER_FAR_FOR);
     }
 
     pub(in crate::net::swarm) fn report_far(&self) {

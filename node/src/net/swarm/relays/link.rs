@@ -48,7 +48,7 @@ use crate::{
 /// The first and the longest pause between attempts, and that after a refusal.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const MAX_PAUSE: Duration = Duration::from_secs(4);
-const REFUSED: Duration = Duration::from_secs(30);
+const REFUSED_PAUSE: Duration = Duration::from_secs(30);
 /// The first and the longest pause between attempts by QUIC.
 const FIRST_QUIC_PAUSE: Duration = Duration::from_secs(1);
 const MAX_QUIC_PAUSE: Duration = Duration::from_secs(300);
@@ -94,7 +94,7 @@ enum LinkStage {
 struct RelaySession {
     address: Multiaddr,
     /// The addresses to try if this one fails.
-    rest: Vec<Multiaddr>,
+    untried: Vec<Multiaddr>,
     /// Why the addresses before this one have failed.
     failure: Option<DialFailure>,
     tcp: ConnectionId,
@@ -255,8 +255,8 @@ impl RelayLink {
     }
 
     /// Dials the first of these addresses. If none is left, the attempt has failed.
-    fn dial_next(&mut self, io: &mut LinkIo<'_>, mut rest: Vec<Multiaddr>, failure: Option<DialFailure>) {
-        if rest.is_empty() {
+    fn dial_next(&mut self, io: &mut LinkIo<'_>, mut untried: Vec<Multiaddr>, failure: Option<DialFailure>) {
+        if untried.is_empty() {
             let why =
                 "has another key, so it was set up anew: get its new address, and give that to `via` or `team via`";
             return match DialFailure::after(failure, &DialError::NoAddresses) {
@@ -265,15 +265,15 @@ impl RelayLink {
             };
         }
         self.close(io, Duration::ZERO);
-        let address = rest.remove(0);
+        let address = untried.remove(0);
         let tcp = match dial(io.swarm, self.relay, address.clone()) {
             Ok(tcp) => tcp,
-            Err(error) => return self.dial_next(io, rest, Some(DialFailure::after(failure, &error))),
+            Err(error) => return self.dial_next(io, untried, Some(DialFailure::after(failure, &error))),
         };
         let tokens = self.wanted.addresses.iter().map(RelayAddress::token).collect();
         let session = RelaySession {
             address,
-            rest,
+            untried,
             failure,
             tcp,
             quic: Err(Instant::now()),
@@ -308,10 +308,10 @@ impl RelayLink {
             session.quic = Err(Instant::now() + session.quic_pause);
             session.quic_pause = (2 * session.quic_pause).min(MAX_QUIC_PAUSE);
         } else if session.tcp == id {
-            let rest = std::mem::take(&mut session.rest);
+            let untried = std::mem::take(&mut session.untried);
             let failure = session.failure.take();
             match error {
-                Some(error) => self.dial_next(io, rest, Some(DialFailure::after(failure, error))),
+                Some(error) => self.dial_next(io, untried, Some(DialFailure::after(failure, error))),
                 None => self.unreachable(io, "the connection has ended"),
             }
         }
@@ -356,11 +356,11 @@ impl RelayLink {
             return None;
         }
         match (hello, response) {
-            (None, Some(Response::News(news))) => return self.heard(io, news),
+            (None, Some(Response::News(news))) => return self.on_news(io, news),
             (Some(hello), Some(Response::Welcome { mailbox })) => {
                 self.status.round_trip = Some(hello.sent.elapsed());
                 self.status.welcome = session.tokens.first().map(|token| (*token, mailbox));
-                self.welcomed(io, &hello.wanted);
+                self.on_welcome(io, &hello.wanted);
             }
             (Some(_), Some(Response::Refused(Refusal::Token))) if session.tokens.len() > 1 => {
                 session.tokens.pop_first();
@@ -372,22 +372,22 @@ impl RelayLink {
         None
     }
 
-    fn welcomed(&mut self, io: &mut LinkIo<'_>, named: &WantedLink) {
+    fn on_welcome(&mut self, io: &mut LinkIo<'_>, sent_in_hello: &WantedLink) {
         let old = std::mem::take(&mut self.status.mail);
         self.status.mail =
-            named.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();
+            sent_in_hello.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();
         if let LinkStage::Dialled(session) = &mut self.stage
             && session.wait.is_none()
         {
             session.send_wait(io.swarm, self.relay);
             session.reservation = Some(Err(Instant::now()));
         }
-        if named.tags != self.wanted.tags {
+        if sent_in_hello.tags != self.wanted.tags {
             self.send_hello(io);
         }
     }
 
-    fn heard(&mut self, io: &mut LinkIo<'_>, news: News) -> Option<LinkNews> {
+    fn on_news(&mut self, io: &mut LinkIo<'_>, news: News) -> Option<LinkNews> {
         let LinkStage::Dialled(session) = &mut self.stage else { return None };
         // A process that was suspended reads old news, whose time says nothing about the clocks.
         let is_fresh = session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT);
@@ -469,7 +469,7 @@ impl RelayLink {
         let problem = format!("the relay {} {why}", self.place());
         let (code, pause) = match state {
             RelayState::Unreachable => ("relay-unreachable", self.pause),
-            _ => ("relay-refused", REFUSED),
+            _ => ("relay-refused", REFUSED_PAUSE),
         };
         if self.warned != Some(state) {
             self.warned = Some(state);
