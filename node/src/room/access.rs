@@ -14,7 +14,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// How many bytes of a request are taken in before it is accepted. One page more may be on its way by then.
+/// How many bytes a conversation takes in before the user accepts it. One more page may be on its way by then.
 pub(super) const REQUEST_LIMIT: u64 = 256 * 1024;
 
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub(crate) struct Access {
     /// Whether an author's messages were deleted here. Then the room takes nothing in, and has no network.
     pub(crate) is_thinned: bool,
     pub(crate) lineage: Arc<Lineage>,
-    /// Which period of a room that forgets this is, and that room's anchor.
+    /// If this is a period of a room that forgets: that period, and the room's anchor.
     pub(crate) period: Option<Period>,
     pub(super) anchor: Weak<Slot>,
     /// The name that this node's author has in other rooms.

@@ -9,10 +9,10 @@ use std::{collections::BTreeMap, time::Duration};
 use distchat_crdt::{AuthorId, clock::Now};
 
 /// Offsets that differ by less than this are the same to a user.
-const SAME: Duration = Duration::from_secs(30);
+const SAME_OFFSET: Duration = Duration::from_secs(30);
 /// How many different offsets are reported a day. More would only say again that the clocks of others disagree.
-const MAX_TOLD: usize = 8;
-/// After this time, everything is reported again. Otherwise one peer that tells many times would keep users from ever
+const MAX_REPORTED: usize = 8;
+/// After this time, everything is reported again. Otherwise one peer that claims many different times would keep users from ever
 /// hearing that their own clock is wrong.
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// How long the warning about a peer waits for that peer's name.
@@ -27,7 +27,7 @@ pub(crate) struct ClockWarnings {
     since: Duration,
     /// How far the clock was ahead of monotonic time. This changes when somebody sets the clock, and on systems whose
     /// monotonic time stands still while the computer sleeps.
-    ahead: i64,
+    wall_ahead_ms: i64,
     /// The peers whose clocks are left out, with the monotonic time at which that was noticed. `None` once reported.
     peers: BTreeMap<AuthorId, Option<Duration>>,
 }
@@ -35,12 +35,12 @@ pub(crate) struct ClockWarnings {
 impl ClockWarnings {
     /// Takes a room's judgement: how far the clock is off, if it is. Returns whether to tell the user.
     pub(super) fn is_news(&mut self, now: Now, off_ms: Option<i64>) -> bool {
-        let ahead = millis(now.wall_ms.into()) - millis(now.mono.as_millis());
-        if !is_same(self.ahead, ahead) || now.mono >= self.since + DAY {
-            *self = Self { since: now.mono, ahead, ..Self::default() };
+        let wall_ahead_ms = millis(now.wall_ms.into()) - millis(now.mono.as_millis());
+        if !is_same(self.wall_ahead_ms, wall_ahead_ms) || now.mono >= self.since + DAY {
+            *self = Self { since: now.mono, wall_ahead_ms, ..Self::default() };
         }
         let Some(off_ms) = off_ms else { return false };
-        let news = self.offsets.len() < MAX_TOLD && !self.offsets.iter().any(|told| is_same(*told, off_ms));
+        let news = self.offsets.len() < MAX_REPORTED && !self.offsets.iter().any(|told| is_same(*told, off_ms));
         if news {
             self.offsets.push(off_ms);
         }
@@ -49,7 +49,7 @@ impl ClockWarnings {
 
     /// Takes a peer whose clock is left out. Returns the name by which to tell the user of it, if that is due.
     pub(super) fn peer_news(&mut self, now: Now, author: AuthorId, nick: impl FnOnce() -> String) -> Option<String> {
-        if self.peers.len() < MAX_TOLD {
+        if self.peers.len() < MAX_REPORTED {
             self.peers.entry(author).or_insert(Some(now.mono));
         }
         let noticed = self.peers.get_mut(&author)?;
@@ -66,7 +66,7 @@ impl ClockWarnings {
 }
 
 fn is_same(one: i64, other: i64) -> bool {
-    u128::from(one.abs_diff(other)) < SAME.as_millis()
+    u128::from(one.abs_diff(other)) < SAME_OFFSET.as_millis()
 }
 
 fn millis(number: u128) -> i64 {
@@ -140,7 +140,7 @@ mod tests {
             computer.hear(0, b"slow", -60 * hours * MINUTE);
             told.extend(computer.run());
         }
-        assert_eq!(told.len(), MAX_TOLD - 2, "{told:?}");
+        assert_eq!(told.len(), MAX_REPORTED - 2, "{told:?}");
         // But not for ever: this computer's clock may have become wrong as well.
         computer.turns += DAY.as_secs();
         assert_eq!(computer.run().len(), 2);

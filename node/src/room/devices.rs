@@ -16,7 +16,7 @@ use tokio::sync::{Notify, watch};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OwnPeer {
     pub(crate) id: DeviceId,
-    /// Otherwise it is a clone.
+    /// Whether the peer is one of the user's devices. If not, it is a clone.
     pub(crate) is_device: bool,
 }
 

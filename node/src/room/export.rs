@@ -119,7 +119,7 @@ impl Room {
         Ok(page)
     }
 
-    /// Returns a message that keeps a node with an older roster from passing an export on to the removed.
+    /// Returns a message that keeps a node with an older roster from passing an export on to removed members.
     fn revocations(&self) -> Result<Option<Vec<u8>>, ExportError> {
         let account = self.shared.account();
         let Some(team_id) = self.slot.access.team() else { return Ok(None) };

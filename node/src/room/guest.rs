@@ -20,21 +20,21 @@ use crate::model::{
 };
 
 /// The room remembers the last message of this many idle guests.
-const REMEMBERED: usize = 1024;
+const MAX_IDLE_GUESTS: usize = 1024;
 
 /// The key and sequence number of an author's last message, if there is one.
 pub(crate) type LastMessage = Option<(Key, u64)>;
 
 /// A guest's last message, or `None` if it is not known. Its lock is held while the guest writes.
-type Turn = Arc<tokio::sync::Mutex<Option<LastMessage>>>;
+type LastMessageLock = Arc<tokio::sync::Mutex<Option<LastMessage>>>;
 
 #[derive(Debug, Default)]
-pub(crate) struct GuestTips(Mutex<BTreeMap<AuthorId, Turn>>);
+pub(crate) struct GuestTips(Mutex<BTreeMap<AuthorId, LastMessageLock>>);
 
 impl GuestTips {
-    fn turn(&self, guest: AuthorId) -> Turn {
+    fn turn(&self, guest: AuthorId) -> LastMessageLock {
         let mut tips = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if tips.len() >= REMEMBERED {
+        if tips.len() >= MAX_IDLE_GUESTS {
             tips.retain(|_, turn| Arc::strong_count(turn) > 1);
         }
         tips.entry(guest).or_default().clone()

@@ -39,7 +39,7 @@ pub(crate) struct RoomPart {
     pub(crate) topic: Topic,
     pub(crate) period: Option<Period>,
     pub(crate) earlier: Option<Earlier>,
-    /// Without one, an earlier room counts as far as it was held at the move.
+    /// Without a cut, an earlier room counts as far as it was held at the move.
     pub(crate) cut: Option<Arc<Cut>>,
 }
 
@@ -94,7 +94,7 @@ impl Lineage {
         }
     }
 
-    /// Whether it is just one room of the CRDT.
+    /// Whether the lineage is just one room of the CRDT.
     pub(crate) fn is_plain(&self) -> bool {
         self.lifetime.is_none() && self.earlier.is_empty()
     }

@@ -62,9 +62,9 @@ pub(crate) use slot::{RoomCommand, Slot};
 pub(crate) use task::run;
 
 /// How often [`Room::on_disks`] asks for receipts again. Each time, the room asks its peers for longer than this.
-const ASK_AGAIN: Duration = Duration::from_secs(5);
+const RECEIPT_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How often a command is tried if the room's task crashes before the command has any effect.
-const TRIES: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// A handle to a room that is open on this node. Cloning is cheap.
 ///
@@ -230,7 +230,7 @@ impl Room {
                 return Ok(receipt);
             }
             // If no receipt arrives for a while, peers must be asked again, including those that have connected since.
-            let _ = tokio::time::timeout(ASK_AGAIN, receipts.changed()).await;
+            let _ = tokio::time::timeout(RECEIPT_POLL_INTERVAL, receipts.changed()).await;
         }
     }
 
@@ -325,7 +325,7 @@ impl Room {
         &self,
         command: impl Fn(oneshot::Sender<Result<T, RoomError>>) -> RoomCommand,
     ) -> Result<T, RoomError> {
-        for _ in 0..TRIES {
+        for _ in 0..MAX_ATTEMPTS {
             self.usable()?;
             let (reply, answer) = oneshot::channel();
             let answered = async {

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// How many commands are put aside until the room is loaded. Further ones stay in the mailbox.
-const ASIDE: usize = 256;
+const MAX_EARLY_COMMANDS: usize = 256;
 
 /// Reads the summary of a room that is to sleep until something happens in it.
 pub(crate) async fn read_summary(slot: &Slot, shared: &RoomContext) -> Result<Asleep, StoreError> {
@@ -68,7 +68,7 @@ pub(super) async fn open(
     let loaded = loop {
         tokio::select! {
             loaded = &mut load => break loaded?,
-            Some(command) = mailbox.commands.recv(), if aside.len() < ASIDE => match *command {
+            Some(command) = mailbox.commands.recv(), if aside.len() < MAX_EARLY_COMMANDS => match *command {
                 RoomCommand::Lines { page, detail, reply } => {
                     let horizon = Clocks::default().read(shared.now()).horizon;
                     let lines = Box::pin(LineReader::new(&slot, &shared, horizon).page(&view, page, detail)).await;

@@ -24,7 +24,7 @@ impl OwnPosts {
 
     /// Adds messages that are on disk now.
     pub(super) fn add(&mut self, messages: &[Message]) {
-        // One more than receipts are kept for shows that there were more.
+        // The list may pass the limit once, which shows that not all messages have receipts.
         if self.messages.len() <= MAX_RECEIPTS {
             self.messages.extend(messages.iter().map(Message::key));
         }

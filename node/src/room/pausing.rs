@@ -24,11 +24,11 @@ impl Slot {
     pub(crate) fn set_paused(&self, paused: bool) -> bool {
         self.state.send_if_modified(|state| {
             let was_paused = *state == RoomState::Paused;
-            let news = paused != was_paused;
-            if news {
+            let has_changed = paused != was_paused;
+            if has_changed {
                 *state = if paused { RoomState::Paused } else { RoomState::Open };
             }
-            news
+            has_changed
         })
     }
 

@@ -130,7 +130,7 @@ impl Room {
         Ok(if self.slot.access.is_anchor() { self.slot.periods() } else { vec![self.slot.clone()] })
     }
 
-    /// Asks all open periods, the oldest first. One that is closed meanwhile has expired.
+    /// Asks all open periods, the oldest first. A period that is closed meanwhile has expired, and is left out.
     pub(super) async fn ask_periods<T, F>(&self, ask: impl Fn(Self) -> F) -> Result<Vec<T>, RoomError>
     where
         F: Future<Output = Result<T, RoomError>>,

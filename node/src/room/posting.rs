@@ -176,7 +176,7 @@ impl Room {
         posting.await
     }
 
-    /// Like [`Room::check_writable`], once the user's other devices have had their time.
+    /// Like [`Room::check_writable`], once the user's other devices have had time to report a move.
     pub(crate) async fn await_writable(&self) -> Result<(), RoomError> {
         let account = self.shared.account();
         let team = account.teams.state(self.slot.access.team());

@@ -24,10 +24,12 @@ pub(super) async fn withhold_crashing(slot: &Slot, shared: &RoomContext) -> Resu
     loop {
         let (page, next) = slot.store.page_down(slot.number, before, MAX_PAGE).await?;
         let room = slot.name.clone();
-        let looked = tokio::task::spawn_blocking(move || {
-            page.iter().filter_map(|bytes| crashes(&room, own, &Message::decode(bytes).ok()?)).collect::<Vec<_>>()
+        let crashing_keys = tokio::task::spawn_blocking(move || {
+            page.iter()
+                .filter_map(|bytes| key_if_crashing(&room, own, &Message::decode(bytes).ok()?))
+                .collect::<Vec<_>>()
         });
-        for key in looked.await.unwrap_or_default() {
+        for key in crashing_keys.await.unwrap_or_default() {
             slot.store.withhold(slot.number, key).await?;
             slot.note_crash_cause_found();
             let message = format!(
@@ -46,7 +48,7 @@ pub(super) async fn withhold_crashing(slot: &Slot, shared: &RoomContext) -> Resu
 }
 
 /// Returns the key of a message that panics when it is processed.
-fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
+fn key_if_crashing(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
     let display = || {
         let mut view = View::new(own, Vec::new(), Key::MIN);
         let stored = StoredMessage {

@@ -39,7 +39,7 @@ impl Retirements {
         all
     }
 
-    /// Returns the retirement if the offered key is new.
+    /// Records a claim. Returns the author's retirement if `successor` was added to its offered keys.
     fn add(&self, message: &Message, successor: AuthorId) -> Option<Retirement> {
         let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
         let author = message.author();
@@ -126,13 +126,14 @@ impl Vouched {
         }
         // A history arrives newest first, so the ancestors come after the claim.
         for (author, claims) in &mut self.0 {
-            for good in claims.values_mut() {
-                let arrived =
-                    messages.iter().filter(|message| message.author() == *author && good.contains(&message.key()));
+            for vouched_keys in claims.values_mut() {
+                let arrived = messages
+                    .iter()
+                    .filter(|message| message.author() == *author && vouched_keys.contains(&message.key()));
                 let arrived: Vec<Key> = arrived.map(|message| message.key()).collect();
                 if !arrived.is_empty() {
-                    let found = slot.store.ancestry(slot.number, *author, arrived, good.clone()).await?;
-                    Arc::make_mut(good).extend(found);
+                    let found = slot.store.ancestry(slot.number, *author, arrived, vouched_keys.clone()).await?;
+                    Arc::make_mut(vouched_keys).extend(found);
                 }
             }
         }
@@ -143,7 +144,7 @@ impl Vouched {
     /// room without a claim, only its time can tell.
     pub(super) fn doubts(&self, all: &Retirements, author: &AuthorId, key: Key) -> bool {
         match self.0.get(author) {
-            Some(claims) => !claims.values().all(|good| good.contains(&key)),
+            Some(claims) => !claims.values().all(|vouched_keys| vouched_keys.contains(&key)),
             None => all.since(author).is_some_and(|since| key.time > since),
         }
     }

@@ -28,9 +28,9 @@ use crate::{
 };
 
 /// How long a post waits for its period to be opened, after the clock has jumped.
-const OPENING: Duration = Duration::from_secs(20);
+const PERIOD_OPEN_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long it then waits to hear whether the peers' clocks have jumped, too, and what counts as a jump.
-const HEARING: Duration = Duration::from_secs(3);
+const PEER_CLOCKS_TIMEOUT: Duration = Duration::from_secs(3);
 const CLOCK_SET_MS: u64 = 1000;
 
 #[derive(Default)]
@@ -101,7 +101,8 @@ impl Room {
         }
         self.shared.periods.due.notify_one();
         let mut periods = series.periods.subscribe();
-        let opened = tokio::time::timeout(OPENING, periods.wait_for(|periods| current(periods).is_some())).await;
+        let opened =
+            tokio::time::timeout(PERIOD_OPEN_TIMEOUT, periods.wait_for(|periods| current(periods).is_some())).await;
         let slot = match opened {
             Ok(Ok(periods)) => current(&periods),
             _ => None,
@@ -135,9 +136,9 @@ impl Room {
             // The tasks may have judged the clock before it was set. Errors are ignored here: the post itself will get them.
             self.shared.periods.due.notify_one();
             let _ = tokio::join!(self.catch_up(), self.ask_periods(async |period| period.catch_up().await));
-            let until = Instant::now() + HEARING;
+            let until = Instant::now() + PEER_CLOCKS_TIMEOUT;
             while is_off() && Instant::now() < until {
-                tokio::time::sleep(HEARING / 50).await;
+                tokio::time::sleep(PEER_CLOCKS_TIMEOUT / 50).await;
             }
         }
         is_off()

@@ -37,7 +37,7 @@ pub(crate) struct RoomContext {
     pub(crate) verifier: Arc<dyn Verifier>,
     /// The rooms that must be woken.
     pub(crate) wakes: Arc<Wakes>,
-    /// The moment that monotonic time is counted from, where [`since_boot`] does not tell it.
+    /// The start of monotonic time on systems where [`since_boot`] is not available.
     pub(crate) epoch: Instant,
     pub(crate) clock_warnings: Mutex<ClockWarnings>,
     /// The authors of the connected peers, as far as proven in any room.

@@ -8,6 +8,8 @@
 //! entry, and the room stays awake, or the bell wakes the room. Nothing is left in a mailbox without a task to handle
 //! it.
 //!
+//! The *bell* is the method `ring` of [`SleepState`], which asks for a task if the room is asleep.
+//!
 //! Peers do not miss a sleeping room either. It falls asleep only when every peer in it was found to hold the same
 //! messages. A peer that later holds something else says hello until both agree. A hello from a peer that still holds
 //! the same is answered from what was known when the room fell asleep, which cannot have changed.
@@ -39,9 +41,9 @@ const KEPT_AWAKE: usize = 64;
 /// How many rooms may be awake before those in which nothing was written fall asleep almost at once. A peer that
 /// connects and is in thousands of rooms wakes them all, one after the other. The process would not give back the
 /// memory that they took together.
-const CROWD: usize = 512;
+const TOO_MANY_AWAKE: usize = 512;
 /// How many rooms may hold their quiet rounds together. The hellos of more could overflow the network task's queue.
-const IN_STEP: usize = 128;
+const MAX_ROOMS_IN_STEP: usize = 128;
 
 /// What is remembered of a sleeping room.
 #[derive(Debug)]
@@ -201,7 +203,7 @@ impl RoomWaker for SleepState {
 
 /// The rooms that wait for a task. Each is listed at most once, because it counts as awake from then on.
 pub(crate) struct Wakes {
-    rung: Mutex<VecDeque<Arc<Slot>>>,
+    to_wake: Mutex<VecDeque<Arc<Slot>>>,
     requested: Notify,
     awake: AtomicUsize,
     kept_awake: AtomicUsize,
@@ -214,7 +216,7 @@ pub(crate) struct Wakes {
 impl Default for Wakes {
     fn default() -> Self {
         Self {
-            rung: Mutex::default(),
+            to_wake: Mutex::default(),
             requested: Notify::new(),
             awake: AtomicUsize::new(0),
             kept_awake: AtomicUsize::new(KEPT_AWAKE),
@@ -235,7 +237,7 @@ impl Wakes {
     fn add(&self, slot: Arc<Slot>) {
         #[cfg(test)]
         self.count.fetch_add(1, Ordering::Relaxed);
-        self.rung.lock().unwrap_or_else(PoisonError::into_inner).push_back(slot);
+        self.to_wake.lock().unwrap_or_else(PoisonError::into_inner).push_back(slot);
         self.requested.notify_one();
     }
 
@@ -246,7 +248,7 @@ impl Wakes {
 
     /// Takes the list of rooms that must be woken.
     pub(crate) fn take(&self) -> VecDeque<Arc<Slot>> {
-        std::mem::take(&mut *self.rung.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.to_wake.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Sets how many rooms have a task.
@@ -256,7 +258,7 @@ impl Wakes {
 
     /// The seed of the awake rooms' common quiet rounds, unless there are too many for that.
     pub(super) fn rhythm(&self) -> Option<u64> {
-        (self.awake.load(Ordering::Relaxed) <= IN_STEP).then_some(self.rhythm)
+        (self.awake.load(Ordering::Relaxed) <= MAX_ROOMS_IN_STEP).then_some(self.rhythm)
     }
 
     /// Whether so many rooms are awake that idle ones fall asleep.
@@ -266,7 +268,7 @@ impl Wakes {
 
     /// Whether so many rooms are awake that idle ones fall asleep almost at once.
     pub(crate) fn are_too_many_awake(&self) -> bool {
-        self.awake.load(Ordering::Relaxed) >= CROWD
+        self.awake.load(Ordering::Relaxed) >= TOO_MANY_AWAKE
     }
 }
 

@@ -44,12 +44,12 @@ use crate::{
 };
 
 /// How many commands the mailbox holds. When it is full, callers wait.
-const COMMANDS: usize = 256;
+const COMMAND_CAPACITY: usize = 256;
 /// How far ahead of the clock a message may be dated before it counts as future-dated, in milliseconds.
 const MAX_AHEAD_MS: i64 = 2 * 60 * 1000;
 /// How many network inputs the mailbox holds. Further ones wait in the network part, in one queue for each peer. So a
 /// flood from other peers delays a peer's input by no more than what this mailbox holds.
-const INPUTS: usize = 16;
+const INPUT_CAPACITY: usize = 16;
 
 /// The handle of a room that stays off the network.
 const NO_HANDLE: u32 = u32::MAX;
@@ -154,7 +154,7 @@ pub(super) type Reply<T> = oneshot::Sender<Result<T, RoomError>>;
 
 /// The caller that waits for its messages to be on disk.
 pub(crate) struct Poster {
-    /// How many they are. They follow each other in one commit.
+    /// How many messages the caller posts. They follow each other in one commit.
     pub(super) count: usize,
     pub(super) token: Option<PostToken>,
     pub(super) reply: Reply<Vec<Message>>,
@@ -193,8 +193,8 @@ impl Slot {
         wakes: Arc<Wakes>,
         own_posts: OwnPosts,
     ) -> Arc<Self> {
-        let (commands, command_receiver) = mpsc::channel(COMMANDS);
-        let (inputs, input_receiver) = net::inputs(INPUTS);
+        let (commands, command_receiver) = mpsc::channel(COMMAND_CAPACITY);
+        let (inputs, input_receiver) = net::inputs(INPUT_CAPACITY);
         let status = Status {
             messages: 0,
             fingerprint: Fingerprint([0; 32]),

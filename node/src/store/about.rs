@@ -122,6 +122,7 @@ impl Scan {
         let first = self.keys.start().to_bytes();
         let last = self.keys.end().to_bytes();
         let until = self.horizon.min(Timestamp::MAX).0.cast_signed();
+        // To SQLite, a limit of -1 means none.
         let limit = self.max_rows.map_or(-1, i64::from);
         let mut rows = statement.query(params![self.max_bytes as i64, reader.room.0, first, last, until, limit])?;
         while let Some(row) = rows.next()? {

@@ -86,16 +86,16 @@ impl Row<'_> {
 }
 
 /// How many rows one statement inserts. It opens the table and all its indexes only once.
-const ROWS: usize = 64;
+const ROWS_PER_INSERT: usize = 64;
 
 /// Inserts rows, and returns those that are new.
 fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<'a>>, StoreError> {
     static INSERT_ALL: LazyLock<String> = LazyLock::new(|| {
-        format!("INSERT INTO message VALUES {}", vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; ROWS].join(", "))
+        format!("INSERT INTO message VALUES {}", vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; ROWS_PER_INSERT].join(", "))
     });
     let mut new = Vec::with_capacity(rows.len());
-    for rows in rows.chunks(ROWS) {
-        if rows.len() == ROWS {
+    for rows in rows.chunks(ROWS_PER_INSERT) {
+        if rows.len() == ROWS_PER_INSERT {
             let mut statement = conn.prepare_cached(&INSERT_ALL)?;
             for (nth, row) in rows.iter().enumerate() {
                 row.bind(&mut statement, nth)?;
@@ -163,8 +163,8 @@ impl<'a> MergedCommits<'a> {
 
     /// Returns the new sequence numbers of those authors whose ranges are stored in pages.
     fn new_numbers(&self) -> BTreeMap<(RoomNo, AuthorId), Vec<u64>> {
-        let many = self.authors.iter().filter(|(_, log)| log.range_count() > authors::FEW);
-        let mut new: BTreeMap<_, _> = many.map(|(of, _)| (*of, Vec::new())).collect();
+        let paged_authors = self.authors.iter().filter(|(_, log)| log.range_count() > authors::FEW);
+        let mut new: BTreeMap<_, _> = paged_authors.map(|(of, _)| (*of, Vec::new())).collect();
         if !new.is_empty() {
             for row in &self.rows {
                 if let Some(numbers) = new.get_mut(&(row.room, row.message.author())) {
@@ -246,6 +246,7 @@ fn write_claims(
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO claim VALUES (?, ?, ?, ?, ?)")?;
     for ((room, key), claims) in &merged.claims {
         for claim in claims {
+            // The table stores -1 for none.
             let seq = claim.vouched_seq.map_or(-1, u64::cast_signed);
             if insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0, claim.author.0, seq])? > 0 {
                 changes.entry(*room).or_default().claim(RowChange::Added, claim);

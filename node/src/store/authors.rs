@@ -40,28 +40,28 @@ pub(super) fn write(
     new: &[u64],
     sums: &mut Checksums,
 ) -> Result<(), StoreError> {
-    let few = log.range_count() <= FEW;
+    let fits_in_row = log.range_count() <= FEW;
     let mut before = conn.prepare_cached("SELECT forked, count, ranges FROM author WHERE room = ? AND author = ?")?;
     let before = before.query_row(params![room.0, author.0], |row| {
         Ok((row.get::<_, bool>(0)?, row.get::<_, i64>(1)?, row.get::<_, Vec<u8>>(2)?))
     });
-    let mut in_pages = false;
+    let mut was_in_pages = false;
     if let Some((forked, count, list)) = before.optional()? {
         sums.author(RowChange::Removed, author, forked, count.cast_unsigned(), &list);
-        in_pages = list.is_empty();
+        was_in_pages = list.is_empty();
     }
-    let list = if few { ranges::encode(log.ranges()) } else { Vec::new() };
+    let list = if fits_in_row { ranges::encode(log.ranges()) } else { Vec::new() };
     sums.author(RowChange::Added, author, log.is_forked(), log.count(), &list);
     let mut upsert = conn.prepare_cached(
         "INSERT INTO author (room, author, forked, count, ranges) VALUES (?, ?, ?, ?, ?)
         ON CONFLICT DO UPDATE SET forked = excluded.forked, count = excluded.count, ranges = excluded.ranges",
     )?;
     upsert.execute(params![room.0, author.0, log.is_forked(), log.count().cast_signed(), list])?;
-    if few && !in_pages {
+    if fits_in_row && !was_in_pages {
         Ok(())
-    } else if few {
-        count_pages(conn, room, author, RowChange::Removed, sums)
-    } else if in_pages {
+    } else if fits_in_row {
+        checksum_pages(conn, room, author, RowChange::Removed, sums)
+    } else if was_in_pages {
         add(conn, room, author, new, sums)
     } else {
         let mut delete = conn.prepare_cached("DELETE FROM author_page WHERE room = ? AND author = ?")?;
@@ -72,7 +72,7 @@ pub(super) fn write(
 }
 
 /// Adds all pages of an author to the checksums, or removes them.
-fn count_pages(
+fn checksum_pages(
     conn: &Connection,
     room: RoomNo,
     author: &AuthorId,
@@ -99,19 +99,19 @@ fn add(
     new.sort_unstable();
     let mut new = &new[..];
     let mut at = conn.prepare_cached(AT)?;
-    let mut behind = conn.prepare_cached(BEHIND)?;
+    let mut next_page = conn.prepare_cached(BEHIND)?;
     while let Some(first) = new.first() {
         let page = at.query_row(params![room.0, author.0, first.cast_signed()], |row| {
             Ok((row.get::<_, i64>(0)?, row.get::<_, Vec<u8>>(1)?))
         });
         let (begin, held) = page.optional()?.ok_or_else(|| StoreError::row("an author's ranges are missing"))?;
         sums.page(RowChange::Removed, author, begin, &held);
-        let end: Option<i64> = behind.query_row(params![room.0, author.0, begin], |row| row.get(0)).optional()?;
-        let here = match end {
+        let end: Option<i64> = next_page.query_row(params![room.0, author.0, begin], |row| row.get(0)).optional()?;
+        let count_in_page = match end {
             Some(end) => new.partition_point(|number| *number < end.cast_unsigned()),
             None => new.len(),
         };
-        let (numbers, rest) = new.split_at(here);
+        let (numbers, rest) = new.split_at(count_in_page);
         new = rest;
         let mut held = ranges::decode(&held).ok_or_else(|| StoreError::row("an author's ranges cannot be read"))?;
         let grows_up = end.is_none() && held.last().is_some_and(|(_, high)| high < first);
@@ -122,7 +122,7 @@ fn add(
         // Pages that will not grow any more are left full.
         let size = if grows_up { MAX_PAGE } else { held.len().div_ceil(page_count) };
         write_pages(conn, room, author, begin, held.chunks(size), sums)?;
-        if here == 0 {
+        if count_in_page == 0 {
             break;
         }
     }
@@ -182,7 +182,7 @@ pub(super) fn load(
         }
         let ranges = match list {
             Some([]) => {
-                count_pages(conn, room, &author, RowChange::Added, sums)?;
+                checksum_pages(conn, room, &author, RowChange::Added, sums)?;
                 read_pages(conn, room, &author)?
             }
             list => list.and_then(ranges::decode),

@@ -26,7 +26,7 @@ use super::{error::StoreError, schema};
 const HEADROOM: usize = 16 << 20;
 const CHUNK: usize = 64 << 10;
 /// How long to wait for those who read the database. Meanwhile nothing is written.
-const MOMENT: Duration = Duration::from_millis(200);
+const READER_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Why the disk takes no writes; `None` as long as it takes them, as far as is known.
 pub(super) type Disk = watch::Sender<Option<StoreError>>;
@@ -34,11 +34,11 @@ pub(super) type Disk = watch::Sender<Option<StoreError>>;
 /// Marks the disk as failing, unless it is marked already.
 pub(super) fn refused(disk: &Disk, error: &StoreError) {
     disk.send_if_modified(|failing| {
-        let news = failing.is_none();
-        if news {
+        let is_first_failure = failing.is_none();
+        if is_first_failure {
             *failing = Some(error.clone());
         }
-        news
+        is_first_failure
     });
 }
 
@@ -46,14 +46,14 @@ pub(super) fn refused(disk: &Disk, error: &StoreError) {
 /// empties the log by moving it into the database file.
 pub(super) fn try_writing(conn: &Connection, path: Option<&Path>) -> Result<(), StoreError> {
     if let Some(path) = path {
-        let beside = path.with_file_name("space.tmp");
-        let written = fill(&beside);
-        let removed = fs::remove_file(&beside);
+        let test_file = path.with_file_name("space.tmp");
+        let written = fill(&test_file);
+        let removed = fs::remove_file(&test_file);
         written.and(removed).map_err(|error| StoreError::io(path, &error))?;
     }
     // The log cannot be emptied while somebody reads the database. The result then says "busy", which is ignored: a long
     // verification, or a user's own query, must not keep the rooms paused.
-    conn.busy_timeout(MOMENT)?;
+    conn.busy_timeout(READER_TIMEOUT)?;
     let emptied = conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()));
     conn.busy_timeout(schema::BUSY)?;
     emptied?;

@@ -40,7 +40,7 @@ pub(crate) enum StoreError {
     #[error("the history {place} is locked by another program: close that program")]
     Busy { place: HistoryLocation },
     /// The name of a file of the history no longer leads to the file that is open.
-    #[error("{} was {what} while distchat had it open, perhaps by a sync tool: {}", file.display(), rescued(*what, copy))]
+    #[error("{} was {what} while distchat had it open, perhaps by a sync tool: {}", file.display(), rescue_advice(*what, copy))]
     Displaced {
         file: PathBuf,
         what: Displacement,
@@ -72,7 +72,7 @@ pub(crate) enum Displacement {
     Overwritten,
 }
 
-fn rescued(what: Displacement, copy: &Result<PathBuf, String>) -> String {
+fn rescue_advice(what: Displacement, copy: &Result<PathBuf, String>) -> String {
     match copy {
         Ok(_) if what == Displacement::Overwritten => {
             "restart distchat, which recovers what is left, and fetches the rest from computers that have it".to_owned()

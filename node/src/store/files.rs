@@ -16,7 +16,7 @@ const BEFORE: &str = "SELECT time, id FROM message INDEXED BY message_kind
     WHERE room = ? AND kind > 5 AND kind = 10 AND (time, id) < (?, ?) ORDER BY time DESC, id DESC";
 const WITH_CONTENT: &str = "SELECT time, id FROM message INDEXED BY message_kind
     WHERE room = ? AND kind > 5 AND kind = 10 AND substr(bytes, body_at + 1, 40) = ? ORDER BY time DESC, id DESC";
-const ONE: &str = "SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ? AND kind = 10";
+const AT_KEY: &str = "SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ? AND kind = 10";
 
 /// Which files to read.
 #[derive(Clone, Debug)]
@@ -73,7 +73,7 @@ fn read_each(
     while left > 0
         && let Some(key) = keys.next()
     {
-        let Some(stored) = one(reader, key?, horizon)? else { continue };
+        let Some(stored) = read_file(reader, key?, horizon)? else { continue };
         if !stored.is_deleted {
             left -= 1;
         }
@@ -84,11 +84,12 @@ fn read_each(
 
 /// Returns the file with this key, without regard to its revisions.
 pub(super) fn as_shared(reader: &RoomReader<'_>, key: Key) -> Result<Option<SharedFile>, StoreError> {
-    let message = reader.conn.prepare_cached(ONE)?.query_row(at(reader.room, &key), |row| Ok(reader.message(row, 2)));
+    let message =
+        reader.conn.prepare_cached(AT_KEY)?.query_row(at(reader.room, &key), |row| Ok(reader.message(row, 2)));
     Ok(message.optional()?.flatten().as_ref().and_then(SharedFile::of))
 }
 
-fn one(reader: &RoomReader<'_>, key: Key, horizon: Timestamp) -> Result<Option<StoredFile>, StoreError> {
+fn read_file(reader: &RoomReader<'_>, key: Key, horizon: Timestamp) -> Result<Option<StoredFile>, StoreError> {
     let Some(mut file) = as_shared(reader, key)? else { return Ok(None) };
     let revision = revisions::read(reader, &[key].into(), horizon)?.remove(&key);
     let is_deleted = revision.as_ref().is_some_and(|revision| revision.deleted);

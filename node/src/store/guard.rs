@@ -16,7 +16,7 @@ use rusqlite::Connection;
 use super::error::StoreError;
 
 /// How long a disk may fail to read before the history counts as damaged. Unit tests and fuzzing damage many histories.
-const DISTURBANCE: Duration = if cfg!(any(test, fuzzing)) { Duration::from_millis(20) } else { Duration::from_secs(2) };
+const RETRY_DELAY: Duration = if cfg!(any(test, fuzzing)) { Duration::from_millis(20) } else { Duration::from_secs(2) };
 
 /// Whether to wait when the history looks damaged: only as long as that has not turned out to be true, because the thread
 /// that waits serves everybody.
@@ -45,7 +45,7 @@ impl DamageRetry {
     fn wait_after(&self, error: &StoreError) {
         if !self.is_damaged.load(Ordering::Relaxed) {
             tracing::warn!(%error, "part of the history cannot be read: trying again in a moment");
-            thread::sleep(DISTURBANCE);
+            thread::sleep(RETRY_DELAY);
         }
     }
 }
@@ -62,7 +62,7 @@ pub(super) fn guarded<T>(
     })
 }
 
-/// Transactions roll back when they are dropped. This is for one that was begun with `BEGIN`.
+/// Rolls back a transaction that was begun with a plain `BEGIN`. Others roll back when they are dropped.
 fn roll_back(conn: &Connection) {
     if !conn.is_autocommit()
         && let Err(error) = conn.execute_batch("ROLLBACK")
@@ -94,7 +94,7 @@ mod tests {
         let read = || {
             tries.set(tries.get() + 1);
             let now = Instant::now();
-            if now < *begun.get_or_init(|| now) + DISTURBANCE {
+            if now < *begun.get_or_init(|| now) + RETRY_DELAY {
                 Err(StoreError::damaged("as it seems"))
             } else {
                 Ok(())
@@ -110,6 +110,6 @@ mod tests {
         for _ in 0..1000 {
             assert!(retry.again(|| Err::<(), _>(StoreError::damaged("for good"))).is_err());
         }
-        assert!(begun.elapsed() < 500 * DISTURBANCE);
+        assert!(begun.elapsed() < 500 * RETRY_DELAY);
     }
 }

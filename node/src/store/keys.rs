@@ -33,7 +33,7 @@ pub(super) const BEHIND: &str = "SELECT time, id FROM key_page
 /// Adds the keys of messages that have just been written. They must ascend.
 pub(super) fn insert(conn: &Connection, room: RoomNo, mut new: &[Key]) -> Result<(), StoreError> {
     let mut page_at = conn.prepare_cached(AT)?;
-    let mut behind = conn.prepare_cached(BEHIND)?;
+    let mut next_page = conn.prepare_cached(BEHIND)?;
     while let Some(first) = new.first() {
         let found = page_at.query_row(at(room, first), |row| Ok((read_key(row)?, row.get::<_, Vec<u8>>(2)?)));
         let Some((begin, bytes)) = found.optional()? else {
@@ -41,7 +41,7 @@ pub(super) fn insert(conn: &Connection, room: RoomNo, mut new: &[Key]) -> Result
             return rebuild(conn, room).map(drop);
         };
         let page = KeyPage { begin, keys: decode(&bytes)?.collect() };
-        let end = behind.query_row(at(room, &begin), read_key).optional()?;
+        let end = next_page.query_row(at(room, &begin), read_key).optional()?;
         let in_page = match end {
             Some(end) => new.partition_point(|key| *key < end),
             None => new.len(),
@@ -80,7 +80,7 @@ pub(super) fn load(conn: &Connection, room: RoomNo) -> Result<Option<(Index, Che
     let mut index = <Index>::default();
     let mut statement = conn.prepare_cached("SELECT keys FROM key_page WHERE room = ? ORDER BY time, id")?;
     let mut rows = statement.query([room.0])?;
-    let mut run = Vec::with_capacity(RUN + MAX_KEYS);
+    let mut run = Vec::with_capacity(KEYS_PER_RUN + MAX_KEYS);
     let mut sums = Checksums::default();
     while let Some(row) = rows.next()? {
         let page = keys_in_column(row, 0)?;
@@ -88,20 +88,20 @@ pub(super) fn load(conn: &Connection, room: RoomNo) -> Result<Option<(Index, Che
             sums.message(&key);
             run.push(key);
         }
-        if run.len() >= RUN {
+        if run.len() >= KEYS_PER_RUN {
             add_run(&mut index, &mut run);
         }
     }
     add_run(&mut index, &mut run);
-    let forgotten =
+    let lacks_pages =
         index.is_empty() && conn.prepare_cached("SELECT 1 FROM message WHERE room = ? LIMIT 1")?.exists([room.0])?;
     // Compute the hashes here, not on first use: this thread has nothing else to do.
     index.root();
-    Ok((!forgotten).then_some((index, sums)))
+    Ok((!lacks_pages).then_some((index, sums)))
 }
 
 /// How many keys are inserted into the index at once.
-const RUN: usize = 4096;
+const KEYS_PER_RUN: usize = 4096;
 
 fn add_run(index: &mut Index, run: &mut Vec<Key>) {
     if run.is_sorted_by(|a, b| a < b) {
@@ -138,7 +138,7 @@ pub(super) fn each(conn: &Connection, room: RoomNo, mut take: impl FnMut(Key)) -
 }
 
 /// How many pages [`below`] and [`from`] read at once. Without pages, `below` reads as many keys.
-const DOWN_PAGES: usize = if cfg!(test) { 1 } else { 32 };
+const PAGES_PER_READ: usize = if cfg!(test) { 1 } else { 32 };
 
 /// A room's pages below a key, and, for a room without pages, its keys below a key.
 pub(super) const BELOW: &str = "SELECT time, id, keys FROM key_page
@@ -155,15 +155,15 @@ pub(super) fn below(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<K
     let mut keys = Vec::new();
     let mut next = from;
     let mut statement = conn.prepare_cached(BELOW)?;
-    let mut rows = statement.query(params![room.0, time, id, DOWN_PAGES as i64])?;
+    let mut rows = statement.query(params![room.0, time, id, PAGES_PER_READ as i64])?;
     while let Some(row) = rows.next()? {
         next = read_key(row)?;
-        let page = keys.len();
+        let page_start = keys.len();
         keys.extend(keys_in_column(row, 2)?);
-        keys.get_mut(page..).unwrap_or_default().reverse();
+        keys.get_mut(page_start..).unwrap_or_default().reverse();
     }
     if keys.is_empty() {
-        keys = collect(conn, BELOW_UNPAGED, params![room.0, time, id, (DOWN_PAGES * MAX_KEYS) as i64], read_key)?;
+        keys = collect(conn, BELOW_UNPAGED, params![room.0, time, id, (PAGES_PER_READ * MAX_KEYS) as i64], read_key)?;
         next = keys.last().copied().unwrap_or(from);
     }
     Ok((keys, next))
@@ -176,12 +176,12 @@ const FROM: &str = "SELECT time, id, keys FROM key_page
 /// Returns some of the room's keys, ascending, from a page's begin on, and the begin of the next page, if there is one.
 pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Key>, Option<Key>), StoreError> {
     let mut statement = conn.prepare_cached(FROM)?;
-    let limit = DOWN_PAGES as i64 + 1;
+    let limit = PAGES_PER_READ as i64 + 1;
     let mut rows = statement.query(params![room.0, from.time.0.cast_signed(), from.id.0, limit])?;
     let mut keys = Vec::new();
     let mut pages = 0;
     while let Some(row) = rows.next()? {
-        if pages == DOWN_PAGES {
+        if pages == PAGES_PER_READ {
             return Ok((keys, Some(read_key(row)?)));
         }
         pages += 1;

@@ -152,6 +152,7 @@ struct SharedStore {
     /// `None` for a period, and for a store in memory. These are read through the writer's connection.
     readers: Option<mpsc::Sender<reader::ReaderTask>>,
     period: Option<Arc<periods::Cache>>,
+    /// One permit for each KiB of commits that may wait for the writer.
     places: Arc<Semaphore>,
     loading: tokio::sync::Mutex<()>,
     search: search::Search,
@@ -181,7 +182,7 @@ impl Store {
         let mut threads = Vec::new();
 
         let conn = schema::open_writer(path)?;
-        let reading = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
+        let reader_connections = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
         let suspects = SuspectRooms::default();
         let retry = guard::DamageRetry::default();
@@ -194,7 +195,7 @@ impl Store {
         threads.push(thread::Builder::new().name("store-writer".into()).spawn(|| work.run(queue)).map_err(failed)?);
 
         let mut readers = None;
-        if let Some(conns) = reading {
+        if let Some(conns) = reader_connections {
             let (sender, queue) = mpsc::channel(QUEUE);
             let queue = Arc::new(Mutex::new(queue));
             for conn in conns {
@@ -484,8 +485,8 @@ impl Store {
     pub(crate) async fn close(&self) {
         let mut threads = self.shared.threads.lock().await;
         // The writer ends last, because it moves the log into the file.
-        let writing = 1.min(threads.len());
-        let others = threads.split_off(writing);
+        let writer_count = 1.min(threads.len());
+        let others = threads.split_off(writer_count);
         if let Some(readers) = &self.shared.readers {
             // Here and below: sending fails only if the thread has ended already.
             let _ = readers.send(reader::ReaderTask::Close).await;

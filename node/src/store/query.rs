@@ -225,7 +225,7 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
 pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<LoadedRoom>, StoreError> {
     // One transaction, so that all tables are read in the same state.
     let tx = conn.unchecked_transaction()?;
-    let Some(kept) = checksums::read(&tx, room)? else { return Ok(None) };
+    let Some(stored_sums) = checksums::read(&tx, room)? else { return Ok(None) };
     let Some((index, mut sums)) = keys::load(&tx, room)? else { return Ok(None) };
     let mut snapshot = Snapshot { heads: heads(&tx, room)?, claims: claims(&tx, room)?, ..Snapshot::default() };
     for key in &snapshot.heads {
@@ -239,7 +239,7 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
         let log = log.ok_or_else(|| StoreError::row("an author's ranges cannot be read"))?;
         snapshot.authors.push((author, log));
     }
-    if sums != kept {
+    if sums != stored_sums {
         return Ok(None);
     }
 
@@ -328,6 +328,7 @@ pub(super) fn read_as<T>(
         let mut steps = 0;
         while let Some(row) = rows.next()? {
             let held = read_key(row)?;
+            // Skip the wanted keys above this row: they are not held.
             while wanted.next_if(|key| *key > held).is_some() {}
             match wanted.peek() {
                 None => break 'lookup,

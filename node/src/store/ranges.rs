@@ -41,7 +41,8 @@ fn read(bytes: &mut &[u8]) -> Option<u64> {
         let (byte, rest) = bytes.split_first()?;
         *bytes = rest;
         let part = u64::from(byte & 0x7f);
-        if part << shift >> shift != part {
+        let overflows = (part << shift) >> shift != part;
+        if overflows {
             return None;
         }
         value |= part << shift;

@@ -22,44 +22,44 @@ impl Store {
     pub(crate) async fn revisions(
         &self,
         room: RoomNo,
-        of: BTreeSet<Key>,
+        line_keys: BTreeSet<Key>,
         horizon: Timestamp,
     ) -> Result<BTreeMap<Key, Revision>, StoreError> {
-        self.read_room(room, move |reader| read(reader, &of, horizon)).await
+        self.read_room(room, move |reader| read(reader, &line_keys, horizon)).await
     }
 
     /// The same, if only some edits count.
     pub(crate) async fn revisions_within(
         &self,
         room: RoomNo,
-        of: BTreeSet<Key>,
+        line_keys: BTreeSet<Key>,
         horizon: Timestamp,
         counts: impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static,
     ) -> Result<BTreeMap<Key, Revision>, StoreError> {
-        self.read_room(room, move |reader| read_within(reader, &of, horizon, &counts)).await
+        self.read_room(room, move |reader| read_within(reader, &line_keys, horizon, &counts)).await
     }
 }
 
 pub(super) fn read(
     reader: &RoomReader<'_>,
-    of: &BTreeSet<Key>,
+    line_keys: &BTreeSet<Key>,
     horizon: Timestamp,
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
-    read_within(reader, of, horizon, &|_| true)
+    read_within(reader, line_keys, horizon, &|_| true)
 }
 
 fn read_within(
     reader: &RoomReader<'_>,
-    of: &BTreeSet<Key>,
+    line_keys: &BTreeSet<Key>,
     horizon: Timestamp,
     counts: &dyn Fn(&Annotation<&[u8]>) -> bool,
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
     let mut found = BTreeMap::<Key, Revision>::new();
-    let Some(&first) = of.first() else { return Ok(found) };
-    let Some(&last) = of.last() else { return Ok(found) };
-    let of_line =
+    let Some(&first) = line_keys.first() else { return Ok(found) };
+    let Some(&last) = line_keys.last() else { return Ok(found) };
+    let author_query =
         format!("SELECT substr(bytes, 39, 32) FROM message WHERE room = ? AND time = ? AND id = ? AND {}", *IS_LINE);
-    let mut author_of = reader.conn.prepare_cached(&of_line)?;
+    let mut author_of = reader.conn.prepare_cached(&author_query)?;
     for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (kind::EDIT, horizon)] {
         // Without a limit on rows, or others could bury an author's retraction.
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
@@ -71,7 +71,7 @@ fn read_within(
                 _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty() && !found.contains_key(&to)),
             };
             let Some(text) = text else { return Ok(()) };
-            if !of.contains(&to) {
+            if !line_keys.contains(&to) {
                 return Ok(());
             }
             let written_by = author_of.query_row(at(reader.room, &to), |row| Ok(row.get(0).ok())).optional()?;

@@ -322,10 +322,10 @@ pub(super) fn open_writer(path: Option<&Path>) -> Result<Connection, StoreError>
         tx.commit()?;
     }
     // The number may have been damaged.
-    if number_of(&conn)? != NEWEST {
+    if stored_version(&conn)? != NEWEST {
         conn.pragma_update(None, "user_version", NEWEST)?;
     }
-    settle_plans(&conn)?;
+    fix_query_plans(&conn)?;
     Ok(conn)
 }
 
@@ -336,7 +336,7 @@ pub(super) fn reopen(path: &Path) -> Result<Connection, StoreError> {
             Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
         conn.pragma_update(None, "locking_mode", locking)?;
         configure(&conn, Some(path))?;
-        settle_plans(&conn).map(|()| conn)
+        fix_query_plans(&conn).map(|()| conn)
     };
     // Sharing the file takes space on the disk, and a full disk must stay readable.
     open("NORMAL").or_else(|error| if error.is_of_disk() { open("EXCLUSIVE") } else { Err(error) })
@@ -386,13 +386,13 @@ pub(super) fn open_reader(path: &Path) -> Result<Connection, StoreError> {
          PRAGMA cell_size_check = ON;
          PRAGMA trusted_schema = OFF;",
     )?;
-    settle_plans(&conn)?;
+    fix_query_plans(&conn)?;
     Ok(conn)
 }
 
 /// Keeps query plans fixed. Statements are prepared once. Without SQLite's query planner stability guarantee, a range
 /// of (time, id) is planned again whenever its bounds are bound, which took a third of a lookup's time.
-fn settle_plans(conn: &Connection) -> Result<(), StoreError> {
+fn fix_query_plans(conn: &Connection) -> Result<(), StoreError> {
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     conn.set_prepared_statement_cache_capacity(64);
     Ok(())
@@ -405,21 +405,21 @@ fn settle_plans(conn: &Connection) -> Result<(), StoreError> {
 /// that of a version with exactly these tables, the history has that version.
 pub(super) fn version_of(conn: &Connection, path: Option<&Path>) -> Result<usize, StoreError> {
     let application: i64 = conn.pragma_query_value(None, "application_id", |row| row.get(0))?;
-    let number = number_of(conn)?;
-    let here = objects(conn)?;
-    if application == 0 && number == 0 && here.is_empty() {
+    let number = stored_version(conn)?;
+    let found_objects = objects(conn)?;
+    if application == 0 && number == 0 && found_objects.is_empty() {
         return Ok(0);
     }
     if application != APPLICATION {
         return Err(StoreError::damaged("it is a database of another program"));
     }
     // Users may add tables.
-    let has = |made: Objects| made.into_iter().all(|(name, made)| here.get(&name) == Some(&made));
-    if (1..=NEWEST).contains(&number) && has(made(number)?) {
+    let has = |made: Objects| made.into_iter().all(|(name, made)| found_objects.get(&name) == Some(&made));
+    if (1..=NEWEST).contains(&number) && has(objects_of_version(number)?) {
         return Ok(number as usize);
     }
     for version in (1..=NEWEST).filter(|version| (version ^ number).count_ones() == 1) {
-        if here == made(version)? {
+        if found_objects == objects_of_version(version)? {
             return Ok(version as usize);
         }
     }
@@ -431,7 +431,7 @@ pub(super) fn version_of(conn: &Connection, path: Option<&Path>) -> Result<usize
 }
 
 /// Returns the number of the version, as the file has it.
-fn number_of(conn: &Connection) -> Result<i32, StoreError> {
+fn stored_version(conn: &Connection) -> Result<i32, StoreError> {
     Ok(conn.pragma_query_value(None, "user_version", |row| row.get(0))?)
 }
 
@@ -439,7 +439,7 @@ fn number_of(conn: &Connection) -> Result<i32, StoreError> {
 type Objects = BTreeMap<String, (String, Option<String>)>;
 
 /// Returns what the scripts up to that version make.
-fn made(version: i32) -> Result<Objects, StoreError> {
+fn objects_of_version(version: i32) -> Result<Objects, StoreError> {
     // Running the scripts takes longer than all else in opening a period.
     static KNOWN: Mutex<BTreeMap<i32, Objects>> = Mutex::new(BTreeMap::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);

@@ -41,14 +41,14 @@ pub(super) async fn fold(
     let author = shared.signer.author();
     let level = shared.state.read().state.notify_level(&slot.name);
     let user = Recipient { author, nick: &nick, in_conversation: slot.name.is_conversation(), level };
-    let written = forest.first_lines(author);
+    let first_own_lines = forest.first_lines(author);
     for line in lines {
         line.mentions = names.mentions(line.text());
         match line.quote {
             Some(_) => line.thread = Some(forest.root(line.key)),
             None => line.replies = forest.replies(line.key).count() as u32,
         }
-        let first_own_in_thread = line.thread.and_then(|root| written.get(&root));
+        let first_own_in_thread = line.thread.and_then(|root| first_own_lines.get(&root));
         let follows_own_line = first_own_in_thread.is_some_and(|own| *own < line.key);
         user.judge(line, follows_own_line);
     }

@@ -31,7 +31,7 @@ struct Ancestry {
     keys: Arc<BTreeSet<Key>>,
 }
 
-/// What the successors in a lineage say, by their topics.
+/// The cuts and names that were posted in the successors of a lineage, by each successor's topic.
 #[derive(Default)]
 pub(in crate::room) struct Cuts {
     messages: BTreeMap<Topic, Vec<Message>>,
@@ -40,7 +40,7 @@ pub(in crate::room) struct Cuts {
 }
 
 impl Cuts {
-    /// Each earlier room comes after its successor.
+    /// In `earlier`, each room must come after its successor.
     pub(in crate::room) async fn read(store: &Store, earlier: &[Earlier]) -> Result<Self, StoreError> {
         let mut cuts = Self::default();
         for Earlier { successor, .. } in earlier {

@@ -62,19 +62,19 @@ impl Feed {
         let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
         let membership = RosterView::of(slot, shared);
         let has_non_member = messages.iter().any(|message| !membership.has(message.author()));
-        let changes_many = has_non_member
+        let needs_reload = has_non_member
             || retires_key
             || moves_cut(slot, &messages)
             || renames_lines(commit, self.view.newest_shown);
 
         let mut report = CommitReport { has_non_member, retires_key, ..CommitReport::default() };
-        let is_read = shared.events.has_readers();
+        let readers_exist = shared.events.has_readers();
         for message in &messages {
             // A non-member's message can be read, but is not reported, so that no bot acts on it and nobody is notified.
             if has_non_member && !membership.has(message.author()) && message.kind() != kind::NICK {
                 continue;
             }
-            if !is_read && message.kind() == kind::TEXT && Some(message.key()) > self.last_target {
+            if !readers_exist && message.kind() == kind::TEXT && Some(message.key()) > self.last_target {
                 // No service follows plain texts.
                 self.view.passed(message.key(), horizon);
             } else if KindRole::of(message.kind()).is_line() {
@@ -86,20 +86,20 @@ impl Feed {
         }
 
         // An edit or a reaction may have arrived before the line that it is about.
-        let awaited: BTreeSet<Key> =
+        let possible_targets: BTreeSet<Key> =
             report.lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
-        let revised = &targets(&messages, KindRole::is_revision) | &awaited;
+        let revised = &targets(&messages, KindRole::is_revision) | &possible_targets;
         report.revisions = reader.revise(&self.view, &mut report.lines, revised.clone()).await?;
         report.revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
         report.has_deletion = report.revisions.iter().any(|revision| revision.deleted);
         report.revisions.retain(|revision| membership.has(revision.author));
 
         if shared.events.has_subscribers() {
-            reader.complete(&self.view, &mut report.lines, &awaited).await?;
+            reader.complete(&self.view, &mut report.lines, &possible_targets).await?;
             let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
             add_replies(reader, &revised, &mut changed).await?;
             changed.retain(|key| !is_new(key));
-            report.changes = if changes_many { vec![Change::Reload] } else { self.changes(reader, changed).await? };
+            report.changes = if needs_reload { vec![Change::Reload] } else { self.changes(reader, changed).await? };
 
             // A long catch-up only says how its newest threads have grown.
             let grown: BTreeSet<Key> =
@@ -289,11 +289,12 @@ fn renames_lines(Unannounced { commit, .. }: &Unannounced, newest_shown: Key) ->
     let seq_of_name: BTreeMap<_, _> =
         commit.messages.iter().filter(is_old_name).map(|name| (name.author(), name.seq())).collect();
     for (author, log) in &commit.authors {
-        let Some(named) = seq_of_name.get(author) else { continue };
+        let Some(name_seq) = seq_of_name.get(author) else { continue };
         // Of the author's messages after the name, those that are not in this commit have been shown already.
-        let new = commit.messages.iter().filter(|message| message.author() == *author && message.seq() > *named);
-        let held: u64 = log.ranges().map(|(from, to)| to.saturating_sub(from.saturating_sub(1).max(*named))).sum();
-        if held > new.count() as u64 {
+        let new = commit.messages.iter().filter(|message| message.author() == *author && message.seq() > *name_seq);
+        let held_after_name: u64 =
+            log.ranges().map(|(from, to)| to.saturating_sub(from.saturating_sub(1).max(*name_seq))).sum();
+        if held_after_name > new.count() as u64 {
             return true;
         }
     }

@@ -117,7 +117,7 @@ impl Room {
     /// Returns a stream of the changes of this room's lines from now on. It ends when the room is left.
     ///
     /// To show a room, subscribe first and then read its [lines](Room::lines), so that none is missed. A line may then come
-    /// both ways: its key tells.
+    /// both ways: recognise it by its key.
     pub fn subscribe(&self) -> Subscription<Change> {
         let slot = self.slot.clone();
         let name = self.name().clone();
@@ -163,10 +163,10 @@ impl Room {
         let mut stored = Vec::new();
         for slot in self.holders()? {
             let membership = team::RosterView::of(&slot, &self.shared);
-            let enough = stored.len().saturating_add(oldest);
+            let wanted_len = stored.len().saturating_add(oldest);
             let mut next = Some(after.max(slot.access.expired_through()));
             while let Some(after) = next
-                && stored.len() < enough
+                && stored.len() < wanted_len
             {
                 let page = slot.store.of_kind(slot.number, kinds::record(kind), after, oldest).await?;
                 let may_have_more = page.len() == oldest;
@@ -248,7 +248,7 @@ impl Room {
         Ok(keys)
     }
 
-    /// Whether this is no request, or one that the user has answered. The courier takes a moment to note that.
+    /// Whether the room is accepted. A request that the user has replied to counts, even before the courier notes that.
     pub(crate) async fn is_accepted(&self) -> Result<bool, RoomError> {
         let standing = || self.slot.access.standing();
         let is_answered = standing() == Standing::Request

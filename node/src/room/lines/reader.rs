@@ -38,7 +38,7 @@ impl<'a> LineReader<'a> {
 
     pub(in crate::room) async fn page(&self, view: &View, page: Page, detail: Detail) -> Result<Vec<Line>, StoreError> {
         let only_pinned = page == Page::Pinned;
-        let mut lines = self.bare(view, page).await?;
+        let mut lines = self.bare_lines(view, page).await?;
         if detail == Detail::Full {
             let keys = lines.iter().map(|line| line.key).collect();
             self.complete(view, &mut lines, &keys).await?;
@@ -47,7 +47,7 @@ impl<'a> LineReader<'a> {
         Ok(lines)
     }
 
-    async fn bare(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
+    async fn bare_lines(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
         let mut stored = self.slot.store.lines(self.slot.number, page, self.horizon).await?;
         let expired = self.slot.access.expired_through();
         stored.retain(|line| self.slot.access.admits(&line.author) && line.key > expired);
@@ -85,7 +85,8 @@ impl<'a> LineReader<'a> {
             }
         }
         let mut keys = quoted_keys(lines);
-        let mut quoted = if keys.is_empty() { Vec::new() } else { self.bare(view, Page::These(keys.clone())).await? };
+        let mut quoted =
+            if keys.is_empty() { Vec::new() } else { self.bare_lines(view, Page::These(keys.clone())).await? };
         keys.retain(|key| quoted.binary_search_by_key(key, |line| line.key).is_err());
         if !keys.is_empty()
             && let Some(span) = self.span().await?

@@ -57,11 +57,11 @@ impl<'a> Span<'a> {
         if *page == Page::Pinned {
             let mut keys = Vec::new();
             for part in &self.parts {
-                keys.extend(part.store.pinned(part.number, part.horizon(self.horizon), within(part)).await?);
+                keys.extend(part.store.pinned(part.number, part.horizon(self.horizon), cut_filter(part)).await?);
             }
             wanted = Page::These(keys);
         }
-        let mut lines = self.bare(&wanted, &own, |part| part.topic != self.slot.id.topic()).await?;
+        let mut lines = self.bare_lines(&wanted, &own, |part| part.topic != self.slot.id.topic()).await?;
         if detail == Detail::Full {
             self.complete(&mut lines).await?;
         }
@@ -73,7 +73,7 @@ impl<'a> Span<'a> {
 
     /// Returns these lines of the other parts, with only their edits.
     pub(super) async fn elsewhere(&self, keys: Vec<Key>) -> Result<Vec<Line>, StoreError> {
-        self.bare(&Page::These(keys), &[], |part| part.topic != self.slot.id.topic()).await
+        self.bare_lines(&Page::These(keys), &[], |part| part.topic != self.slot.id.topic()).await
     }
 
     /// Returns the part that shows a line.
@@ -131,15 +131,15 @@ impl<'a> Span<'a> {
         Ok(found)
     }
 
-    /// Returns the lines of some parts that are on a page beside `others`, in order.
-    async fn bare(
+    /// Returns the lines of the chosen parts, in order, that remain on the page once they are merged with `others`.
+    async fn bare_lines(
         &self,
         page: &Page,
         others: &[Line],
-        is_read: impl Fn(&RoomPart) -> bool,
+        should_read: impl Fn(&RoomPart) -> bool,
     ) -> Result<Vec<Line>, StoreError> {
         let mut found = Vec::new();
-        for part in self.parts.iter().filter(|part| is_read(part)) {
+        for part in self.parts.iter().filter(|part| should_read(part)) {
             found.push((part, self.select(part, page).await?));
         }
         let stored = found.iter().flat_map(|(_, stored)| stored).map(|stored| stored.key);
@@ -242,7 +242,7 @@ impl<'a> Span<'a> {
         super::team::RosterView::of(self.slot, self.shared).in_part(part.topic).mark_outsiders(&mut lines);
         let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
         // Taking a line back counts after the move, too.
-        let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), within(part)).await?;
+        let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), cut_filter(part)).await?;
         fold_revisions(self.shared, &view, &mut lines, &revisions);
         Ok(lines)
     }
@@ -256,7 +256,7 @@ impl<'a> Span<'a> {
         }
         let quoted = quoted_keys(lines);
         let quoted =
-            if quoted.is_empty() { Vec::new() } else { self.bare(&Page::These(quoted), &[], |_| true).await? };
+            if quoted.is_empty() { Vec::new() } else { self.bare_lines(&Page::These(quoted), &[], |_| true).await? };
         fold_quotes(self.slot, self.shared, lines, quoted);
         Box::pin(super::attention::fold(&LineReader::new(self.slot, self.shared, self.horizon), None, lines, &keys))
             .await
@@ -269,7 +269,7 @@ impl<'a> Span<'a> {
 }
 
 /// Returns [`RoomPart::counts`] for the store's thread.
-fn within(part: &RoomPart) -> impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static {
+fn cut_filter(part: &RoomPart) -> impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static {
     let cut = part.cut.clone();
     move |annotation| cut.as_ref().is_none_or(|cut| cut.counts(annotation.author, annotation.key, annotation.seq))
 }

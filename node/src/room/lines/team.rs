@@ -48,8 +48,10 @@ impl RosterView {
         let Some(team) = self.account.teams.state(self.team) else { return };
         for (&author, nick) in team.nicks.iter().filter(|(author, _)| self.has(**author)) {
             let nick = super::view::shown_nick(nick.as_bytes(), &author);
-            let nick_shared =
-                team.nicks.iter().any(|(other, same)| *same == nick && *other != author && self.has(*other));
+            let nick_shared = team
+                .nicks
+                .iter()
+                .any(|(other, other_nick)| *other_nick == nick && *other != author && self.has(*other));
             match members.iter_mut().find(|member| member.author == author) {
                 Some(member) if member.nick == author.short() => {
                     member.nick = nick;

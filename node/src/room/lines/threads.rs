@@ -19,11 +19,11 @@ use crate::{
     util::time::now_ms,
 };
 
-/// How many replies are followed to finish a line, and to show a thread.
+/// How many replies are followed to count those of a line, and to show a thread.
 pub(super) const COUNTED: usize = 1_000;
-const SHOWN: usize = 10_000;
+const MAX_SHOWN: usize = 10_000;
 
-/// Returns a line as a [`Forest`] takes it.
+/// Returns an edge for a [`Forest`]: the line's key, and that of the line that it quotes, or else its own again.
 pub(super) fn link(line: &Line) -> (Key, Key) {
     match &line.quote {
         Some(quote) => (line.key, quote.key),
@@ -92,7 +92,7 @@ impl Room {
             Some(line) => link(line),
             None => (of, of),
         };
-        let forest = Forest::new([start], SHOWN + 1);
+        let forest = Forest::new([start], MAX_SHOWN + 1);
         let forest = Box::pin(walk(&self.slot, &self.shared, self.info().horizon, forest)).await?;
         let key = forest.root(of);
 
@@ -101,6 +101,6 @@ impl Room {
         let earlier = keys.len().saturating_sub(newest);
         let mut replies = self.lines_at(keys.into_iter().skip(earlier).chain([key]).collect()).await?;
         let root = replies.extract_if(.., |line| line.key == key).next();
-        Ok(Thread { key, root, replies, earlier, truncated: forest.replies(key).count() > SHOWN })
+        Ok(Thread { key, root, replies, earlier, truncated: forest.replies(key).count() > MAX_SHOWN })
     }
 }

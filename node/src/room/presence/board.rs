@@ -14,14 +14,14 @@ use tokio::time::Instant;
 
 use crate::net::presence::wire::{Activity, Guest, MAX_SIGNS, Sign};
 
-/// How long a front end's word holds that somebody types, and that a guest is online.
-const OWN_TYPING: Duration = Duration::from_secs(6);
-const OWN_ONLINE: Duration = Duration::from_secs(30);
-/// The same for a peer's word.
-const HEARD_TYPING: Duration = Duration::from_secs(8);
-const HEARD_ONLINE: Duration = Duration::from_secs(45);
+/// How long somebody counts as typing, and a guest as online, after a front end has reported that.
+const OWN_TYPING_LEASE: Duration = Duration::from_secs(6);
+const OWN_ONLINE_LEASE: Duration = Duration::from_secs(30);
+/// The same after a peer has reported it.
+const HEARD_TYPING_LEASE: Duration = Duration::from_secs(8);
+const HEARD_ONLINE_LEASE: Duration = Duration::from_secs(45);
 /// How often peers are told again of all guests.
-const REPEAT: Duration = Duration::from_secs(15);
+const REPEAT_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Until when an author is online, and typing.
 #[derive(Clone, Copy, Debug, Default)]
@@ -49,7 +49,7 @@ struct LocalAuthor {
     lease: Lease,
     /// What peers were told last.
     told: Activity,
-    /// Whether the author has typed on since.
+    /// Whether the author has gone on typing since peers were last told.
     is_renewed: bool,
 }
 
@@ -85,10 +85,10 @@ impl Board {
         let own = self.own.entry(author).or_insert_with(new);
         match report {
             Report::Typing(typing) => {
-                own.lease.typing = typing.then(|| now + OWN_TYPING);
+                own.lease.typing = typing.then(|| now + OWN_TYPING_LEASE);
                 own.is_renewed = typing;
             }
-            Report::Online(true) => own.lease.online = Some(now + OWN_ONLINE),
+            Report::Online(true) => own.lease.online = Some(now + OWN_ONLINE_LEASE),
             Report::Online(false) => own.lease = Lease::default(),
         }
         true
@@ -99,11 +99,11 @@ impl Board {
         self.heard.get(peer).is_some_and(|authors| authors.contains_key(author))
     }
 
-    /// Takes a sign of a peer that speaks for this author. Returns `false` if it does that for too many.
+    /// Takes a sign of a peer that speaks for this author. Returns `false` if the peer speaks for too many authors.
     pub(super) fn hear(&mut self, now: Instant, peer: PeerId, author: AuthorId, (activity, guest): &Sign) -> bool {
         let authors = self.heard.entry(peer).or_default();
-        let online = (guest.is_some() && *activity != Activity::Away).then(|| now + HEARD_ONLINE);
-        let typing = (*activity == Activity::Typing).then(|| now + HEARD_TYPING);
+        let online = (guest.is_some() && *activity != Activity::Away).then(|| now + HEARD_ONLINE_LEASE);
+        let typing = (*activity == Activity::Typing).then(|| now + HEARD_TYPING_LEASE);
         let fits = authors.len() < MAX_SIGNS || authors.contains_key(&author);
         if fits {
             authors.insert(author, Lease { online, typing });
@@ -128,7 +128,7 @@ impl Board {
         self.heard.retain(|peer, authors| peers.contains(peer) && !authors.is_empty());
         if self.repeat.is_none_or(|repeat| repeat <= now) {
             self.told.clear();
-            self.repeat = Some(now + REPEAT);
+            self.repeat = Some(now + REPEAT_INTERVAL);
         }
 
         let mut changed = Vec::new();

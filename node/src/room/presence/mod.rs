@@ -29,8 +29,8 @@ use crate::{
 };
 
 /// The shortest time between two rounds, in which changes gather, and the longest while there is a board.
-const GATHER: Duration = Duration::from_millis(200);
-const REVIEW: Duration = Duration::from_secs(1);
+const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(200);
+const MAX_ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// For how many authors peers may speak, in all rooms together. One frame more may be taken.
 const MAX_HEARD: usize = 16_384;
 /// How many typists an update lists.
@@ -100,21 +100,21 @@ pub(crate) async fn run(
     mut heard: mpsc::Receiver<ReceivedSigns>,
     slot_of: impl Fn(u32) -> Option<Arc<Slot>>,
 ) {
-    let mut last = Instant::now();
+    let mut last_round = Instant::now();
     let mut due = None;
     loop {
         tokio::select! {
             biased;
-            () = sleep_until(due.unwrap_or(last)), if due.is_some() => {
-                last = Instant::now();
+            () = sleep_until(due.unwrap_or(last_round)), if due.is_some() => {
+                last_round = Instant::now();
                 let mut rooms = shared.presence.rooms();
                 for active in rooms.values_mut() {
-                    active.step(shared, last);
+                    active.step(shared, last_round);
                 }
                 rooms.retain(|_, active| !active.board.is_empty());
-                due = if rooms.is_empty() { None } else { Some(last + REVIEW) };
+                due = if rooms.is_empty() { None } else { Some(last_round + MAX_ROUND_INTERVAL) };
             }
-            () = shared.presence.changed.notified() => due = Some(last + GATHER),
+            () = shared.presence.changed.notified() => due = Some(last_round + MIN_ROUND_INTERVAL),
             Some(heard) = heard.recv() => {
                 let all_taken = match slot_of(heard.handle) {
                     Some(slot) => hear(shared, &slot, &heard),
@@ -166,8 +166,8 @@ impl ActiveRoom {
         if !has_signs(&self.slot) {
             self.board = Board::default();
         }
-        let is_off = shared.state.read().state.typing_off;
-        if is_off {
+        let is_typing_off = shared.state.read().state.typing_off;
+        if is_typing_off {
             self.board.report(now, own, Report::Typing(false), || None);
         }
         let peers = self.slot.status.borrow().peers.iter().map(|known| known.peer).collect();
@@ -178,7 +178,7 @@ impl ActiveRoom {
         }
 
         let room = &self.slot.name;
-        let is_hidden = |author| is_off || author == own || shared.state.read().state.is_muted(room, author);
+        let is_hidden = |author| is_typing_off || author == own || shared.state.read().state.is_muted(room, author);
         let typing = self.board.typing(now).into_iter().take(MAX_TYPISTS);
         let typing: Vec<_> = typing.map(|author| Typist { author, hidden: is_hidden(author) }).collect();
         let is_due = !typing.is_empty() && now >= self.shown_at + Typist::RENEWAL;

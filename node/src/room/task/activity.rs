@@ -9,7 +9,7 @@ const SLEEP_AFTER_USE: Duration = if cfg!(test) { Duration::from_millis(3) } els
 /// How long a room stays awake after anything else, such as a caller that has only read it, or another peer that was
 /// found to hold the same messages.
 const SLEEP_AFTER_READ: Duration = if cfg!(test) { Duration::from_millis(2) } else { Duration::from_secs(3) };
-/// The same while too many rooms are awake, as a divisor.
+/// While too many rooms are awake, [`SLEEP_AFTER_READ`] is divided by this.
 const CROWDED_DIVISOR: u32 = 16;
 
 pub(super) struct Activity {

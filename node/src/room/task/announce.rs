@@ -57,7 +57,7 @@ impl RoomTask {
 
     pub(super) async fn report_change(&mut self, key: Key) {
         let reader = self.reader();
-        // The next read of the line reports the error.
+        // An error is ignored here, because the next read of the line reports it.
         for change in Box::pin(self.feed.changes(&reader, [key].into())).await.unwrap_or_default() {
             self.shared.events.emit(Update::Line { room: self.slot.name.clone(), change });
         }

@@ -123,10 +123,11 @@ impl RoomTask {
 
     /// The receipt of a message: who has it on disk, of all who could. `None` if it is not here.
     fn receipt_of(&self, key: Key) -> Option<Receipt> {
-        let counts = |author: &AuthorId| *author != self.shared.signer.author() || self.slot.access.is_own_room();
+        let counts_as_holder =
+            |author: &AuthorId| *author != self.shared.signer.author() || self.slot.access.is_own_room();
         let holders = self.replica.holders(key)?;
-        let on: Vec<AuthorId> = holders.filter(counts).collect();
-        let here = self.replica.peers().map(|(_, author)| author).filter(counts);
+        let on: Vec<AuthorId> = holders.filter(counts_as_holder).collect();
+        let here = self.replica.peers().map(|(_, author)| author).filter(counts_as_holder);
         let of = here.chain(on.iter().copied()).collect::<BTreeSet<_>>().len();
         Some(Receipt { on, of, said_before: !self.replica.is_said(key) })
     }

@@ -12,7 +12,7 @@ use super::{RoomTask, peer_of, peers::peer_id};
 use crate::{model::private::Standing, room::RoomFailure};
 
 /// The id of an offer that replaces gossip. The replica numbers its own requests from 1, so it ignores the answer.
-const UNANSWERED: u64 = 0;
+const UNTRACKED_REQUEST_ID: u64 = 0;
 
 /// When a conversation contacts the other author.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -117,7 +117,7 @@ impl RoomTask {
         }
         for (peer, offer) in self.replica.offers_of(frame) {
             if let Some(peer) = peer_id(peer) {
-                self.shared.network.request(self.slot.handle(), peer, UNANSWERED, offer);
+                self.shared.network.request(self.slot.handle(), peer, UNTRACKED_REQUEST_ID, offer);
             }
         }
     }

@@ -20,12 +20,12 @@ impl RoomTask {
         let room = self.replica.room();
         let own = self.shared.signer.author();
         let present = self.shared.network.present(self.slot.handle());
-        let behind_peers = present.iter().filter(|member| member.relayed).map(|member| member.author);
+        let relayed_authors = present.iter().filter(|member| member.relayed).map(|member| member.author);
         // A guest's first post is their name. Without it, there is nobody to list.
         let guests = self.shared.presence.guests(&self.slot.id).into_iter();
         let guests = guests.filter(|guest| room.authors().contains_key(guest));
         let here: BTreeSet<AuthorId> =
-            self.replica.peers().map(|(_, author)| author).chain(behind_peers).chain(guests).chain([own]).collect();
+            self.replica.peers().map(|(_, author)| author).chain(relayed_authors).chain(guests).chain([own]).collect();
 
         let mut announced: BTreeMap<AuthorId, &[u8]> =
             present.iter().map(|member| (member.author, &*member.nick)).collect();

@@ -101,7 +101,8 @@ impl RoomTask {
         let size_before = self.pause.bytes + queued;
         let size_after = size_before + new;
         let limit = self.shared.room_limit;
-        let has_space = size_before < limit - limit / 10 && size_after < limit;
+        let last_tenth = limit / 10;
+        let has_space = size_before < limit - last_tenth && size_after < limit;
         if has_space {
             return Ok(None);
         }
@@ -118,7 +119,8 @@ impl RoomTask {
             self.pause.own_bytes = Some(own_shares.map(|share| share.bytes).sum());
         }
         let own_after = self.pause.own_bytes.unwrap_or(0) + queued + new;
-        if 2 * own_after <= size_after {
+        let wrote_at_most_half = 2 * own_after <= size_after;
+        if wrote_at_most_half {
             return Ok(None);
         }
         let why = format!(

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// Among how many members the name of a peer with a wrong clock is looked for.
-const MAX_NAMED: usize = 1_000;
+const MAX_MEMBERS_SEARCHED: usize = 1_000;
 
 /// What this task has done so far to make the user's display name known.
 #[derive(Default)]
@@ -182,7 +182,7 @@ impl RoomTask {
 
     /// The list of members begins with those who are online, so only its start is searched.
     fn nick_of_online(&self, author: AuthorId) -> String {
-        match self.members(MAX_NAMED).into_iter().find(|member| member.author == author) {
+        match self.members(MAX_MEMBERS_SEARCHED).into_iter().find(|member| member.author == author) {
             Some(member) => member.nick,
             None => author.short(),
         }

@@ -81,7 +81,8 @@ impl Store {
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
             let mut new = BTreeSet::new();
-            tx.execute("DELETE FROM inbox WHERE room = ? AND mark = 4", [room.0])?;
+            // In these statements, the mark 4 is `Mark::Pending`.
+tx.execute("DELETE FROM inbox WHERE room = ? AND mark = 4", [room.0])?;
             for InboxEntry { key, at_ms, mark } in &entries {
                 let (room, time, id) = at(room, key);
                 let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO inbox VALUES (?, ?, ?, ?, ?)")?;

@@ -24,7 +24,7 @@ use crate::util::time::now_ms;
 /// An entry is the start of a key: its time, and 8 bytes of its id.
 type KeyPrefix = [u8; 16];
 /// A row with more entries would need an overflow page.
-const PER_ROW: usize = 60;
+const ENTRIES_PER_ROW: usize = 60;
 /// How many other messages are stepped over before the next entry is looked up.
 const MAX_STEPS: usize = 8;
 /// The columns of a [`Logged`].
@@ -70,7 +70,7 @@ impl<'a> Logged<'a> {
 
 /// A stretch of the log.
 pub(crate) struct Stretch<T> {
-    /// Each with the position after it.
+    /// What was made of the chosen messages, each with the position after its message.
     pub(crate) chosen: Vec<(Position, T)>,
     pub(crate) end: Position,
     pub(crate) has_more: bool,
@@ -87,7 +87,7 @@ pub(super) fn append(conn: &Connection, new: &[&apply::Row<'_>]) -> Result<(), S
     for rows in new.chunk_by(|a, b| a.room == b.room) {
         let Some(apply::Row { room, arrived_ms, .. }) = rows.first() else { continue };
         let mut number = last_number(conn, *room)?;
-        for rows in rows.chunks(PER_ROW) {
+        for rows in rows.chunks(ENTRIES_PER_ROW) {
             let entries: Vec<KeyPrefix> = rows.iter().map(|row| entry_of(row.message.key())).collect();
             number += entries.len() as i64;
             insert.execute(params![room.0, number, arrived_ms.cast_signed(), entries.as_flattened()])?;
@@ -214,8 +214,8 @@ fn entries(
         let last: i64 = row.get(0).unwrap_or(0);
         let arrived_ms: i64 = row.get(1).unwrap_or(0);
         let (entries, _) = row.get_ref(2)?.as_blob().unwrap_or_default().as_chunks();
-        for (entry, back) in entries.iter().zip((0..entries.len() as i64).rev()) {
-            let position = Position::after(last.saturating_sub(back), arrived_ms, entry);
+        for (entry, distance_from_last) in entries.iter().zip((0..entries.len() as i64).rev()) {
+            let position = Position::after(last.saturating_sub(distance_from_last), arrived_ms, entry);
             is_known |= position == after;
             if position.number > after.number {
                 found.push((*entry, position));
@@ -258,6 +258,7 @@ fn look_up<T>(
                 }
             }
         }
+        // If this lookup has not got past its first entry, skip that entry, so that the loop ends.
         wanted.next_if(|(entry, _)| entry == start);
     }
     chosen.sort_unstable_by_key(|(position, _)| position.number);

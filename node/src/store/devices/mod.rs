@@ -101,6 +101,7 @@ impl Store {
                 if !referred.contains(&message.key()) {
                     tips.push(message.key());
                 }
+                // The rows descend, so references to this key or later ones are not needed any more.
                 referred.split_off(&message.key());
                 referred.extend(message.refs());
             }

@@ -24,7 +24,7 @@ pub(crate) type MessageLocation = (RoomNo, Key);
 
 const CONVERSATIONS: &str = "name GLOB 'dm~*'";
 /// How many envelopes are read at once, if they are short.
-const ENVELOPES: usize = 4096;
+const MAX_ENVELOPES_PER_READ: usize = 4096;
 
 /// How far a message in the outbox has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,7 +142,7 @@ impl Store {
                 let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
                 let envelope = reader.message(row, 2);
                 bytes += envelope.as_ref().map_or(0, |envelope| envelope.bytes().len());
-                if bytes > MAX_PAGE || page.len() == ENVELOPES {
+                if bytes > MAX_PAGE || page.len() == MAX_ENVELOPES_PER_READ {
                     break;
                 }
                 page.push((place, envelope));

@@ -17,9 +17,9 @@ use crate::{
 };
 
 /// How many invitations and vias count in a conversation, of each side, and how many moves and vias in a room: the newest.
-const NEWEST: usize = 64;
+const MAX_NEWEST: usize = 64;
 /// How many envelopes of a room are deposited again: the first ones after the move.
-const RENEWED: usize = 2048;
+const MAX_RENEWED: usize = 2048;
 
 /// Returns the first intact messages of a kind above 5. `selection` follows the conditions for room and kind.
 fn of_kind(reader: &RoomReader<'_>, kind: u32, selection: &str, at_most: usize) -> Result<Vec<Message>, StoreError> {
@@ -53,7 +53,7 @@ impl Store {
                 for (room, _) in rooms(conn, &format!("{condition} AND EXISTS ({has_any})"))? {
                     let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
                     for side in ["AND own ORDER BY time DESC", "AND NOT own ORDER BY time DESC"] {
-                        found.extend(of_kind(&reader, kind, side, NEWEST)?);
+                        found.extend(of_kind(&reader, kind, side, MAX_NEWEST)?);
                     }
                 }
             }
@@ -107,11 +107,11 @@ impl Store {
             )?;
             let mut rows = statement.query(params![room.0, until.0.cast_signed()])?;
             let mut tips = Vec::new();
-            let mut done = BTreeSet::new();
+            let mut finished_authors = BTreeSet::new();
             let mut referred = BTreeSet::new();
             while let Some(row) = rows.next()? {
                 let Ok(author) = row.get(3).map(AuthorId) else { continue };
-                if done.contains(&author) {
+                if finished_authors.contains(&author) {
                     continue;
                 }
                 let message = reader.message(row, 2);
@@ -120,10 +120,11 @@ impl Store {
                 if !referred.contains(&(key, author)) {
                     tips.push(AuthorTip { author, key, seq: message.seq() });
                 }
-                referred.split_off(&(key, author));
+                // The rows descend, so references from here upwards are not needed any more.
+referred.split_off(&(key, author));
                 referred.extend(message.refs().map(|key| (key, author)));
                 if !forked.contains(&author) {
-                    done.insert(author);
+                    finished_authors.insert(author);
                 }
             }
             Ok(tips)
@@ -140,9 +141,9 @@ impl Store {
     ) -> Result<(), StoreError> {
         let own = format!("AND own AND time >= {} ORDER BY time", since.0);
         let reading = self.read_room(room, move |reader| {
-            let mut messages = of_kind(reader, kind::ENVELOPE, &own, RENEWED)?;
+            let mut messages = of_kind(reader, kind::ENVELOPE, &own, MAX_RENEWED)?;
             messages.retain(|envelope| is_wanted(envelope.body()));
-            messages.extend(of_kind(reader, kind::MOVED, "ORDER BY time DESC", NEWEST)?);
+            messages.extend(of_kind(reader, kind::MOVED, "ORDER BY time DESC", MAX_NEWEST)?);
             Ok(messages.iter().map(Message::key).collect::<Vec<_>>())
         });
         let keys = reading.await?;

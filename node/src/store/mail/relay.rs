@@ -131,8 +131,8 @@ impl Store {
         self.on_reader(move |conn| {
             let has_mailbox = has_mailbox(conn, room)?;
             let recent = recent();
-            let mut waits = conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ? AND time = ? AND id = ?")?;
-            keys.iter().map(|key| Ok(has_mailbox && key.time >= recent && !waits.exists(at(room, key))?)).collect()
+            let mut in_outbox = conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ? AND time = ? AND id = ?")?;
+            keys.iter().map(|key| Ok(has_mailbox && key.time >= recent && !in_outbox.exists(at(room, key))?)).collect()
         })
         .await
     }

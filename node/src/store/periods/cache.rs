@@ -34,7 +34,7 @@ impl Cache {
 }
 
 impl Store {
-    /// Like [`Self::on_reader`], for a query that depends only on the room. A period has just one.
+    /// Like [`Self::on_reader`], for a query that depends only on the room. A period has just one room, and so can cache the answer.
     pub(in crate::store) async fn cached<T: Clone + Send + 'static>(
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
@@ -44,13 +44,13 @@ impl Store {
 
     async fn cached_if<T: Clone + Send + 'static>(
         &self,
-        holds: impl Fn(&T) -> bool,
+        is_valid: impl Fn(&T) -> bool,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
         let Some(cache) = self.shared.period.clone() else { return self.on_reader(work).await };
         let query = work.type_id();
         let cached: Option<T> = cache.lock().answers.get(&query).and_then(|answer| answer.downcast_ref().cloned());
-        if let Some(answer) = cached.filter(holds) {
+        if let Some(answer) = cached.filter(is_valid) {
             return Ok(answer);
         }
 

@@ -28,11 +28,11 @@ use crate::{
 };
 
 /// How long a history stays open: after it was loaded at the start, after a later query, and after a commit.
-const AFTER_LOAD: Duration = Duration::from_millis(200);
-const AFTER_QUERY: Duration = Duration::from_secs(10);
-const AFTER_COMMIT: Duration = Duration::from_secs(300);
+const IDLE_AFTER_LOAD: Duration = Duration::from_millis(200);
+const IDLE_AFTER_QUERY: Duration = Duration::from_secs(10);
+const IDLE_AFTER_COMMIT: Duration = Duration::from_secs(300);
 /// How long a busy period keeps its place while another waits for one.
-const SLICE: Duration = Duration::from_secs(1);
+const TIME_SLICE: Duration = Duration::from_secs(1);
 
 /// The length of a closed history, and the time of its last change.
 type Stamp = Option<(u64, SystemTime)>;
@@ -66,10 +66,10 @@ impl Driver {
         let pool = self.pool.clone();
         // The permit to keep the history open, and when it was granted.
         let mut place: Option<(_, Instant)> = None;
-        let mut idle_timeout = AFTER_LOAD;
+        let mut idle_timeout = IDLE_AFTER_LOAD;
         let mut next = None;
         loop {
-            let must_yield = place.as_ref().is_some_and(|(_, since)| since.elapsed() > SLICE && pool.is_crowded());
+            let must_yield = place.as_ref().is_some_and(|(_, since)| since.elapsed() > TIME_SLICE && pool.is_crowded());
             if next.is_none() && !must_yield {
                 tokio::select! {
                     biased;
@@ -99,7 +99,7 @@ impl Driver {
                 None => {
                     self = self.blocking(Self::close).await?;
                     place = None;
-                    idle_timeout = AFTER_QUERY;
+                    idle_timeout = IDLE_AFTER_QUERY;
                     continue;
                 }
             };
@@ -111,7 +111,7 @@ impl Driver {
                 WriterTask::Commit(first) => {
                     let (group, following) = gather(first, &mut queue);
                     next = following;
-                    idle_timeout = AFTER_COMMIT;
+                    idle_timeout = IDLE_AFTER_COMMIT;
                     self = self.blocking(|driver| driver.commit(group)).await?;
                 }
                 task if reads_blank && pool.has_blank() => self.work(task),
@@ -182,7 +182,7 @@ impl Driver {
         let conn = match (&self.state, path) {
             (HistoryState::Open(_), _) => return Ok(()),
             (HistoryState::Closed(closed @ Some(_)), Some(path)) if stamp(path) == *closed => schema::reopen(path),
-            // It may come back. Otherwise the next start fetches its messages again.
+            // The file may come back. Otherwise the next start fetches its messages again.
             (HistoryState::Closed(_), Some(path)) if !path.exists() => {
                 Err(StoreError::io(path, &std::io::Error::other("it was moved or deleted; put it back, or restart")))
             }

@@ -71,7 +71,7 @@ impl PeriodId {
 
 #[derive(Default)]
 enum PeriodSlot {
-    /// It has a folder, and was not asked for yet.
+    /// The period has a folder, and was not asked for yet.
     #[default]
     Stored,
     New,

@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// How long after a failure the copy is tried again. Each attempt may fill the disk for a moment.
-const RETRY: Duration = Duration::from_secs(15);
+const COPY_RETRY_DELAY: Duration = Duration::from_secs(15);
 
 /// A file's device and inode. No other file gets them while it is open.
 type FileIdentity = (u64, u64);
@@ -48,7 +48,7 @@ pub(in crate::store) struct Anchor {
     directory: Option<fs::File>,
     /// How long the history's file is at least. Only the writer's thread changes it. Once the file was shorter, no length
     /// is enough.
-    floor: AtomicU64,
+    min_length: AtomicU64,
     disk: Arc<Disk>,
     /// The last attempt at a copy, while a file is out of place. Only the writer's thread uses it.
     attempt: Mutex<Option<Attempt>>,
@@ -66,24 +66,24 @@ impl Anchor {
         let files =
             paths.map_while(|path| fs::metadata(&path).ok().map(|metadata| (path, identity(&metadata)))).collect();
         let directory = path.and_then(|path| fs::File::open(path.with_file_name(".")).ok());
-        let anchor = Self { files, directory, floor: 0.into(), disk, attempt: Mutex::default() };
-        anchor.raise_floor(conn);
+        let anchor = Self { files, directory, min_length: 0.into(), disk, attempt: Mutex::default() };
+        anchor.raise_min_length(conn);
         anchor
     }
 
     /// For the store of a period, whose driver has an anchor of its own while the files are open.
     pub(in crate::store) fn without_files(disk: Arc<Disk>) -> Self {
-        Self { files: Vec::new(), directory: None, floor: 0.into(), disk, attempt: Mutex::default() }
+        Self { files: Vec::new(), directory: None, min_length: 0.into(), disk, attempt: Mutex::default() }
     }
 
     /// Returns the first file that is out of place, and what has happened to it.
     fn displaced(&self) -> Option<(&Path, Displacement)> {
         // Read first, because the writer may raise it at any time.
-        let floor = self.floor.load(Ordering::SeqCst);
+        let min_length = self.min_length.load(Ordering::SeqCst);
         self.files.iter().enumerate().find_map(|(number, (path, open))| {
             let what = match fs::metadata(path) {
                 Ok(found) if identity(&found) != *open => Some(Displacement::Replaced),
-                Ok(found) if number == 0 && found.len() < floor => Some(Displacement::Overwritten),
+                Ok(found) if number == 0 && found.len() < min_length => Some(Displacement::Overwritten),
                 Err(error) if is_absent(&error) => Some(Displacement::Gone),
                 // Any other error says nothing about the file.
                 _ => None,
@@ -101,12 +101,12 @@ impl Anchor {
 
     /// Follows the growth of the history's file. Pages behind the end of the database do not count, because a checkpoint
     /// cuts them off.
-    fn raise_floor(&self, conn: &Connection) {
+    fn raise_min_length(&self, conn: &Connection) {
         let Some(Ok(file)) = self.files.first().map(|(history, _)| fs::metadata(history)) else { return };
-        if file.len() > self.floor.load(Ordering::SeqCst)
+        if file.len() > self.min_length.load(Ordering::SeqCst)
             && let Ok(size) = copy::size(conn)
         {
-            self.floor.fetch_max(size.min(file.len()), Ordering::SeqCst);
+            self.min_length.fetch_max(size.min(file.len()), Ordering::SeqCst);
         }
     }
 
@@ -117,9 +117,9 @@ impl Anchor {
         job: impl FnOnce(&Connection) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         self.check(conn)?;
-        self.floor.store(0, Ordering::SeqCst);
+        self.min_length.store(0, Ordering::SeqCst);
         let done = job(conn);
-        self.raise_floor(conn);
+        self.raise_min_length(conn);
         done
     }
 
@@ -138,7 +138,7 @@ impl Anchor {
         let mut attempt = self.attempt.lock().unwrap_or_else(PoisonError::into_inner);
         let Some((history, _)) = self.files.first() else { return Ok(()) };
         let Some((file, what)) = self.displaced() else {
-            self.raise_floor(conn);
+            self.raise_min_length(conn);
             let Some(last) = attempt.take() else { return Ok(()) };
             // Somebody has moved the files back.
             if let Attempt::Saved(copy) = last
@@ -149,12 +149,12 @@ impl Anchor {
             return Ok(conn.pragma_update(None, "query_only", false)?);
         };
         if what == Displacement::Overwritten {
-            self.floor.store(u64::MAX, Ordering::SeqCst);
+            self.min_length.store(u64::MAX, Ordering::SeqCst);
         }
         let last = match attempt.take() {
             // The tool that has replaced the history may delete the copy, too.
             Some(Attempt::Saved(copy)) if copy.exists() => Attempt::Saved(copy),
-            Some(Attempt::Failed { at, why }) if at.elapsed() < RETRY => Attempt::Failed { at, why },
+            Some(Attempt::Failed { at, why }) if at.elapsed() < COPY_RETRY_DELAY => Attempt::Failed { at, why },
             _ => {
                 conn.pragma_update(None, "query_only", false)?;
                 match rescue::save(conn, history, self.is_in_own_directory(history), what) {

@@ -20,11 +20,11 @@ use crate::store::{
 ///
 /// # Errors
 /// If the history cannot be read, is damaged, or belongs to another program or version.
-pub(crate) fn check(path: &Path, patience: Duration) -> Result<bool, StoreError> {
-    quick_check(path, patience).map_err(|error| error.at(Some(path)))
+pub(crate) fn check(path: &Path, time_limit: Duration) -> Result<bool, StoreError> {
+    quick_check(path, time_limit).map_err(|error| error.at(Some(path)))
 }
 
-fn quick_check(path: &Path, patience: Duration) -> Result<bool, StoreError> {
+fn quick_check(path: &Path, time_limit: Duration) -> Result<bool, StoreError> {
     match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
         creation::FileState::Empty => return Ok(true),
         creation::FileState::Held => {}
@@ -36,15 +36,15 @@ fn quick_check(path: &Path, patience: Duration) -> Result<bool, StoreError> {
     let (done, waiting) = sync_channel::<()>(0);
     thread::scope(|scope| {
         scope.spawn(move || {
-            if waiting.recv_timeout(patience) == Err(RecvTimeoutError::Timeout) {
+            if waiting.recv_timeout(time_limit) == Err(RecvTimeoutError::Timeout) {
                 interrupt.interrupt();
             }
         });
-        let said = conn.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0));
+        let verdict = conn.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0));
         drop(done);
-        match said {
-            Ok(said) if said == "ok" => Ok(true),
-            Ok(said) => Err(StoreError::damaged(said)),
+        match verdict {
+            Ok(verdict) if verdict == "ok" => Ok(true),
+            Ok(verdict) => Err(StoreError::damaged(verdict)),
             Err(error) if error.sqlite_error_code() == Some(ErrorCode::OperationInterrupted) => Ok(false),
             Err(error) => Err(error.into()),
         }

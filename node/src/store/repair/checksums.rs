@@ -31,7 +31,7 @@ pub(crate) enum RowChange {
 }
 
 impl RowChange {
-    fn to(self, sum: &mut u64, number: u64) {
+    fn apply_to(self, sum: &mut u64, number: u64) {
         *sum = match self {
             Self::Added => sum.wrapping_add(number),
             Self::Removed => sum.wrapping_sub(number),
@@ -42,7 +42,7 @@ impl RowChange {
 impl Checksums {
     pub(crate) fn message(&mut self, key: &Key) {
         self.messages = self.messages.wrapping_add(1);
-        self.keys = self.keys.wrapping_add(number_of(key));
+        self.keys = self.keys.wrapping_add(hash_key(key));
     }
 
     /// Whether both are of the same messages.
@@ -51,24 +51,24 @@ impl Checksums {
     }
 
     pub(crate) fn head(&mut self, change: RowChange, key: &Key) {
-        change.to(&mut self.heads, number_of(key));
+        change.apply_to(&mut self.heads, hash_key(key));
     }
 
     pub(crate) fn claim(&mut self, change: RowChange, claim: &Claim) {
         let vouched = claim.vouched_seq.unwrap_or(u64::MAX);
-        change.to(&mut self.claims, mix(number_of(&claim.key) ^ mix(number(&claim.author.0) ^ vouched)));
+        change.apply_to(&mut self.claims, mix(hash_key(&claim.key) ^ mix(number(&claim.author.0) ^ vouched)));
     }
 
     /// Adds or removes an author's row, as it stands in the table.
     pub(crate) fn author(&mut self, change: RowChange, author: &AuthorId, forked: bool, count: u64, ranges: &[u8]) {
         let row = number(&author.0) ^ mix(count ^ u64::from(forked) << 63) ^ number(ranges).rotate_left(17);
-        change.to(&mut self.authors, mix(row));
+        change.apply_to(&mut self.authors, mix(row));
     }
 
     /// Adds or removes a page of an author's ranges, as it stands in the table.
     pub(crate) fn page(&mut self, change: RowChange, author: &AuthorId, first: i64, ranges: &[u8]) {
         let row = number(&author.0) ^ mix(first.cast_unsigned()) ^ number(ranges).rotate_left(29);
-        change.to(&mut self.authors, mix(row));
+        change.apply_to(&mut self.authors, mix(row));
     }
 
     fn add(self, other: Self) -> Self {
@@ -124,14 +124,14 @@ pub(crate) fn add(conn: &Connection, changes: BTreeMap<RoomNo, Checksums>) -> Re
 }
 
 /// Hashes a key. A million keys take some milliseconds, because the multiplications do not depend on each other.
-fn number_of(key: &Key) -> u64 {
+fn hash_key(key: &Key) -> u64 {
     let (words, _) = key.id.0.as_chunks::<8>();
     let words = words.iter().map(|word| u64::from_le_bytes(*word)).chain([key.time.0]);
-    mix(words.zip(ODD).fold(0, |sum, (word, odd)| sum.wrapping_add(word.wrapping_mul(odd))))
+    mix(words.zip(ODD_FACTORS).fold(0, |sum, (word, odd)| sum.wrapping_add(word.wrapping_mul(odd))))
 }
 
 /// Odd factors, so that multiplication loses no bit of a word.
-const ODD: [u64; 5] =
+const ODD_FACTORS: [u64; 5] =
     [0x9e37_79b9_7f4a_7c15, 0xbf58_476d_1ce4_e5b9, 0x94d0_49bb_1331_11eb, 0xd6e8_feb8_6659_fd93, 0x517c_c1b7_2722_0a95];
 
 /// Hashes bytes. A change of any byte changes the result.

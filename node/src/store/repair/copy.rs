@@ -15,7 +15,7 @@ use super::salvage::{self, creation};
 use crate::store::{error::StoreError, schema};
 
 /// How often the progress is reported.
-const TICK: Duration = Duration::from_millis(100);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Writes what the connection reads to a new file, durably and for its owner only. Damage is [`ErrorKind::InvalidData`].
 pub(super) fn write(conn: &Connection, to: &Path) -> io::Result<()> {
@@ -34,7 +34,11 @@ pub(super) fn write(conn: &Connection, to: &Path) -> io::Result<()> {
 }
 
 /// Copies a history from outside: see [`crate::inspect::copy_history`].
-pub(crate) fn copy(path: &Path, to: &Path, mut goes_on: impl FnMut(u64, u64) -> bool + Send) -> io::Result<bool> {
+pub(crate) fn copy(
+    path: &Path,
+    to: &Path,
+    mut should_continue: impl FnMut(u64, u64) -> bool + Send,
+) -> io::Result<bool> {
     if salvage::is_pending(path)? {
         return Err(io::Error::new(ErrorKind::InvalidData, "it was replaced or damaged, and is not repaired yet"));
     }
@@ -51,8 +55,8 @@ pub(crate) fn copy(path: &Path, to: &Path, mut goes_on: impl FnMut(u64, u64) -> 
     let (done, waiting) = sync_channel::<()>(0);
     thread::scope(|scope| {
         scope.spawn(move || {
-            while waiting.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
-                if !goes_on(fs::metadata(to).map_or(0, |metadata| metadata.len()), size) {
+            while waiting.recv_timeout(PROGRESS_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                if !should_continue(fs::metadata(to).map_or(0, |metadata| metadata.len()), size) {
                     interrupt.interrupt();
                 }
             }
@@ -66,7 +70,7 @@ pub(crate) fn copy(path: &Path, to: &Path, mut goes_on: impl FnMut(u64, u64) -> 
 /// Opens a history read-only, whatever its version. Also returns its size in bytes.
 fn open(path: &Path) -> Result<(Connection, u64), StoreError> {
     let conn = schema::open_reader(path)?;
-    // That would also forbid writing the copy.
+    // `query_only` would also forbid writing the copy.
     conn.pragma_update(None, "query_only", false)?;
     size(&conn).map(|size| (conn, size))
 }

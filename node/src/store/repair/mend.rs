@@ -30,7 +30,7 @@ use crate::store::{
 use crate::util::time::now_ms;
 
 /// How many of the messages that were set aside are named.
-const NAMED: usize = 3;
+const MAX_NAMED: usize = 3;
 
 /// What was wrong in a room, and has been repaired.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub(crate) struct Mended {
 /// The result of judging a room's messages.
 pub(crate) struct JudgedRoom {
     walk: Walk,
-    kept: Option<Checksums>,
+    stored_sums: Option<Checksums>,
 }
 
 /// Judges all of a room's messages.
@@ -64,19 +64,19 @@ pub(crate) fn judge(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Ju
         return Err(error);
     }
 
-    let kept = checksums::read(&tx, room).or_else(StoreError::if_row)?;
+    let stored_sums = checksums::read(&tx, room).or_else(StoreError::if_row)?;
     let mut read = Checksums::default();
     walk.each_read(|key| read.message(key));
     // If the checksums match, no message is missing. Otherwise compare with the list of keys. The checksums come first,
     // because a damaged list may have keys that never existed.
-    if !kept.is_some_and(|kept| kept.same_messages(&read)) {
+    if !stored_sums.is_some_and(|stored_sums| stored_sums.same_messages(&read)) {
         let listed = keys::load(&tx, room).or_else(StoreError::if_row)?;
         let lost = listed.iter().flat_map(|(index, _)| all(index)).filter(|key| !walk.has_read(key)).count();
         if lost > 0 {
             return Err(StoreError::damaged(format!("{lost} messages of room `{}` are missing", walk.name)));
         }
     }
-    Ok(JudgedRoom { walk, kept })
+    Ok(JudgedRoom { walk, stored_sums })
 }
 
 /// Sets aside the messages that failed, and rewrites the data derived from the rest. The indexes must be sound.
@@ -86,10 +86,10 @@ pub(crate) fn rewrite(
     own: AuthorId,
     judged: &JudgedRoom,
 ) -> Result<Mended, StoreError> {
-    let JudgedRoom { walk, kept } = judged;
+    let JudgedRoom { walk, stored_sums } = judged;
     let tx = conn.unchecked_transaction()?;
     let mut mended = Mended::default();
-    let now = (now_ms() / 1000).cast_signed();
+    let now_seconds = (now_ms() / 1000).cast_signed();
     let aside = "INSERT INTO set_aside SELECT room, time, id, bytes, ?, ? FROM message
         WHERE room = ? AND time IS ? AND id IS ?";
     let delete = "DELETE FROM message WHERE room = ? AND time IS ? AND id IS ?";
@@ -100,23 +100,23 @@ pub(crate) fn rewrite(
             correct(&tx, room, key)?;
             mended.differed = true;
         } else {
-            tx.execute(aside, params![why, now, room.0, time, id])?;
+            tx.execute(aside, params![why, now_seconds, room.0, time, id])?;
             tx.execute(delete, params![room.0, time, id])?;
             mended.aside += 1;
-            if mended.named.len() < NAMED {
+            if mended.named.len() < MAX_NAMED {
                 mended.named.push(key.id);
             }
         }
     }
     for (time, id) in &walk.odd {
-        tx.execute(aside, params!["row", now, room.0, time, id])?;
+        tx.execute(aside, params!["row", now_seconds, room.0, time, id])?;
         tx.execute(delete, params![room.0, time, id])?;
         mended.aside += 1;
     }
     mark_own(&tx, room, own)?;
 
     let sums = derive(&tx, room, walk)?;
-    mended.differed |= kept.as_ref().is_some_and(|kept| *kept != sums);
+    mended.differed |= stored_sums.as_ref().is_some_and(|stored_sums| *stored_sums != sums);
     tx.execute(
         "UPDATE room SET frontier = NULL WHERE no = ? AND frontier IS NOT NULL
             AND NOT (typeof(frontier) = 'blob' AND length(frontier) = 40)",

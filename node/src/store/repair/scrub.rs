@@ -43,22 +43,22 @@ pub(crate) fn step(conn: &Connection, room: RoomNo, own: AuthorId, from: Key) ->
     let mut rows = statement.query(params![room.0, time, id, end_time, end_id])?;
     let mut held = Vec::with_capacity(listed.len());
     while let Some(row) = rows.next()? {
-        let Ok(kept) = StoredRow::read(row) else { return Ok(Step::Wrong(None)) };
-        held.push((kept, row.get_ref(8)?.as_i64().ok()));
+        let Ok(stored) = StoredRow::read(row) else { return Ok(Step::Wrong(None)) };
+        held.push((stored, row.get_ref(8)?.as_i64().ok()));
     }
-    if !listed.iter().eq(held.iter().map(|(kept, _)| &kept.key)) {
-        let differs = listed.iter().zip(&held).find(|(key, (kept, _))| **key != kept.key);
+    if !listed.iter().eq(held.iter().map(|(stored, _)| &stored.key)) {
+        let differs = listed.iter().zip(&held).find(|(key, (stored, _))| **key != stored.key);
         return Ok(Step::Wrong(differs.map(|(key, _)| *key)));
     }
-    let bytes: Vec<&[u8]> = held.iter().map(|(kept, _)| &kept.bytes[..]).collect();
-    for ((kept, is_own), message) in held.iter().zip(Message::decode_each(&bytes)) {
+    let bytes: Vec<&[u8]> = held.iter().map(|(stored, _)| &stored.bytes[..]).collect();
+    for ((stored, is_own), message) in held.iter().zip(Message::decode_each(&bytes)) {
         let is_sound = |message: Message| {
-            kept.wrong_column(&message).is_none()
+            stored.wrong_column(&message).is_none()
                 && matches!(is_own, Some(0 | 1))
                 && (message.author() != own || *is_own == Some(1))
         };
         if !message.is_ok_and(is_sound) {
-            return Ok(Step::Wrong(Some(kept.key)));
+            return Ok(Step::Wrong(Some(stored.key)));
         }
     }
     if !indexes::lacking(&tx, room, Some((from, end)))?.is_empty() {

@@ -15,9 +15,9 @@ use super::{
 use crate::store::RoomNo;
 
 /// How many entries are looked up in the history at once.
-const ROUND: usize = if cfg!(test) { 3 } else { 256 };
+const ENTRIES_PER_ROUND: usize = if cfg!(test) { 3 } else { 256 };
 /// Reading lines goes on while at least one in this many matches.
-const SPARSE: usize = if cfg!(test) { 2 } else { 40 };
+const MAX_LINES_PER_HIT: usize = if cfg!(test) { 2 } else { 40 };
 /// After this many messages of a damaged room that could not be read, a search leaves the rest of the room out. There may
 /// be hundreds of thousands.
 const MAX_UNREAD: usize = 32;
@@ -32,23 +32,23 @@ pub(super) fn find(
     let Some(filters) = filters(history, question)? else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
     let mut unread = BTreeMap::<RoomNo, usize>::new();
-    let mut scans = question.has_prefix();
+    let mut is_scanning = question.has_prefix();
     let mut scanned = 0;
     let (first, last) = question.places;
     let mut from = Some(last);
     while let Some(place) = from
         && hits.len() < limit
     {
-        scans &= scanned <= SPARSE * hits.len();
-        let round = if scans { ROUND } else { (limit - hits.len()).min(ROUND) };
-        let terms: Vec<String> = question.terms(!scans).chain(filters.iter().cloned()).collect();
+        is_scanning &= scanned <= MAX_LINES_PER_HIT * hits.len();
+        let round = if is_scanning { ENTRIES_PER_ROUND } else { (limit - hits.len()).min(ENTRIES_PER_ROUND) };
+        let terms: Vec<String> = question.terms(!is_scanning).chain(filters.iter().cloned()).collect();
         let entries = index.find(&terms.join(" AND "), (first, place), round)?;
         // Continue below the last entry, if there may be more.
         from = entries.get(round - 1).and_then(|last| last.place.checked_sub(1));
         scanned += round;
         for entry in entries.into_iter().filter(|entry| question.before.is_none_or(|before| entry.key < before)) {
             let missed = unread.entry(entry.room).or_default();
-            if hits.len() == limit || *missed == MAX_UNREAD || (scans && differs(history, question, entry)?) {
+            if hits.len() == limit || *missed == MAX_UNREAD || (is_scanning && is_mismatch(history, question, entry)?) {
                 continue;
             }
             // Entries whose messages are no longer in the history are left out.
@@ -64,7 +64,7 @@ pub(super) fn find(
 }
 
 /// Whether the message can be read, and does not match.
-fn differs(history: &History, question: &ParsedQuery, entry: IndexEntry) -> Result<bool, IndexError> {
+fn is_mismatch(history: &History, question: &ParsedQuery, entry: IndexEntry) -> Result<bool, IndexError> {
     let read = history.texts(entry.room, vec![entry.key], 0)?.unwrap_or_default();
     let Some(text) = read.first() else { return Ok(false) };
     let is_match = text.document.as_ref().is_some_and(|document| question.matches(document));

@@ -195,7 +195,7 @@ impl History {
                 let revises = if KindRole::of(kind).is_revision() { kinds::target(&message) } else { None };
                 Some(Text { key: *key, document, revises, is_file: kind == kind::FILE })
             })?;
-            let named = |(_, mut text): (Key, Text)| {
+            let add_file_name = |(_, mut text): (Key, Text)| {
                 if let Some(line) = text.revises
                     && let Some(file) = files::as_shared(reader, line)?
                 {
@@ -203,7 +203,7 @@ impl History {
                 }
                 Ok(text)
             };
-            texts.into_iter().map(named).collect()
+            texts.into_iter().map(add_file_name).collect()
         })
     }
 
@@ -261,16 +261,16 @@ fn hit(reader: &RoomReader<'_>, found: Key) -> Result<Option<StoredHit>, StoreEr
     let Some(row) = rows.next()? else { return Ok(None) };
     let Some(mut message) = query::line(reader, row)? else { return Ok(None) };
     if let Some(revision) = revision {
-        let kept = match message.kind {
+        let prefix_len = match message.kind {
             kind::REPLY => KEY_LEN,
             // The caption is the end of a manifest.
             kind::FILE => Manifest::read(&message.body).map_or(0, |file| message.body.len() - file.caption.len()),
             _ => 0,
         };
-        if message.kind == kind::FILE && kept == 0 {
+        if message.kind == kind::FILE && prefix_len == 0 {
             message.kind = kind::TEXT;
         }
-        message.body.truncate(kept);
+        message.body.truncate(prefix_len);
         message.body.extend(revision.text.bytes());
     }
     // Skip a room with an invalid name: nobody could open it.

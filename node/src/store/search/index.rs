@@ -155,20 +155,20 @@ impl Index {
         let mut tally = tx.prepare_cached(read)?.query_row([room.0], Tally::read).optional()?.unwrap_or_default();
 
         let mut lines = Vec::with_capacity(messages.len());
-        let mut here = tx.prepare_cached("INSERT OR IGNORE INTO entry VALUES (?, ?, NULL, ?)")?;
-        let mut elsewhere = tx.prepare_cached("INSERT INTO entry VALUES (?, ?, ?, ?)")?;
+        let mut insert_at_time = tx.prepare_cached("INSERT OR IGNORE INTO entry VALUES (?, ?, NULL, ?)")?;
+        let mut insert_moved = tx.prepare_cached("INSERT INTO entry VALUES (?, ?, ?, ?)")?;
         for Text { key: Key { time, id }, document, .. } in messages {
             let mut place = time.0.cast_signed();
-            if here.execute(params![place, room.0, id.0])? == 0 {
+            if insert_at_time.execute(params![place, room.0, id.0])? == 0 {
                 place = self.runs.take(&tx, place)?;
-                elsewhere.execute(params![place, room.0, time.0.cast_signed(), id.0])?;
+                insert_moved.execute(params![place, room.0, time.0.cast_signed(), id.0])?;
             }
             tally.add(id);
             if let Some(text) = document {
                 lines.push((place, text));
             }
         }
-        drop((here, elsewhere));
+        drop((insert_at_time, insert_moved));
 
         // FTS5 buffers rows in memory as long as they ascend.
         lines.sort_unstable();

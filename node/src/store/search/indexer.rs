@@ -42,16 +42,16 @@ pub(super) struct Indexer {
     work: Option<IndexBuilder>,
     /// Messages that the indexer was told of and has not taken in.
     waiting: BTreeMap<RoomNo, BTreeSet<Key>>,
-    /// Since when they are a full batch, or have a revision, which must erase words.
+    /// Since when the waiting messages are a full batch, or have a revision, which must erase words.
     ready_since: Option<Instant>,
     /// When there was last nothing to catch up with.
     behind_since: Instant,
     /// When the last step ended, and how long it took.
-    stepped: Instant,
-    cost: Duration,
+    last_step_end: Instant,
+    last_step_duration: Duration,
     /// Until then the indexer does nothing on its own.
     pause_until: Option<Instant>,
-    thrown_away: u32,
+    discarded_indexes: u32,
 }
 
 impl Indexer {
@@ -65,10 +65,10 @@ impl Indexer {
             waiting: BTreeMap::new(),
             ready_since: None,
             behind_since: Instant::now(),
-            stepped: Instant::now(),
-            cost: Duration::ZERO,
+            last_step_end: Instant::now(),
+            last_step_duration: Duration::ZERO,
             pause_until: None,
-            thrown_away: 0,
+            discarded_indexes: 0,
         }
     }
 
@@ -156,7 +156,7 @@ impl Indexer {
         }
         let last_commit = self.marks.last_commit();
         let earliest = self.pace.after_burst(last_commit, self.behind_since);
-        let due = self.pace.step(last_commit, self.stepped, self.cost).max(earliest);
+        let due = self.pace.step(last_commit, self.last_step_end, self.last_step_duration).max(earliest);
         Some(self.pause_until.map_or(due, |until| due.max(until)))
     }
 
@@ -170,8 +170,8 @@ impl Indexer {
         }
         if is_due(self.step_due()) {
             self.attempt(Self::step);
-            self.stepped = Instant::now();
-            self.cost = self.stepped - now;
+            self.last_step_end = Instant::now();
+            self.last_step_duration = self.last_step_end - now;
         }
     }
 
@@ -297,11 +297,11 @@ impl Indexer {
             if let Some(path) = &self.path {
                 index::remove(path);
             }
-            self.thrown_away += 1;
+            self.discarded_indexes += 1;
         } else {
             tracing::warn!(%trouble, "the search index could not be read or written: trying again in a minute");
         }
-        let pause = !damage || self.thrown_away > 1;
+        let pause = !damage || self.discarded_indexes > 1;
         self.pause_until = pause.then(|| Instant::now() + PAUSE);
         damage
     }

@@ -23,10 +23,10 @@ impl Pace {
 
     /// Returns when to do the next step of catching up, if the last one ended at `ended` and took `cost`.
     pub(super) fn step(self, last_commit: Instant, ended: Instant, cost: Duration) -> Instant {
-        let at_rest = (last_commit + self.quiet).max(ended + cost);
+        let due_if_quiet = (last_commit + self.quiet).max(ended + cost);
         // If commits never stop, the indexer uses 2 % of a core.
-        let busy = ended + (50 * cost).max(4 * self.quiet);
-        at_rest.min(busy)
+        let due_if_busy = ended + (50 * cost).max(4 * self.quiet);
+        due_if_quiet.min(due_if_busy)
     }
 }
 

@@ -22,12 +22,12 @@ impl Runs {
     /// Returns a free place for a message whose own place, `time`, is taken. The free place then counts as taken.
     pub(super) fn take(&mut self, conn: &Connection, time: i64) -> rusqlite::Result<i64> {
         let (low, high) = self.around(time);
-        if let Some(above) = free(conn, UP, high, 1)? {
+        if let Some(above) = first_free_place(conn, UP, high, 1)? {
             self.remember(low, above);
             return Ok(above);
         }
         // There is always a free place: the numbers never run out.
-        let below = free(conn, DOWN, low, -1)?.unwrap_or(i64::MIN);
+        let below = first_free_place(conn, DOWN, low, -1)?.unwrap_or(i64::MIN);
         self.remember(below, i64::MAX);
         Ok(below)
     }
@@ -54,7 +54,7 @@ impl Runs {
 }
 
 /// Returns the first free place in the direction of `step`. The place `start` is taken.
-fn free(conn: &Connection, query: &str, start: i64, step: i64) -> rusqlite::Result<Option<i64>> {
+fn first_free_place(conn: &Connection, query: &str, start: i64, step: i64) -> rusqlite::Result<Option<i64>> {
     let mut statement = conn.prepare_cached(query)?;
     let mut rows = statement.query([start])?;
     let mut expected = Some(start);

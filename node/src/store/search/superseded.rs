@@ -14,13 +14,13 @@ pub(super) fn read(
     horizon: Timestamp,
 ) -> Result<BTreeSet<Key>, StoreError> {
     let mut superseded = BTreeSet::new();
-    for (line, holds) in revisions::read(reader, lines, horizon)? {
+    for (line, current) in revisions::read(reader, lines, horizon)? {
         superseded.insert(line);
         // An edit that is dated in the future holds once its time has come, unless the line is retracted.
-        let horizon = if holds.deleted { Timestamp::MAX } else { horizon };
+        let horizon = if current.deleted { Timestamp::MAX } else { horizon };
         let edits = Scan { kind: kind::EDIT, keys: line..=line, horizon, max_bytes: 0, max_rows: None };
         edits.run(reader, |edit| {
-            if edit.key != holds.key {
+            if edit.key != current.key {
                 superseded.insert(edit.key);
             }
             Ok(())

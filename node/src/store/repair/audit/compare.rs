@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// How many keys [`all`] takes from an index at once.
-const KEYS: usize = 4096;
+const KEYS_PER_BATCH: usize = 4096;
 
 impl Walk {
     pub(super) fn compare(&mut self, conn: &Connection) -> Result<(), StoreError> {
@@ -31,14 +31,14 @@ impl Walk {
         // The list of keys shows whether a missing message was ever held. Without a list, references to it are the only
         // evidence.
         let is_listed = |key: &Key| listed.as_ref().is_none_or(|index| index.contains(key));
-        let held_once =
+        let is_lost =
             |walk: &Self, key: &Key| !walk.room.index().contains(key) && !walk.bad.contains_key(key) && is_listed(key);
         let mut missing = BTreeSet::new();
         let heads = query::heads(conn, no)?;
-        missing.extend(heads.iter().copied().filter(|key| held_once(self, key)));
+        missing.extend(heads.iter().copied().filter(|key| is_lost(self, key)));
         let claims: BTreeSet<Claim> = query::claims(conn, no)?.into_iter().collect();
         let gone = self.room.holes().filter(|claim| !claims.contains(claim)).map(|claim| claim.key);
-        let gone: Vec<Key> = gone.filter(|key| held_once(self, key)).collect();
+        let gone: Vec<Key> = gone.filter(|key| is_lost(self, key)).collect();
         missing.extend(gone);
         for key in &missing {
             self.report(Some(*key), Fault::Missing);
@@ -117,7 +117,7 @@ impl Walk {
 pub(in crate::store) fn all(index: &Index) -> impl Iterator<Item = Key> + '_ {
     let mut below = Some(Key { time: distchat_crdt::Timestamp(u64::MAX), id: distchat_crdt::MessageId([0xff; 32]) });
     std::iter::from_fn(move || {
-        let keys = index.newest(&Key::MIN, &below?, KEYS);
+        let keys = index.newest(&Key::MIN, &below?, KEYS_PER_BATCH);
         below = keys.last().copied();
         (!keys.is_empty()).then_some(keys)
     })

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// How many rows are judged at once at most.
-const ROWS: usize = 4096;
+const ROWS_PER_PAGE: usize = 4096;
 
 /// All messages below a key, descending.
 pub(in crate::store) const DOWN: &str = "SELECT time, id, bytes, kind, seq, body_at, arrived, late FROM message
@@ -105,7 +105,7 @@ impl Walk {
         let mut page = Vec::new();
         let mut bytes = 0;
         let mut read = 0;
-        while read < ROWS && bytes < MAX_PAGE {
+        while read < ROWS_PER_PAGE && bytes < MAX_PAGE {
             let row = match rows.next() {
                 Ok(Some(row)) => row,
                 Ok(None) => {
@@ -122,14 +122,14 @@ impl Walk {
             let at: (Value, Value) = (row.get(0)?, row.get(1)?);
             // In a damaged database the rows may be out of order. Stop, or the walk could go in circles. Nor could SQLite
             // find all of these rows again.
-            let is_above = match (&at, &self.below) {
+            let is_out_of_order = match (&at, &self.below) {
                 ((Value::Integer(time), Value::Blob(id)), (Value::Integer(below), Value::Blob(below_id))) => {
                     (time, id) >= (below, below_id)
                 }
                 ((Value::Integer(time), _), (Value::Integer(below), _)) => time > below,
                 _ => false,
             };
-            if is_above {
+            if is_out_of_order {
                 self.ended = true;
                 let fault = "its rows are out of order";
                 self.report(None, Fault::Database(fault.to_owned()));
@@ -140,9 +140,9 @@ impl Walk {
             self.done += 1;
             read += 1;
             match StoredRow::read(row) {
-                Ok(kept) => {
-                    bytes += kept.bytes.len();
-                    page.push(kept);
+                Ok(stored_row) => {
+                    bytes += stored_row.bytes.len();
+                    page.push(stored_row);
                 }
                 Err(error) => {
                     self.odd.push(self.below.clone());
@@ -154,15 +154,15 @@ impl Walk {
     }
 
     fn judge(&mut self, page: &[StoredRow]) {
-        let bytes: Vec<&[u8]> = page.iter().map(|kept| &kept.bytes[..]).collect();
+        let bytes: Vec<&[u8]> = page.iter().map(|stored_row| &stored_row.bytes[..]).collect();
         let mut candidates = Vec::with_capacity(page.len());
         let mut rows = Vec::with_capacity(page.len());
-        for (kept, decoded) in page.iter().zip(Message::decode_each(&bytes)) {
+        for (stored_row, decoded) in page.iter().zip(Message::decode_each(&bytes)) {
             match decoded {
-                Err(error) => self.fault(kept.key, Fault::Malformed(error.to_string())),
-                Ok(message) if message.room() != self.room.id() => self.fault(kept.key, Fault::OtherRoom),
+                Err(error) => self.fault(stored_row.key, Fault::Malformed(error.to_string())),
+                Ok(message) if message.room() != self.room.id() => self.fault(stored_row.key, Fault::OtherRoom),
                 Ok(message) => {
-                    rows.push((kept.key, message.key(), kept.wrong_column(&message)));
+                    rows.push((stored_row.key, message.key(), stored_row.wrong_column(&message)));
                     candidates.push(message);
                 }
             }
@@ -249,7 +249,7 @@ impl StoredRow {
         if self.key != key {
             return Some(if self.key.time == key.time { "id" } else { "time" });
         }
-        let right = |name, value: i64| match name {
+        let matches_message = |name, value: i64| match name {
             "kind" => value == i64::from(message.kind()),
             "seq" => value == message.seq().cast_signed(),
             "body_at" => usize::try_from(value) == Ok(message.body_at()),
@@ -257,7 +257,7 @@ impl StoredRow {
             _ => true,
         };
         for (name, value) in self.columns {
-            let is_right = value.is_some_and(|value| right(name, value));
+            let is_right = value.is_some_and(|value| matches_message(name, value));
             if !is_right {
                 return Some(name);
             }

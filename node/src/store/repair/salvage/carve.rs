@@ -38,15 +38,15 @@ const FILE_PAGE_SIZE_AT: u64 = 16;
 const LOG_PAGE_SIZE_AT: u64 = 10;
 /// The first bytes of a message in CBOR: an array of ten, version 1, and a string of 32 bytes, the room's id. The
 /// author follows, another 32 bytes.
-const BEGIN: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
+const MESSAGE_START: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
 const AUTHOR_AT: usize = 36;
 /// The maximum length of a message's row.
 const MAX_ROW: usize = 32 << 10;
 /// Columns of a message's row.
-const ID: usize = 2;
-const ARRIVED: usize = 7;
-const BYTES: usize = 8;
-const LATE: usize = 9;
+const ID_COLUMN: usize = 2;
+const ARRIVED_COLUMN: usize = 7;
+const BYTES_COLUMN: usize = 8;
+const LATE_COLUMN: usize = 9;
 
 /// Something that was found in the files.
 pub(super) enum Carved {
@@ -118,7 +118,8 @@ impl UnreliableFile {
         let mut disk = Self { length: file.metadata()?.len(), file, page: PAGE, lost: BTreeMap::new() };
         let stated = be16(&disk.read(size_at, 2), 0).filter(|size| [PAGE, OLD_PAGE].contains(size));
         disk.page = stated.unwrap_or_else(|| {
-            // The header is damaged. Small steps meet twice as many pages if these are small, and otherwise no more.
+            // The header is damaged. Count the page headers that are found in steps of each size. If the pages are small,
+            // the small steps find twice as many. Otherwise both find about the same number.
             let [small, large] = [PAGE, OLD_PAGE].map(|size| {
                 (first..disk.length).step_by(size + gap).filter(|at| begins_page(&disk.read(*at, 8), size)).count()
             });
@@ -227,9 +228,9 @@ fn scan_log<E>(pages: &mut Pages, skipped: u64, take: &mut Take<'_, E>) -> Resul
 }
 
 fn scan<E>(pages: &mut Pages, page: &[u8], first: bool, take: &mut Take<'_, E>) -> Result<(), E> {
-    let head = if first { FILE_HEADER } else { 0 };
-    if page.get(head) == Some(&TABLE_LEAF) {
-        for cell in cells(page, head) {
+    let header_at = if first { FILE_HEADER } else { 0 };
+    if page.get(header_at) == Some(&TABLE_LEAF) {
+        for cell in cells(page, header_at) {
             if let Some(name) = page.get(cell..).and_then(room) {
                 take(Carved::Room(name))?;
             }
@@ -238,14 +239,14 @@ fn scan<E>(pages: &mut Pages, page: &[u8], first: bool, take: &mut Take<'_, E>) 
     }
     let mut from = 0;
     while let Some(at) = next_message(page, from) {
-        if let Some(found) = in_cell(pages, page, head, at) {
+        if let Some(found) = in_cell(pages, page, header_at, at) {
             take(found)?;
         } else if let Ok((message, _)) = Message::decode_first(page.get(at..).unwrap_or_default())
             && pages.is_signed(&message)
         {
             take(Carved::Message { message: Box::new(message), row: None })?;
         }
-        from = at + BEGIN.len();
+        from = at + MESSAGE_START.len();
     }
     Ok(())
 }
@@ -254,9 +255,9 @@ fn scan<E>(pages: &mut Pages, page: &[u8], first: bool, take: &mut Take<'_, E>) 
 fn next_message(page: &[u8], from: usize) -> Option<usize> {
     let mut at = from;
     loop {
-        at += page.get(at..)?.iter().position(|byte| *byte == BEGIN[0])?;
+        at += page.get(at..)?.iter().position(|byte| *byte == MESSAGE_START[0])?;
         let rest = page.get(at..)?;
-        if rest.starts_with(&BEGIN) && rest.get(AUTHOR_AT..AUTHOR_AT + 2) == Some(&BEGIN[2..]) {
+        if rest.starts_with(&MESSAGE_START) && rest.get(AUTHOR_AT..AUTHOR_AT + 2) == Some(&MESSAGE_START[2..]) {
             return Some(at);
         }
         at += 1;
@@ -275,23 +276,23 @@ fn begins_page(bytes: &[u8], size: usize) -> bool {
 }
 
 /// Returns the offsets of a page's cells.
-fn cells(page: &[u8], head: usize) -> impl Iterator<Item = usize> + '_ {
-    let count = be16(page, head + 3).unwrap_or(0);
-    let pointers = head + if page.get(head) == Some(&INDEX_INTERIOR) { 12 } else { 8 };
+fn cells(page: &[u8], header_at: usize) -> impl Iterator<Item = usize> + '_ {
+    let count = be16(page, header_at + 3).unwrap_or(0);
+    let pointers = header_at + if page.get(header_at) == Some(&INDEX_INTERIOR) { 12 } else { 8 };
     (0..count).filter_map(move |n| be16(page, pointers + 2 * n))
 }
 
 /// Reads the message that begins at `at` through the row that it is in. Returns `None` if that is not possible.
-fn in_cell(pages: &mut Pages, page: &[u8], head: usize, at: usize) -> Option<Carved> {
-    let before = match *page.get(head)? {
+fn in_cell(pages: &mut Pages, page: &[u8], header_at: usize, at: usize) -> Option<Carved> {
+    let child_pointer_len = match *page.get(header_at)? {
         INDEX_LEAF => 0,
         INDEX_INTERIOR => 4,
         _ => return None,
     };
-    let cell = cells(page, head).filter(|cell| *cell <= at).max()?;
-    let (length, begin) = varint(page, cell + before)?;
+    let cell = cells(page, header_at).filter(|cell| *cell <= at).max()?;
+    let (length, begin) = varint(page, cell + child_pointer_len)?;
     let length = usize::try_from(length).ok()?;
-    let local = local(length, page.len());
+    let local = bytes_in_cell(length, page.len());
     if length > MAX_ROW || at >= begin + local {
         return None;
     }
@@ -318,15 +319,15 @@ fn in_row(pages: &mut Pages, row: &[u8], length: usize, next: u32) -> Option<Car
 /// Reads the message in a whole row.
 fn message(pages: &Pages, row: &[u8]) -> Option<Carved> {
     let columns = columns(row)?;
-    let bytes = columns.get(BYTES)?.bytes(row)?;
-    if !bytes.starts_with(&BEGIN) {
+    let bytes = columns.get(BYTES_COLUMN)?.bytes(row)?;
+    if !bytes.starts_with(&MESSAGE_START) {
         return None;
     }
-    let id = columns.get(ID)?.bytes(row);
+    let id = columns.get(ID_COLUMN)?.bytes(row);
     let is_whole = |message: &Message| id == Some(&message.id().0) || pages.is_signed(message);
     let Some(message) = Message::decode(bytes).ok().filter(is_whole) else { return Some(Carved::Damaged) };
-    let arrived = columns.get(ARRIVED).and_then(|column| column.integer(row));
-    let late = columns.get(LATE).and_then(|column| column.integer(row)) == Some(1);
+    let arrived = columns.get(ARRIVED_COLUMN).and_then(|column| column.integer(row));
+    let late = columns.get(LATE_COLUMN).and_then(|column| column.integer(row)) == Some(1);
     Some(Carved::Message { message: Box::new(message), row: arrived.map(|arrived| (arrived, late)) })
 }
 
@@ -345,7 +346,7 @@ fn room(cell: &[u8]) -> Option<RoomName> {
 }
 
 /// Returns how many bytes of a row of this length are in its cell. The rest is in overflow pages.
-fn local(length: usize, page: usize) -> usize {
+fn bytes_in_cell(length: usize, page: usize) -> usize {
     // The formulas are those of SQLite's file format for the pages of an index.
     let most = (page - 12) * 64 / 255 - 23;
     let least = (page - 12) * 32 / 255 - 23;
@@ -382,6 +383,8 @@ fn columns(row: &[u8]) -> Option<Vec<Column>> {
     while at < header {
         let (kind, next) = varint(row, at)?;
         at = next;
+        // SQLite's serial types: 0 is null, 1 to 6 are integers, 7 is a float, 8 and 9 are the constants 0 and 1,
+        // 10 and 11 are reserved, and the rest are blobs and texts.
         let length = match kind {
             0 | 8 | 9 => 0,
             1..=4 => kind,

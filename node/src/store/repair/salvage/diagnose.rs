@@ -21,7 +21,7 @@ use crate::{
 
 /// Up to this size a history is checked at each start, which takes some milliseconds a megabyte. In a larger one,
 /// damage is noticed when the damaged part is read.
-const SHORT: u64 = 8 << 20;
+const MAX_FULLY_CHECKED_BYTES: u64 = 8 << 20;
 
 /// Returns why the history must be replaced, if it must. Records any other reports for the user.
 pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Reason>, StoreError> {
@@ -45,11 +45,11 @@ pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Reason>, Store
 ///
 /// # Errors
 /// [`StoreError::Damaged`] if SQLite or the disk says so, and [`StoreError::Row`] if the files themselves show it.
-fn examine(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, StoreError> {
+fn examine(path: &Path, own: AuthorId, check_all: bool) -> Result<Option<AuthorId>, StoreError> {
     let tell = |what: String| reports::add(path, &what).map_err(|error| StoreError::io(path, &error));
     // Checked first, because SQLite truncates a broken log, whatever the reason.
     let log = beside(path, "-wal");
-    let state = log::state(&log).map_err(|error| unread(&log, error))?;
+    let state = log::state(&log).map_err(|error| read_error(&log, error))?;
     if let log::LogState::Changed(detail) = state {
         return Err(StoreError::row(detail));
     }
@@ -75,13 +75,13 @@ fn examine(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, St
     }
     let conn = schema::open_writer(Some(path))?;
     let size = length(path).and_then(|file| Ok(file + length(&log)?)).map_err(|error| StoreError::io(path, &error))?;
-    if all || size <= SHORT {
-        let said: String = conn.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
-        if said != "ok" {
-            return Err(StoreError::damaged(said));
+    if check_all || size <= MAX_FULLY_CHECKED_BYTES {
+        let verdict: String = conn.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
+        if verdict != "ok" {
+            return Err(StoreError::damaged(verdict));
         }
     }
-    if all {
+    if check_all {
         // Messages may be missing from tables that SQLite finds in order.
         for (room, _) in rooms(&conn)?.into_iter().filter(|(_, has_name)| *has_name) {
             mend::judge(&conn, room, own)?;
@@ -94,14 +94,14 @@ fn examine(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, St
 /// reports that.
 pub(super) fn unreadable(error: io::Error) -> io::Result<String> {
     // EIO, and ERROR_CRC.
-    const FAILED: i32 = if cfg!(windows) { 23 } else { 5 };
+    const READ_FAULT: i32 = if cfg!(windows) { 23 } else { 5 };
     match error.raw_os_error() {
-        Some(FAILED) => Ok(format!("part of it cannot be read: {error}")),
+        Some(READ_FAULT) => Ok(format!("part of it cannot be read: {error}")),
         _ => Err(error),
     }
 }
 
-fn unread(path: &Path, error: io::Error) -> StoreError {
+fn read_error(path: &Path, error: io::Error) -> StoreError {
     unreadable(error).map_or_else(|error| StoreError::io(path, &error), StoreError::damaged)
 }
 
@@ -113,12 +113,12 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
             return Err(StoreError::row("it ends within its header"));
         }
-        read => read.map_err(|error| unread(path, error))?,
+        read => read.map_err(|error| read_error(path, error))?,
     }
     // SQLite stores a page size of 65,536 as 1. No history has either.
-    let page = u64::from(u16::from_be_bytes([header[16], header[17]]));
+    let page_size = u64::from(u16::from_be_bytes([header[16], header[17]]));
     let length = |suffix| length(&beside(path, suffix)).map_err(|error| StoreError::io(path, &error));
-    if length("")? < page {
+    if length("")? < page_size {
         return Err(StoreError::row("it ends within its first page"));
     }
     let has_magic = header.starts_with(b"SQLite format 3\0");
@@ -134,8 +134,8 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
     }
     // SQLite fills a last page that was cut off with zeros. A log or a journal may have the rest.
     let pages = u64::from(be32(&header, 28).unwrap_or(0));
-    let missing_bytes = (pages * page).saturating_sub(length("")?);
-    let is_last_page_cut = (1..page).contains(&missing_bytes);
+    let missing_bytes = (pages * page_size).saturating_sub(length("")?);
+    let is_last_page_cut = (1..page_size).contains(&missing_bytes);
     if is_last_page_cut && length("-wal")? + length("-journal")? == 0 {
         return Err(StoreError::row("it ends within its last page"));
     }

@@ -30,7 +30,7 @@ use crate::util::durable::{self, remove};
 /// The files of a history, in the order in which they are moved: their suffixes before and after.
 const FILES: [(&str, &str); 3] = [("-journal", "-journal.aside"), ("-wal", "-wal.aside"), ("", "")];
 /// Memory shared by the processes that have the database open. It is useless once they have closed it.
-const SHARED: &str = "-shm";
+const SHARED_MEMORY_SUFFIX: &str = "-shm";
 
 /// The directory with the history and all these files.
 fn dir(path: &Path) -> &Path {
@@ -59,7 +59,7 @@ impl Moving {
 
     /// Chooses an unused name with this word in it, and records that with the report, which is given the name.
     fn record(path: &Path, word: &str, report: impl FnOnce(&Path) -> String) -> io::Result<Self> {
-        let aside = free(path, word)?;
+        let aside = unused_name(path, word)?;
         let name = aside.file_name().unwrap_or_default().to_string_lossy();
         let report = report(&aside);
         durable::write(&Self::note(path), format!("{name}\n{report}").as_bytes())?;
@@ -92,7 +92,7 @@ pub(super) fn clear(path: &Path) -> io::Result<()> {
     for (suffix, _) in FILES {
         remove(&beside(&part, suffix))?;
     }
-    remove(&beside(&part, SHARED))
+    remove(&beside(&part, SHARED_MEMORY_SUFFIX))
 }
 
 /// Commits to the new history, which is complete. `word` is the reason, and becomes part of the old one's new name.
@@ -112,11 +112,11 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
     durable::sync_dir(dir(path))?;
     let mut moving = match Moving::read(path)? {
         Some(moving) => moving,
-        None => undecided(path)?,
+        None => record_missing_note(path)?,
     };
     reports::add(path, &moving.report)?;
     if came_since(path, &moving.aside)? {
-        moving = another(path, &moving.aside)?;
+        moving = record_another_name(path, &moving.aside)?;
         reports::add(path, &moving.report)?;
     }
     for (name, aside) in FILES {
@@ -125,7 +125,7 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
             _ => {}
         }
     }
-    remove(&beside(path, SHARED))?;
+    remove(&beside(path, SHARED_MEMORY_SUFFIX))?;
     remove(&noted(path))?;
     durable::sync_dir(dir(path))?;
     fs::rename(salvaged, path)?;
@@ -146,7 +146,7 @@ fn came_since(path: &Path, aside: &Path) -> io::Result<bool> {
 }
 
 /// Chooses another name for everything that is there now, and records it with a report.
-fn another(path: &Path, first: &Path) -> io::Result<Moving> {
+fn record_another_name(path: &Path, first: &Path) -> io::Result<Moving> {
     Moving::record(path, "other", |aside| {
         format!(
             "another file appeared as the history {} while the old one was being moved to {}: it was moved to {}, and \
@@ -158,8 +158,8 @@ fn another(path: &Path, first: &Path) -> io::Result<Moving> {
     })
 }
 
-/// Like [`another`], for a new history without a note, as older programs left it.
-fn undecided(path: &Path) -> io::Result<Moving> {
+/// Like [`record_another_name`], for a new history without a note, as older programs left it.
+fn record_missing_note(path: &Path) -> io::Result<Moving> {
     Moving::record(path, "damaged", |aside| {
         format!(
             "the history {} could not be used: it was moved to {}, and an earlier, interrupted start of the program \
@@ -172,14 +172,14 @@ fn undecided(path: &Path) -> io::Result<Moving> {
 
 /// Returns an unused name for the old history that says why and when it was moved. No file that belongs to a history of
 /// that name exists either.
-fn free(path: &Path, word: &str) -> io::Result<PathBuf> {
+fn unused_name(path: &Path, word: &str) -> io::Result<PathBuf> {
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let when = timestamp(SystemTime::now());
     let mut number = 1_u64;
     loop {
         let more = if number == 1 { String::new() } else { format!("-{number}") };
         let aside = path.with_file_name(format!("{stem}-{word}-{when}{more}.sqlite3"));
-        let names = FILES.iter().flat_map(|(name, moved)| [*name, *moved]).chain([SHARED]);
+        let names = FILES.iter().flat_map(|(name, moved)| [*name, *moved]).chain([SHARED_MEMORY_SUFFIX]);
         let taken: Vec<bool> = names.map(|name| is_there(&beside(&aside, name))).collect::<Result<_, _>>()?;
         if !taken.contains(&true) {
             return Ok(aside);
@@ -204,12 +204,12 @@ fn timestamp(moment: SystemTime) -> String {
     // Count years from March, in the Gregorian calendar's cycle of 400 years.
     let day = days + 719_468;
     let cycle = day / 146_097;
-    let of_cycle = day % 146_097;
-    let year = (of_cycle - of_cycle / 1460 + of_cycle / 36_524 - of_cycle / 146_096) / 365;
-    let of_year = of_cycle - (365 * year + year / 4 - year / 100);
-    let march = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * march + 2) / 5 + 1;
-    let month = if march < 10 { march + 3 } else { march - 9 };
+    let day_of_cycle = day % 146_097;
+    let year = (day_of_cycle - day_of_cycle / 1460 + day_of_cycle / 36_524 - day_of_cycle / 146_096) / 365;
+    let day_of_year = day_of_cycle - (365 * year + year / 4 - year / 100);
+    let months_since_march = (5 * day_of_year + 2) / 153;
+    let day = day_of_year - (153 * months_since_march + 2) / 5 + 1;
+    let month = if months_since_march < 10 { months_since_march + 3 } else { months_since_march - 9 };
     let year = cycle * 400 + year;
     let year = if month <= 2 { year + 1 } else { year };
     let hour = second / 3600;

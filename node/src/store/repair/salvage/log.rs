@@ -46,10 +46,10 @@ pub(in crate::store) enum LogState {
 
 /// How many pages damage in one place affects at most. If it covers the end of a page and the header of the next one, the
 /// checksum of a third one is wrong as well.
-const ONE_PLACE: u64 = 3;
+const MAX_PAGES_IN_ONE_PLACE: u64 = 3;
 
 /// How many logs ago a page may have been written that is found in the place of another one.
-const LOGS: u32 = 1 << 20;
+const MAX_LOG_AGE: u32 = 1 << 20;
 
 /// Checks a log. A log that does not exist is sound.
 ///
@@ -101,11 +101,11 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
         previous_computed = computed;
 
         // A page with other salts than the log's header is left over from an earlier log, which this one is overwriting.
-        let is_of_this = frame[8..16] == header[16..24];
-        let is_end = is_of_this && frame[4..8] != [0; 4];
+        let is_of_this_log = frame[8..16] == header[16..24];
+        let is_end = is_of_this_log && frame[4..8] != [0; 4];
         let first = match broken {
             Some(first) => first,
-            None if continues && is_of_this => {
+            None if continues && is_of_this_log => {
                 if is_end {
                     sound = number;
                 }
@@ -114,7 +114,7 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
             // The checksum is right, but does not cover the bytes that say which log this is. They were changed: a page
             // of an earlier log would have another checksum.
             None if continues => return changed(number),
-            None if is_of_this && !is_end && sums.was_end(earlier, &frame) => return changed(number),
+            None if is_of_this_log && !is_end && sums.was_end(earlier, &frame) => return changed(number),
             None => *broken.insert(number),
         };
         if at_end && continues {
@@ -123,12 +123,14 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
         if !continues && !ended {
             last_wrong = number;
         }
-        whole &= is_of_this || ended || !is_older(&frame, &header);
+        whole &= is_of_this_log || ended || !is_older(&frame, &header);
         at_end = is_end;
         ended |= at_end;
     }
     Ok(match broken {
-        Some(first) if whole && ended => LogState::Doubtful { sound, in_one_place: last_wrong - first < ONE_PLACE },
+        Some(first) if whole && ended => {
+            LogState::Doubtful { sound, in_one_place: last_wrong - first < MAX_PAGES_IN_ONE_PLACE }
+        }
         _ => LogState::Sound,
     })
 }
@@ -137,7 +139,7 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
 /// SQLite gives each log the next number. With any other number, the page's header was changed.
 fn is_older(frame: &[u8], header: &[u8]) -> bool {
     let age = be32(header, 16).unwrap_or(0).wrapping_sub(be32(frame, 8).unwrap_or(0));
-    frame[..FRAME_HEADER] == [0; FRAME_HEADER] || (1..=LOGS).contains(&age)
+    frame[..FRAME_HEADER] == [0; FRAME_HEADER] || (1..=MAX_LOG_AGE).contains(&age)
 }
 
 /// Computes the checksums of a log. Each covers everything before it.

@@ -38,7 +38,7 @@ use crate::{
 use carve::{Carved, carve};
 
 /// How many bytes of messages are inserted into the new history at once.
-const BATCH: usize = 16 << 20;
+const BATCH_BYTES: usize = 16 << 20;
 
 /// Why a history is replaced.
 enum Reason {
@@ -272,7 +272,7 @@ impl<'a> Importer<'a> {
         let room = self.room(message.room())?;
         self.bytes += message.bytes().len();
         self.batch.push((room, message, row));
-        if self.bytes >= BATCH { self.flush() } else { Ok(()) }
+        if self.bytes >= BATCH_BYTES { self.flush() } else { Ok(()) }
     }
 
     /// Returns the room with this id. Until its name is found, it has a placeholder name that cannot be opened.

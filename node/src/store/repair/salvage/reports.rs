@@ -13,7 +13,7 @@ use std::{
 use super::read_note;
 use crate::util::durable;
 
-fn note(path: &Path) -> PathBuf {
+fn reports_file(path: &Path) -> PathBuf {
     path.with_extension("tell")
 }
 
@@ -25,12 +25,12 @@ pub(super) fn add(path: &Path, sentence: &str) -> io::Result<()> {
         return Ok(());
     }
     reports.push(sentence);
-    durable::write(&note(path), (reports.join("\n") + "\n").as_bytes())
+    durable::write(&reports_file(path), (reports.join("\n") + "\n").as_bytes())
 }
 
 /// Returns all reports.
 pub(in crate::store) fn read(path: &Path) -> Vec<String> {
-    match read_note(&note(path)) {
+    match read_note(&reports_file(path)) {
         Ok(bytes) => String::from_utf8_lossy(&bytes.unwrap_or_default()).lines().map(str::to_owned).collect(),
         Err(error) => vec![format!(
             "an earlier notice about the history {} cannot be read ({error}): any file moved aside is next to it",
@@ -41,7 +41,7 @@ pub(in crate::store) fn read(path: &Path) -> Vec<String> {
 
 /// Removes all reports.
 pub(super) fn clear(path: &Path) -> io::Result<()> {
-    durable::remove(&note(path))
+    durable::remove(&reports_file(path))
 }
 
 #[cfg(test)]
@@ -70,7 +70,7 @@ mod tests {
     fn unreadable_warnings_file_is_reported() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("history.sqlite3");
-        std::os::unix::fs::symlink("/proc/self/mem", note(&path)).unwrap();
+        std::os::unix::fs::symlink("/proc/self/mem", reports_file(&path)).unwrap();
         add(&path, "it was gone").unwrap();
         let reports = read(&path);
         assert!(

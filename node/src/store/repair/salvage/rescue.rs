@@ -40,7 +40,7 @@ impl RescueFolder {
     }
 
     fn file(&self, name: &str) -> PathBuf {
-        // Without the dot, since users read this.
+        // Collecting the components removes the `.` from the path, which users get to see.
         self.dir.join(name).components().collect()
     }
 
@@ -68,12 +68,12 @@ pub(in crate::store) fn save(
     is_in_profile: bool,
     what: Displacement,
 ) -> io::Result<PathBuf> {
-    let place = match RescueFolder::outside(history) {
+    let folder = match RescueFolder::outside(history) {
         Some(outside) if !is_in_profile => outside,
         _ => RescueFolder::inside(history),
     };
-    let file = place.file(&format!("{}{}{SUFFIX}", place.prefix, now_ms()));
-    let part = place.file(&format!("{}part.tmp", place.prefix));
+    let file = folder.file(&format!("{}{}{SUFFIX}", folder.prefix, now_ms()));
+    let part = folder.file(&format!("{}part.tmp", folder.prefix));
     let clear = || durable::remove(&beside(&part, "-journal")).and(durable::remove(&part));
     clear()?;
     let written = match copy::write(conn, &part) {
@@ -86,7 +86,7 @@ pub(in crate::store) fn save(
         let _ = clear();
         return Err(error);
     }
-    durable::sync_dir(&place.dir)?;
+    durable::sync_dir(&folder.dir)?;
     Ok(file)
 }
 
@@ -99,7 +99,7 @@ pub(super) fn in_profile(history: &Path) -> io::Result<Vec<PathBuf>> {
 /// profile may have got the name of the old one.
 pub(super) fn all(history: &Path, own: AuthorId) -> io::Result<Vec<PathBuf>> {
     let mut copies = match RescueFolder::outside(history) {
-        Some(place) => place.copies()?,
+        Some(folder) => folder.copies()?,
         None => Vec::new(),
     };
     copies.retain(|copy| owner(copy) == Some(own));
