@@ -11,11 +11,11 @@ use super::rpc::{Client, Problem};
 /// How often the room's state is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// For how long a room must be in sync. Peers are found at about the same time, and a later one may hold more.
-const SETTLE: Duration = Duration::from_millis(500);
+const SETTLE_TIME: Duration = Duration::from_millis(500);
 /// How long a member on the LAN who does not use the relay may take to be found.
-const DISCOVERY: Duration = Duration::from_secs(2);
+const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// How long peers may be in the room without a transfer or an agreement.
-const STUCK: Duration = Duration::from_secs(60);
+const STUCK_AFTER: Duration = Duration::from_secs(60);
 
 /// Waits until an open room is in sync with its peers, and at most `alone` for the first of them. The error says what has
 /// failed, and why. If no peer comes, a relay's mailbox stands in for them.
@@ -30,7 +30,7 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
     let has_mail = relays.iter().any(|relay| relay.is_fetched);
     // The relay knows whether anybody is to be expected from elsewhere.
     let is_nobody_at_relay = has_mail && relays.iter().all(|relay| relay.peers == 0);
-    let alone = if is_nobody_at_relay { alone.min(DISCOVERY) } else { alone };
+    let alone = if is_nobody_at_relay { alone.min(DISCOVERY_TIME) } else { alone };
 
     let mut state = SyncState::Alone;
     let mut since = Instant::now();
@@ -45,13 +45,13 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
             _ if info.is_some_and(|info| info.state == RoomState::Paused) => {
                 "it is paused: it is full, or its history cannot be written"
             }
-            SyncState::InSync if since.elapsed() >= SETTLE => return Ok(()),
+            SyncState::InSync if since.elapsed() >= SETTLE_TIME => return Ok(()),
             SyncState::Alone if since.elapsed() >= alone && has_mail => return Ok(()),
             SyncState::Alone if since.elapsed() >= alone && !relays.is_empty() => {
                 "nobody else is online in it, and its relay sends nothing"
             }
             SyncState::Alone if since.elapsed() >= alone => "nobody else is online in it",
-            SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK => {
+            SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK_AFTER => {
                 "the other computers send nothing"
             }
             _ => {

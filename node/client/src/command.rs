@@ -40,7 +40,7 @@ pub enum Command {
     WriteTo(RoomName),
     /// Something to write. If it is about [`TARGET`], the newest line that fits is chosen.
     Post(Post),
-    /// Post about the stored line whose id begins so, or else the newest that fits, and hand that over to the others.
+    /// Post about the stored line with this id prefix, or else the newest that fits, and deliver the post to the others.
     ChangeLine {
         post: Post,
         id: Option<String>,
@@ -67,9 +67,9 @@ pub enum Command {
     },
     Inbox,
     ReadInbox,
-    /// Show the thread of the line whose id begins so, or else the latest thread.
+    /// Show the thread of the line with this id prefix, or else the latest thread.
     Thread(Option<String>),
-    /// Mark the room as unread from the line whose id begins so, or else from the latest by others.
+    /// Mark the room as unread from the line with this id prefix, or else from the latest by others.
     Unread(Option<String>),
     /// Set what notifies the user in the room, or say how it is.
     Notify(Option<NotifyLevel>),
@@ -106,7 +106,7 @@ pub enum Command {
     Quit,
 }
 
-/// The step behind a question, with the people and rooms that the question has named. It does not catch up or ask again.
+/// What the user has agreed to in answer to a question, with the people and rooms that the question has named. It does not catch up or ask again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Agreed {
     Team(Box<team::TeamAction>),

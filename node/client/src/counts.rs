@@ -1,4 +1,4 @@
-//! Counts for people, who see lines. Programs are told of all messages, with changes of name, reactions and topics.
+//! Message counts for people, which include only visible lines. Counts for programs also include changes of name, reactions and topics.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
         Report::Usage(rooms) => {
             let mut rooms = rooms.clone();
             for usage in &mut rooms {
-                let lines = by_author(node, &usage.room).await?;
+                let lines = lines_by_author(node, &usage.room).await?;
                 usage.messages = lines.values().sum();
                 for author in &mut usage.authors {
                     author.messages = lines.get(&author.person.author).copied().unwrap_or(0);
@@ -52,17 +52,17 @@ pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
 }
 
 pub async fn in_room(node: &Client, room: &RoomName) -> Option<u64> {
-    Some(by_author(node, room).await?.values().sum())
+    Some(lines_by_author(node, room).await?.values().sum())
 }
 
 pub(crate) async fn of_members(node: &Client, room: &RoomName, members: &mut [Member]) {
-    let Some(lines) = by_author(node, room).await else { return };
+    let Some(lines) = lines_by_author(node, room).await else { return };
     for member in members {
         member.messages = lines.get(&member.author).copied().unwrap_or(0);
     }
 }
 
-async fn by_author(node: &Client, room: &RoomName) -> Option<BTreeMap<AuthorId, u64>> {
+async fn lines_by_author(node: &Client, room: &RoomName) -> Option<BTreeMap<AuthorId, u64>> {
     let counts = node.line_counts(Some(room.clone())).await.ok()?;
     Some(counts.iter().map(|count| (count.author, count.lines)).collect())
 }

@@ -19,9 +19,9 @@ const BLACK_FLAG: char = '🏴';
 const KEYCAP: char = '\u{20e3}';
 /// How many combining marks a character may have, including those that take up space. Tibetan and Hebrew use up to
 /// five, Burmese six. A larger stack would cover the lines around it.
-const MARKS: usize = 6;
+const MAX_MARKS: usize = 6;
 /// How many joiners one emoji may hold: a family of four has three.
-const JOINERS: usize = 3;
+const MAX_JOINERS: usize = 3;
 
 /// Whether a character controls the display or is invisible, taken by itself.
 fn is_hidden(c: char) -> bool {
@@ -65,26 +65,29 @@ fn has_excess_marks(text: &str) -> bool {
     let mut marks = 0;
     for c in text.chars() {
         marks = if is_mark(c) { marks + 1 } else { 0 };
-        if marks > MARKS {
+        if marks > MAX_MARKS {
             return true;
         }
     }
     false
 }
 
-fn is_skin(c: char) -> bool {
+fn is_skin_tone(c: char) -> bool {
     matches!(u32::from(c), 0x1f3fb..=0x1f3ff)
 }
 
 /// Whether `c`, although invisible by itself, is part of an emoji.
 fn joins_emoji(before: Option<char>, c: char, after: Option<char>) -> bool {
-    let picture = ExtendedPictographic::for_char;
+    let is_pictograph = ExtendedPictographic::for_char;
     let Some(before) = before else { return false };
     match c {
-        ZERO_WIDTH_JOINER => (picture(before) || is_skin(before) || before == '\u{fe0f}') && after.is_some_and(picture),
+        ZERO_WIDTH_JOINER => {
+            (is_pictograph(before) || is_skin_tone(before) || before == '\u{fe0f}') && after.is_some_and(is_pictograph)
+        }
         // These select text or emoji style, for characters that have both.
         '\u{fe0e}' | '\u{fe0f}' => {
-            picture(before) || (after == Some(KEYCAP) && (before.is_ascii_digit() || before == '#' || before == '*'))
+            is_pictograph(before)
+                || (after == Some(KEYCAP) && (before.is_ascii_digit() || before == '#' || before == '*'))
         }
         _ => false,
     }
@@ -117,7 +120,7 @@ fn is_harmless(c: char) -> bool {
 fn region_tags(text: &str) -> Option<&str> {
     let is_tag = |c| matches!(c, '\u{e0030}'..='\u{e0039}' | '\u{e0061}'..='\u{e007a}');
     let count = text.chars().take(8).take_while(|c| is_tag(*c)).count();
-    // Each tag has four bytes.
+    // A region is three to six tags and then the cancel tag. Each tag has four bytes.
     text.get(..4 * (count + 1)).filter(|tags| (3..=6).contains(&count) && tags.ends_with('\u{e007f}'))
 }
 
@@ -127,7 +130,7 @@ pub fn visible(text: &str) -> Cow<'_, str> {
         return Cow::Borrowed(text);
     }
     // A name or a message must not vanish altogether.
-    let drops = !text.chars().all(is_harmless);
+    let drops_harmless = !text.chars().all(is_harmless);
     let mut shown = String::with_capacity(text.len() + 16);
     let mut before = None;
     let mut marks = 0;
@@ -135,15 +138,15 @@ pub fn visible(text: &str) -> Cow<'_, str> {
     let mut rest = text.chars();
     while let Some(c) = rest.next() {
         let after = rest.clone().next();
-        let is_excess_joiner = c == ZERO_WIDTH_JOINER && joiners >= JOINERS;
+        let is_excess_joiner = c == ZERO_WIDTH_JOINER && joiners >= MAX_JOINERS;
         let stays =
             !is_hidden(c) || (!is_excess_joiner && joins_emoji(before, c, after)) || is_spelling(before, c, after);
-        if !stays && drops && is_harmless(c) {
+        if !stays && drops_harmless && is_harmless(c) {
             continue;
         }
         if stays && is_mark(c) {
             marks += 1;
-            if marks <= MARKS {
+            if marks <= MAX_MARKS {
                 shown.push(c);
                 before = Some(c);
             } else {
@@ -152,11 +155,11 @@ pub fn visible(text: &str) -> Cow<'_, str> {
             continue;
         }
         if !(stays && is_hidden(c)) {
-            count_marks(&mut shown, std::mem::take(&mut marks));
+            push_omitted_marks(&mut shown, std::mem::take(&mut marks));
         }
         if c == ZERO_WIDTH_JOINER {
             joiners += 1;
-        } else if before != Some(ZERO_WIDTH_JOINER) && !is_skin(c) {
+        } else if before != Some(ZERO_WIDTH_JOINER) && !is_skin_tone(c) {
             joiners = 0;
         }
         if stays {
@@ -174,7 +177,7 @@ pub fn visible(text: &str) -> Cow<'_, str> {
             before = None;
         }
     }
-    count_marks(&mut shown, marks);
+    push_omitted_marks(&mut shown, marks);
     Cow::Owned(shown)
 }
 
@@ -193,10 +196,10 @@ fn push_replacement(shown: &mut String, c: char) {
 }
 
 /// Says how many of a character's marks were left out, if any.
-fn count_marks(shown: &mut String, marks: usize) {
-    if marks > MARKS {
+fn push_omitted_marks(shown: &mut String, marks: usize) {
+    if marks > MAX_MARKS {
         // Writing to a string cannot fail.
-        let _ = write!(shown, "\\u{{+{} marks}}", marks - MARKS);
+        let _ = write!(shown, "\\u{{+{} marks}}", marks - MAX_MARKS);
     }
 }
 
@@ -219,7 +222,7 @@ impl EscapeScanner {
     /// Takes the next character. Returns whether it must be escaped.
     fn advance(&mut self, c: char) -> bool {
         self.marks = if is_mark(c) { self.marks + 1 } else { 0 };
-        is_hidden(c) || self.marks > MARKS
+        is_hidden(c) || self.marks > MAX_MARKS
     }
 }
 
@@ -371,7 +374,7 @@ mod tests {
             assert_eq!(visible(input), expect);
         }
         let hidden_heap = format!("a{}", "\u{301}\u{200b}".repeat(8));
-        assert_eq!(visible(&hidden_heap), format!("a{}\\u{{+2 marks}}", "\u{301}".repeat(MARKS)));
+        assert_eq!(visible(&hidden_heap), format!("a{}\\u{{+2 marks}}", "\u{301}".repeat(MAX_MARKS)));
     }
 
     #[test]

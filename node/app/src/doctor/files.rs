@@ -22,21 +22,21 @@ const GROUP_AND_OTHERS: u32 = 0o077;
 /// If there is no place for the files; the text says what to do.
 pub(crate) fn observe(config: &Config) -> Result<Option<Files>, String> {
     let Some(dir) = config.directory().map_err(|error| error.to_string())? else { return Ok(None) };
-    let place = place(&dir);
+    let place = nearest_existing(&dir);
     Ok(Some(Files {
         exists: dir.exists(),
-        unwritable: unwritable(&place),
-        free: free(&place),
-        key: key(&dir.join("key")),
+        unwritable: why_unwritable(&place),
+        free: free_bytes(&place),
+        key: examine_key(&dir.join("key")),
         history: inspect::history(&dir.join("history.sqlite3"), HISTORY_CHECK_TIMEOUT),
-        aside: aside(&dir),
+        aside: histories_moved_aside(&dir),
         in_use: in_use(&dir.join("lock")),
         dir,
     }))
 }
 
-/// Returns the databases that are neither the history nor the index beside it.
-fn aside(dir: &Path) -> Vec<PathBuf> {
+/// Returns the histories that were moved aside because they could not be used.
+fn histories_moved_aside(dir: &Path) -> Vec<PathBuf> {
     let files = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
     let is_aside = |path: &PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -48,12 +48,12 @@ fn aside(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the directory, or the existing one in which it will be created.
-fn place(dir: &Path) -> PathBuf {
+fn nearest_existing(dir: &Path) -> PathBuf {
     dir.ancestors().find(|place| place.exists()).unwrap_or(dir).to_owned()
 }
 
 #[cfg(unix)]
-fn unwritable(place: &Path) -> Option<String> {
+fn why_unwritable(place: &Path) -> Option<String> {
     use rustix::fs::{Access, access};
     if !place.is_dir() {
         return Some("it is not a directory".to_owned());
@@ -62,7 +62,7 @@ fn unwritable(place: &Path) -> Option<String> {
 }
 
 #[cfg(not(unix))]
-fn unwritable(place: &Path) -> Option<String> {
+fn why_unwritable(place: &Path) -> Option<String> {
     match fs::metadata(place) {
         Ok(metadata) if !metadata.is_dir() => Some("it is not a directory".to_owned()),
         Ok(metadata) if metadata.permissions().readonly() => Some("it is read-only".to_owned()),
@@ -72,19 +72,19 @@ fn unwritable(place: &Path) -> Option<String> {
 }
 
 #[cfg(unix)]
-fn free(place: &Path) -> Option<u64> {
-    let about = rustix::fs::statvfs(place).ok()?;
-    Some(about.f_bavail.saturating_mul(about.f_frsize))
+fn free_bytes(place: &Path) -> Option<u64> {
+    let volume = rustix::fs::statvfs(place).ok()?;
+    Some(volume.f_bavail.saturating_mul(volume.f_frsize))
 }
 
 #[cfg(windows)]
-fn free(place: &Path) -> Option<u64> {
+fn free_bytes(place: &Path) -> Option<u64> {
     let mut bytes = 0;
     winsafe::GetDiskFreeSpaceEx(Some(place.to_str()?), Some(&mut bytes), None, None).ok()?;
     Some(bytes)
 }
 
-fn key(path: &Path) -> KeyFile {
+fn examine_key(path: &Path) -> KeyFile {
     // Anything else with that name, such as a link or a pipe, is not opened.
     if fs::symlink_metadata(path).is_ok_and(|metadata| !metadata.is_file()) {
         return KeyFile::Bad("it is not a file".to_owned());
@@ -162,13 +162,13 @@ mod tests {
         fs::write(dir.join("history.sqlite3"), "not a database, though long enough to be looked at as one").unwrap();
         for (text, good) in [("", false), ("zz", false), (&"a7".repeat(32), true)] {
             fs::write(dir.join("key"), text).unwrap();
-            assert_ne!(matches!(key(&dir.join("key")), KeyFile::Bad(_)), good, "{text:?}");
+            assert_ne!(matches!(examine_key(&dir.join("key")), KeyFile::Bad(_)), good, "{text:?}");
         }
         #[cfg(unix)]
         {
             fs::rename(dir.join("key"), dir.join("elsewhere")).unwrap();
             std::os::unix::fs::symlink("elsewhere", dir.join("key")).unwrap();
-            assert!(matches!(key(&dir.join("key")), KeyFile::Bad(why) if why == "it is not a file"));
+            assert!(matches!(examine_key(&dir.join("key")), KeyFile::Bad(why) if why == "it is not a file"));
         }
         let files = observe(&config(temp.path())).unwrap().unwrap();
         assert!(
@@ -195,7 +195,7 @@ mod tests {
         fs::write(&path, "0".repeat(64)).unwrap();
         for (mode, expect) in [(0o600, KeyFile::Good), (0o644, KeyFile::Open(0o644)), (0o640, KeyFile::Open(0o640))] {
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
-            assert_eq!(key(&path), expect);
+            assert_eq!(examine_key(&path), expect);
         }
     }
 

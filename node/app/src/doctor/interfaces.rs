@@ -17,7 +17,7 @@ const OUTSIDE_ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::new(203, 0, 113, 1));
 const MDNS_GROUP: IpAddr = IpAddr::V4(Ipv4Addr::new(224, 0, 0, 251));
 
 /// How the names of virtual interfaces begin on common systems.
-const NAMES: [(InterfaceKind, &[&str]); 4] = [
+const NAME_PREFIXES: [(InterfaceKind, &[&str]); 4] = [
     (
         InterfaceKind::Vpn,
         &[
@@ -84,7 +84,7 @@ fn kind_of(name: &str, links: &[Link]) -> InterfaceKind {
     } else if has_vpn_address {
         InterfaceKind::Vpn
     } else {
-        system::kind(name).unwrap_or(by_name(name))
+        system::kind(name).unwrap_or(kind_by_name(name))
     }
 }
 
@@ -123,13 +123,14 @@ pub(crate) fn is_shared(ip: IpAddr) -> bool {
 pub(crate) fn leaves_by(links: &[Link], to: IpAddr) -> Option<String> {
     let own = route(to).ok()?;
     // Two interfaces may have the same address. Then the one whose network contains `to` is right.
-    let mut with = links.iter().filter(|link| IpAddr::V4(link.address) == own);
-    let first = with.clone().next();
-    with.find(|link| link.holds(to)).or(first).map(|link| link.name.clone())
+    let mut with_address = links.iter().filter(|link| IpAddr::V4(link.address) == own);
+    let first = with_address.clone().next();
+    with_address.find(|link| link.holds(to)).or(first).map(|link| link.name.clone())
 }
 
 /// Returns the address of some other host on the link's network, or `None` if there can be none.
 fn neighbour(link: &Link) -> Option<IpAddr> {
+    // A longer prefix leaves fewer than two addresses besides those of the network and of broadcast.
     if link.prefix > 30 {
         return None;
     }
@@ -139,8 +140,8 @@ fn neighbour(link: &Link) -> Option<IpAddr> {
     Some(IpAddr::V4(other.into()))
 }
 
-fn by_name(name: &str) -> InterfaceKind {
-    for (kind, starts) in NAMES {
+fn kind_by_name(name: &str) -> InterfaceKind {
+    for (kind, starts) in NAME_PREFIXES {
         if starts.iter().any(|start| name.starts_with(start)) {
             return kind;
         }
@@ -176,7 +177,7 @@ mod system {
             return Some(InterfaceKind::Vpn);
         }
         // Virtual machines use TUN/TAP devices, too, but can be told by their names.
-        let is_tunnel = file(name, "tun_flags").exists() && super::by_name(name) == InterfaceKind::Lan;
+        let is_tunnel = file(name, "tun_flags").exists() && super::kind_by_name(name) == InterfaceKind::Lan;
         if is_tunnel { Some(InterfaceKind::Vpn) } else { None }
     }
 
@@ -249,7 +250,7 @@ mod tests {
             ("vmnet8", InterfaceKind::Machines),
             ("dummy0", InterfaceKind::Dummy),
         ] {
-            assert_eq!(by_name(name), expect, "{name}");
+            assert_eq!(kind_by_name(name), expect, "{name}");
         }
     }
 

@@ -60,7 +60,7 @@ pub(super) struct DiscoveredNode {
     pub(super) addresses: Vec<Multiaddr>,
 }
 
-/// Sends and listens. Listens for longer if nobody answers and `alone` says that no addresses were given either.
+/// Sends and listens. If nobody answers and the user gave no addresses (`alone`), listens for longer.
 /// `own` are this machine's addresses.
 pub(super) async fn observe(
     links: &[Link],
@@ -68,18 +68,18 @@ pub(super) async fn observe(
     alone: bool,
     progress: &mut (dyn FnMut(&str) + Send),
 ) -> Listened {
-    let each = one_each(links);
-    let mut listeners = Listeners::open(&each);
+    let distinct_links = one_each(links);
+    let mut listeners = Listeners::open(&distinct_links);
     let mut collector = Collector { own, links: links.to_vec(), ..Collector::default() };
 
     let mut calls = Vec::new();
-    for link in &each {
+    for link in &distinct_links {
         let nonce = rand::random::<u64>();
         collector.nonces.insert(nonce, link.name.clone());
         calls.push(async move { (link.name.clone(), send_probes(link, nonce).await) });
     }
     let calling = futures::future::join_all(calls);
-    let (mutes, (), browsed) = futures::join!(
+    let (send_errors, (), browsed) = futures::join!(
         calling,
         collector.listen(&mut listeners, Instant::now() + FIRST_LISTEN.max(PERIOD)),
         browse(FIRST_LISTEN)
@@ -89,18 +89,18 @@ pub(super) async fn observe(
             && collector.found.get(&peer).is_none_or(|found| found.interface.is_none())
             && !collector.own.contains(&ip)
         {
-            collector.answered(ip, None, vec![(peer, address.with(Protocol::P2p(peer)))]);
+            collector.record_answers(ip, None, vec![(peer, address.with(Protocol::P2p(peer)))]);
         }
     }
 
-    if alone && collector.found.is_empty() && !each.is_empty() {
+    if alone && collector.found.is_empty() && !distinct_links.is_empty() {
         progress("no answer yet; listening for other computers for half a minute");
         let until = Instant::now() + LONG_LISTEN;
         while collector.has_heard_nobody() && Instant::now() < until {
             collector.listen(&mut listeners, until.min(Instant::now() + Duration::from_secs(1))).await;
         }
     }
-    let multicast_checks = mutes.into_iter().map(|(interface, mute)| MulticastCheck {
+    let multicast_checks = send_errors.into_iter().map(|(interface, mute)| MulticastCheck {
         deaf: listeners.errors.get(&interface).cloned(),
         mute,
         echo: collector.echoes.contains(&interface),
@@ -158,14 +158,16 @@ impl Collector {
                 Some(MdnsPacket::Asks) if self.callers.len() < MAX_FOUND => {
                     self.callers.insert((packet.from, packet.interface));
                 }
-                Some(MdnsPacket::Answers(answers)) => self.answered(packet.from, Some(&packet.interface), answers),
+                Some(MdnsPacket::Answers(answers)) => {
+                    self.record_answers(packet.from, Some(&packet.interface), answers)
+                }
                 _ => {}
             }
         }
     }
 
     /// Remembers nodes, with only those addresses that a node would dial: a packet must not make the doctor dial others.
-    fn answered(&mut self, from: IpAddr, interface: Option<&str>, answers: Vec<(PeerId, Multiaddr)>) {
+    fn record_answers(&mut self, from: IpAddr, interface: Option<&str>, answers: Vec<(PeerId, Multiaddr)>) {
         let host = |address: &Multiaddr| Prober::destination(address).map(|(ip, _)| ip);
         let senders: BTreeSet<PeerId> =
             answers.iter().filter(|(_, address)| host(address) == Some(from)).map(|(peer, _)| *peer).collect();
@@ -202,7 +204,7 @@ fn parse(bytes: &[u8]) -> Option<MdnsPacket> {
     if message.queries.iter().any(|query| query.name().to_utf8() == SERVICE) {
         return Some(MdnsPacket::Asks);
     }
-    // A reflector may pass on a text without its pointer.
+    // A reflector may pass on a TXT record without its PTR record.
     if !message.answers.iter().any(|record| record.name.to_utf8().ends_with(SERVICE)) {
         return None;
     }
@@ -237,11 +239,11 @@ mod tests {
         let peer = PeerId::random();
         let address = |ip: &str| format!("/ip4/{ip}/tcp/4001/p2p/{peer}").parse::<Multiaddr>().unwrap();
         let answers = ["10.0.0.1", "10.0.0.2", "203.0.113.9"].map(|ip| (peer, address(ip))).to_vec();
-        collector.answered("10.0.0.1".parse().unwrap(), Some("eth0"), answers);
+        collector.record_answers("10.0.0.1".parse().unwrap(), Some("eth0"), answers);
         assert_eq!(collector.found[&peer].addresses, [address("10.0.0.1")]);
         for _ in 0..2 * MAX_FOUND {
             let peer = PeerId::random();
-            collector.answered("10.0.0.1".parse().unwrap(), Some("eth0"), vec![(peer, address("10.0.0.1"))]);
+            collector.record_answers("10.0.0.1".parse().unwrap(), Some("eth0"), vec![(peer, address("10.0.0.1"))]);
         }
         assert_eq!(collector.found.len(), MAX_FOUND);
     }

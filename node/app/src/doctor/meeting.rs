@@ -27,7 +27,7 @@ use super::{
 
 /// How many nodes are asked, and how many at the same time.
 const MAX_PEERS: usize = 8;
-const AT_ONCE: usize = 4;
+const PEERS_AT_ONCE: usize = 4;
 /// How many addresses of a node are dialled.
 const MAX_DIALS: usize = 6;
 /// How long to wait before sending, once the helper has been told to listen.
@@ -36,7 +36,7 @@ const HEAD_START: Duration = Duration::from_millis(200);
 const DIAL_BACK_TIMEOUT: Duration = Duration::from_millis(3500);
 
 /// How long a transfer is tested.
-const TRANSFER: Duration = Duration::from_secs(5);
+const TRANSFER_DURATION: Duration = Duration::from_secs(5);
 
 /// The ports on which this machine's node listens, or would. 0 means any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,7 +71,7 @@ pub(super) async fn observe(
 ) -> Vec<ObservedPeer> {
     let candidates = candidates(found, given);
     let meetings = candidates.into_iter().take(MAX_PEERS).map(|peer| meet(links, peer, ports));
-    let peers: Vec<ObservedPeer> = futures::stream::iter(meetings).buffered(AT_ONCE).collect().await;
+    let peers: Vec<ObservedPeer> = futures::stream::iter(meetings).buffered(PEERS_AT_ONCE).collect().await;
 
     // A node may have been found by one address and given by another.
     let mut known = BTreeSet::new();
@@ -90,6 +90,7 @@ pub(super) async fn observe(
 
 /// Returns the nodes to connect to, with their addresses.
 fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) -> Vec<ObservedPeer> {
+    // `found` is `None` for a node that was not discovered, and otherwise its `DiscoveredNode::interface`.
     let candidate = |ip, found: Option<Option<String>>, addresses: Vec<Multiaddr>| ObservedPeer {
         ip,
         by_fallback: found == Some(None),
@@ -107,15 +108,16 @@ fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) 
     let mut candidates = Vec::new();
     for address in given {
         let Some((ip, peer)) = Prober::destination(address) else { continue };
-        let is_there = |other: &Multiaddr| without_peer(other) == without_peer(address);
+        let is_same_address = |other: &Multiaddr| without_peer(other) == without_peer(address);
         let is_given = |(id, found): &(&PeerId, &DiscoveredNode)| match peer {
             Some(peer) => **id == peer,
-            None => found.addresses.iter().any(is_there),
+            None => found.addresses.iter().any(is_same_address),
         };
         let known = found.iter().find(is_given).map(|(id, _)| *id);
         let known = known.and_then(|id| found.remove(&id));
         let mut addresses = vec![address.clone()];
-        addresses.extend(known.iter().flat_map(|found| &found.addresses).filter(|other| !is_there(other)).cloned());
+        addresses
+            .extend(known.iter().flat_map(|found| &found.addresses).filter(|other| !is_same_address(other)).cloned());
         candidates.push(candidate(ip, known.map(|found| found.interface), addresses));
     }
     candidates.extend(found.into_values().map(|found| candidate(found.ip, Some(found.interface), found.addresses)));
@@ -149,9 +151,9 @@ async fn meet(links: &[Link], mut peer: ObservedPeer, ports: Ports) -> ObservedP
             if met.is_err() {
                 return None;
             }
-            prober?.transfer(TRANSFER).await
+            prober?.transfer(TRANSFER_DURATION).await
         };
-        let ((), transfer) = futures::join!(ask(&mut peer, &mut helper, links, link, ports), transfer);
+        let ((), transfer) = futures::join!(test_with_helper(&mut peer, &mut helper, links, link, ports), transfer);
         peer.transfer = transfer;
     } else if peer.met().is_some() {
         peer.who = Some(Err(NoHelp::Unknown));
@@ -202,7 +204,13 @@ async fn is_open(address: &Multiaddr) -> Option<bool> {
     Some(timeout(DIAL_BACK_TIMEOUT, TcpStream::connect((ip, port))).await.is_ok_and(|connected| connected.is_ok()))
 }
 
-async fn ask(peer: &mut ObservedPeer, helper: &mut Prober, links: &[Link], link: Option<&Link>, ports: Ports) {
+async fn test_with_helper(
+    peer: &mut ObservedPeer,
+    helper: &mut Prober,
+    links: &[Link],
+    link: Option<&Link>,
+    ports: Ports,
+) {
     let who = who(helper).await;
     peer.clock_ahead_ms = who.as_ref().ok().map(|(_, ahead)| *ahead);
     let helps = who.is_ok();
@@ -244,16 +252,16 @@ async fn who(helper: &mut Prober) -> Result<(Who, i64), NoHelp> {
     let began = Instant::now();
     let Answer::Who(who) = answer(helper, Request::Who).await? else { return Err(mismatched_answer()) };
     // Assume that it read its clock half-way through the exchange.
-    let then = i64::try_from(began.elapsed().as_millis() / 2).unwrap_or(0);
+    let return_trip_ms = i64::try_from(began.elapsed().as_millis() / 2).unwrap_or(0);
     let here = i64::try_from(Prober::now_ms()).unwrap_or(i64::MAX);
     let there = i64::try_from(who.clock_ms).unwrap_or(i64::MAX);
-    let ahead = there.saturating_add(then).saturating_sub(here);
+    let ahead = there.saturating_add(return_trip_ms).saturating_sub(here);
     Ok((who, ahead))
 }
 
 async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<MulticastTest, NoHelp> {
-    let ours = rand::random::<u64>();
-    let theirs = rand::random::<u64>();
+    let own_nonce = rand::random::<u64>();
+    let helper_nonce = rand::random::<u64>();
     let mut listeners = Listeners::open(&one_each(links));
     let mut echo_here = false;
     let mut heard_here = Vec::new();
@@ -261,18 +269,18 @@ async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Mu
         let until = tokio::time::Instant::now() + HEAD_START + PERIOD;
         while let Some(heard) = listeners.next(until).await {
             let nonce = nonce_of(&heard.bytes);
-            echo_here |= nonce == Some(ours) && heard.interface == link.name;
-            if nonce == Some(theirs) && !heard_here.contains(&heard.interface) {
+            echo_here |= nonce == Some(own_nonce) && heard.interface == link.name;
+            if nonce == Some(helper_nonce) && !heard_here.contains(&heard.interface) {
                 heard_here.push(heard.interface);
             }
         }
     };
-    let bytes = packet(ours);
+    let bytes = packet(own_nonce);
     let calling = async {
         tokio::time::sleep(HEAD_START).await;
         call(link, &bytes).await
     };
-    let asking = answer(helper, Request::Multicast(ours, theirs));
+    let asking = answer(helper, Request::Multicast(own_nonce, helper_nonce));
     let (answer, called, ()) = futures::join!(asking, calling, listening);
     let Answer::Multicast(there) = answer? else { return Err(mismatched_answer()) };
     Ok(MulticastTest {

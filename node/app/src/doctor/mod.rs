@@ -74,11 +74,11 @@ struct Machine {
 /// one line. Takes about ten seconds, and half a minute longer if there is nobody to ask.
 pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
     progress("checking this computer's network and files");
-    let about = config.clone();
-    let machine = match spawn_blocking(move || observe(&about)).await {
+    let config_copy = config.clone();
+    let machine = match spawn_blocking(move || observe(&config_copy)).await {
         Ok(Ok(machine)) => machine,
-        Ok(Err(error)) => return vec![unknown(&error.to_string())],
-        Err(error) => return vec![unknown(&error.to_string())],
+        Ok(Err(error)) => return vec![unreadable_interfaces(&error.to_string())],
+        Err(error) => return vec![unreadable_interfaces(&error.to_string())],
     };
     let links = machine.links;
 
@@ -98,8 +98,9 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     if !found.is_empty() || !given.is_empty() {
         progress("testing connections with other computers");
     }
-    let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
-    let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running)).await;
+    let running_addresses: Vec<Multiaddr> =
+        machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
+    let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running_addresses)).await;
     let (connected, held) = running_node(&config).await.unwrap_or_default();
     let mut findings = Vec::new();
     let mut relays = Relays::default();
@@ -189,7 +190,7 @@ fn observe(config: &Config) -> std::io::Result<Machine> {
     })
 }
 
-fn unknown(why: &str) -> Finding {
+fn unreadable_interfaces(why: &str) -> Finding {
     Finding::warning("unknown", "this machine's network interfaces cannot be read")
         .cause(why)
         .fix("check that this user may read the network settings")

@@ -116,6 +116,7 @@ pub(crate) struct ObservedPeer {
     /// Whether it has answered the system's request for its hardware address (ARP), which firewalls let pass. Unknown on
     /// some systems.
     pub(crate) answers_arp: Option<bool>,
+    /// What it says about itself, or why it does not help. `None` if it was not reached.
     pub(crate) who: Option<Result<Who, NoHelp>>,
     /// How far its clock is ahead, in milliseconds.
     pub(crate) clock_ahead_ms: Option<i64>,

@@ -25,23 +25,23 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
             Severity::Apart => "ERROR  ",
         };
         if let Some(sentence) = wording.pick(headline::instead_of(finding), None) {
-            paragraph(&mut text, &format!("{mark}  "), sentence);
+            push_paragraph(&mut text, &format!("{mark}  "), sentence);
             continue;
         }
         let title = title(finding);
         let headline = wording.pick(headline::of(finding), None);
-        paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
+        push_paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
         if headline.is_some() {
-            paragraph(&mut text, "         saw: ", &title);
+            push_paragraph(&mut text, "         saw: ", &title);
         }
         if !finding.cause.is_empty() {
-            paragraph(&mut text, "         why: ", &finding.cause);
+            push_paragraph(&mut text, "         why: ", &finding.cause);
         }
         if !finding.fix.is_empty() {
-            paragraph(&mut text, "         do:  ", &finding.fix);
+            push_paragraph(&mut text, "         do:  ", &finding.fix);
         }
     }
-    let sum = match worst(findings) {
+    let summary = match worst(findings) {
         Severity::Ok => "No problems found.",
         Severity::Warning => "No errors found, but see the warnings.",
         Severity::Apart => wording.pick(
@@ -50,7 +50,7 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
         ),
     };
     text.push('\n');
-    text.push_str(sum);
+    text.push_str(summary);
     text.push('\n');
     text
 }
@@ -63,23 +63,23 @@ fn title(finding: &Finding) -> String {
 }
 
 /// Appends a text behind a label, broken into lines of equal indent.
-fn paragraph(to: &mut String, label: &str, text: &str) {
+fn push_paragraph(to: &mut String, label: &str, text: &str) {
     let text = escape::visible(text);
     let indent = " ".repeat(label.len());
     let mut line = label.to_owned();
-    let mut empty = true;
+    let mut has_no_word = true;
     for word in text.split(' ') {
-        if !empty && line.len() + 1 + word.len() > WIDTH {
+        if !has_no_word && line.len() + 1 + word.len() > WIDTH {
             to.push_str(line.trim_end());
             to.push('\n');
             line.clone_from(&indent);
-            empty = true;
+            has_no_word = true;
         }
-        if !empty {
+        if !has_no_word {
             line.push(' ');
         }
         line.push_str(word);
-        empty = false;
+        has_no_word = false;
     }
     to.push_str(line.trim_end());
     to.push('\n');

@@ -10,7 +10,7 @@ use distchat_node::{Event, Update};
 use futures::FutureExt;
 use tokio::time::Instant;
 
-use super::{Session, StopReason, maybe};
+use super::{Session, StopReason, await_if_some};
 
 /// How long the node may take to stop while nothing else happens.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,10 +23,10 @@ impl Session {
     /// Stops the node, and shows the remaining output.
     pub(super) async fn finish(mut self, stop: StopReason) -> Result<(), Failure> {
         let hurried = matches!(stop, StopReason::Asked);
-        let mut readable = !matches!(stop, StopReason::Closed(_));
+        let mut has_reader = !matches!(stop, StopReason::Closed(_));
         let mut result = match stop {
             // The user has been told why.
-            StopReason::Done => match self.dropped {
+            StopReason::Done => match self.unsent_exit_code {
                 Some(code) => Err(Failure { message: String::new(), code }),
                 None => Ok(()),
             },
@@ -39,7 +39,7 @@ impl Session {
         self.receipts = None;
         // The node cannot say any more which conversations are accepted once it has stopped.
         if self.holds_requests
-            && readable
+            && has_reader
             && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS_TIMEOUT, self.node.contacts()).await
         {
             self.release(&contacts);
@@ -47,29 +47,29 @@ impl Session {
 
         let node = self.node.clone();
         let mut shutdown = Some(async move { node.shutdown().await }.boxed());
-        let mut events = true;
-        while shutdown.is_some() || events || (readable && self.printer.stdout.is_pending()) {
+        let mut has_more_events = true;
+        while shutdown.is_some() || has_more_events || (has_reader && self.printer.stdout.is_pending()) {
             let until = Instant::now() + if shutdown.is_some() { SHUTDOWN_TIMEOUT } else { READER_TIMEOUT };
-            let pending = readable && self.printer.stdout.is_pending();
+            let pending = has_reader && self.printer.stdout.is_pending();
             tokio::select! {
-                () = maybe(&mut shutdown) => {}
+                () = await_if_some(&mut shutdown) => {}
                 sent = self.printer.stdout.send(), if pending => if let Err(closed) = sent {
-                    readable = false;
+                    has_reader = false;
                     result = result.and(closed.into_result());
                 },
-                event = self.events.next(), if events && !pending => match event {
+                event = self.events.next(), if has_more_events && !pending => match event {
                     // A person who leaves does not need to be told that the rooms are left.
                     Some(Notification::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
-                    Some(Notification::Update(update)) if readable => self.admit(update),
+                    Some(Notification::Update(update)) if has_reader => self.admit(update),
                     Some(_) => {}
-                    None => events = false,
+                    None => has_more_events = false,
                 },
                 () = self.signals.recv() => {
-                    readable = false;
+                    has_reader = false;
                     break;
                 }
                 () = tokio::time::sleep_until(until), if hurried || !pending => {
-                    readable &= !pending;
+                    has_reader &= !pending;
                     break;
                 }
             }
@@ -79,7 +79,7 @@ impl Session {
             result =
                 result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));
         }
-        if readable {
+        if has_reader {
             tokio::select! {
                 finished = self.printer.stdout.finish() => result = result.and(finished.or_else(OutputClosed::into_result)),
                 () = self.signals.recv() => {}

@@ -37,7 +37,7 @@ use tokio_util::task::AbortOnDropHandle;
 use self::requests::LineRequests;
 
 /// How many events are formatted before anything else gets its turn.
-const BATCH: usize = 256;
+const EVENT_BATCH: usize = 256;
 /// How often the rooms are asked for receipts. Each time, they request them from their peers for longer than this.
 const RECEIPTS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -53,7 +53,7 @@ pub(crate) struct Session {
     /// Whether a person types the input. A person's doubtful line is refused, while a script only gets a warning.
     is_typed: bool,
     /// Whether the running command is meant to enter a private room.
-    entering: bool,
+    is_entering: bool,
     /// Whether entering has failed. The lines that follow were meant for that room, and must not go to the current one.
     has_failed_to_enter: bool,
     /// The rooms that others have moved on from, with what is said about a line for them.
@@ -70,7 +70,7 @@ pub(crate) struct Session {
     lines: u64,
     outbox: Outbox,
     /// The exit code of the first message that could not be sent.
-    dropped: Option<u8>,
+    unsent_exit_code: Option<u8>,
     /// The input has ended, or the user wants to leave.
     ended: bool,
     /// Completes when it is time to leave.
@@ -100,7 +100,7 @@ enum StopReason {
 }
 
 /// Waits for the future, or for ever if there is none. Removes it when it is done.
-async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
+async fn await_if_some<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
     let Some(running) = future else { return std::future::pending().await };
     let result = running.await;
     *future = None;
@@ -172,7 +172,7 @@ impl Session {
         let is_person = is_typed && printer.is_text();
         Self {
             is_typed,
-            entering: false,
+            is_entering: false,
             has_failed_to_enter: false,
             moved: BTreeMap::new(),
             holds_requests: !options.requests && !is_person,
@@ -189,7 +189,7 @@ impl Session {
             options,
             stay,
             lines: 0,
-            dropped: None,
+            unsent_exit_code: None,
             hint: None,
             solitude: None,
             ended: false,
@@ -267,13 +267,13 @@ impl Session {
         {
             if self.has_failed_to_enter && command.acts_here() {
                 let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
-                return self.not_sent(self.lines, "room-not-open".into(), &reason);
+                return self.report_unsent(self.lines, "room-not-open".into(), &reason);
             }
             if command.is_for_readers()
                 && let Some(warning) = self.moved.get(room).cloned()
             {
                 if self.is_typed {
-                    return self.not_sent(self.lines, "held-back".into(), &warning);
+                    return self.report_unsent(self.lines, "held-back".into(), &warning);
                 }
                 self.moved.remove(room);
                 self.printer.say(&Report::Notice(warning));
@@ -290,12 +290,12 @@ impl Session {
                 self.printer.say(&complaint.into());
             }
             (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
-                _ if text.len() > MAX_BODY => self.too_long(text.len()),
+                _ if text.len() > MAX_BODY => self.report_too_long(text.len()),
                 Some(room) if self.node.room(&room).is_some() => self.outbox.post(self.lines, room, Post::text(text)),
                 _ => self.drop_message(Problem::no_room()),
             },
             (Ok(Some(command)), room) => {
-                self.entering = is_attempt;
+                self.is_entering = is_attempt;
                 self.outbox.command(room, command);
             }
         }
@@ -303,21 +303,21 @@ impl Session {
 
     /// Refuses a line that would need a confirmation. The next line cannot be the answer: it may have been typed already.
     fn hold_back(&mut self, question: &Question) {
-        self.not_sent(self.lines, "held-back".into(), &question.text.replace('\n', " "));
+        self.report_unsent(self.lines, "held-back".into(), &question.text.replace('\n', " "));
     }
 
     /// Reports a message that was not sent, now and in the exit code.
     fn drop_message(&mut self, problem: Problem) {
-        self.dropped.get_or_insert(Failure::from(problem.clone()).code);
+        self.unsent_exit_code.get_or_insert(Failure::from(problem.clone()).code);
         self.printer.say(&problem.into());
     }
 
-    fn too_long(&mut self, length: usize) {
+    fn report_too_long(&mut self, length: usize) {
         let reason = format!("it has {length} bytes, and the limit is {MAX_BODY}: send it in parts");
-        self.not_sent(self.lines, "too-long".into(), &reason);
+        self.report_unsent(self.lines, "too-long".into(), &reason);
     }
 
-    fn not_sent(&mut self, number: u64, code: Cow<'static, str>, reason: &str) {
+    fn report_unsent(&mut self, number: u64, code: Cow<'static, str>, reason: &str) {
         self.drop_message(Problem { code, message: format!("line {number} was not sent: {reason}") });
     }
 
@@ -337,7 +337,7 @@ impl Session {
         let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
         let pending = self.printer.stdout.is_pending();
         let takes_input = self.takes_input();
-        // A hint is about peers. The list of another process's node can change without an event.
+        // A hint is about peers. If another process runs the node, its peers can change without an event.
         let may_hint = self.hint.is_some() && (self.node.attached_to().is_some() || !self.node.peers().is_empty());
         tokio::select! {
             () = self.signals.recv() => return Some(StopReason::Asked),
@@ -346,19 +346,19 @@ impl Session {
                 Some(first) => self.handle_events(first),
                 None => return Some(StopReason::Failed("distchat has stopped unexpectedly".to_owned())),
             },
-            contacts = maybe(&mut self.requests.contacts) => self.release(&contacts),
+            contacts = await_if_some(&mut self.requests.contacts) => self.release(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
             input = self.stdin.next(), if takes_input => self.handle_inputs(input),
-            report = maybe(&mut self.missing) => self.say_if_any(report),
-            report = maybe(&mut self.hint), if may_hint => self.say_if_any(report),
-            text = maybe(&mut self.solitude) => self.say_if_any(text.map(|text| Report::Notice(text.into()))),
-            never = maybe(&mut self.receipts) => match never {},
+            report = await_if_some(&mut self.missing) => self.say_if_any(report),
+            report = await_if_some(&mut self.hint), if may_hint => self.say_if_any(report),
+            text = await_if_some(&mut self.solitude) => self.say_if_any(text.map(|text| Report::Notice(text.into()))),
+            never = await_if_some(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !pending => {
                 self.requests.ask(&self.node);
                 self.printer.tick(clock::now_millis());
                 self.count_missing();
             }
-            () = maybe(&mut self.leaving) => return Some(StopReason::Done),
+            () = await_if_some(&mut self.leaving) => return Some(StopReason::Done),
         }
         None
     }
@@ -371,7 +371,7 @@ impl Session {
 
     fn handle_events(&mut self, first: Notification) {
         self.say_event(first);
-        for _ in 1..BATCH {
+        for _ in 1..EVENT_BATCH {
             // If the events end here, the next step notices.
             let Some(Some(event)) = self.events.next().now_or_never() else { break };
             self.say_event(event);
@@ -451,7 +451,7 @@ impl Session {
                 }
                 Finished::Post { result: Ok(_), .. } => {}
                 Finished::Post { number, result: Err(error), .. } => {
-                    self.not_sent(number, error.code, &error.message);
+                    self.report_unsent(number, error.code, &error.message);
                 }
             }
             let Some(Some(next)) = self.outbox.next().now_or_never() else { return None };
@@ -483,7 +483,7 @@ impl Session {
         if let Some(Some(event)) = self.events.next().now_or_never() {
             self.handle_events(event);
         }
-        let was_entering = std::mem::take(&mut self.entering);
+        let was_entering = std::mem::take(&mut self.is_entering);
         for report in &outcome.reports {
             match report {
                 Report::Question(question) => self.hold_back(question),
@@ -495,7 +495,7 @@ impl Session {
             self.has_failed_to_enter = false;
         }
         if let Some(problem) = outcome.unsent {
-            self.dropped.get_or_insert(Failure::from(problem).code);
+            self.unsent_exit_code.get_or_insert(Failure::from(problem).code);
         }
 
         let has_switched = self.current != outcome.current;
@@ -541,11 +541,11 @@ impl Session {
             }
             Some(StdinEvent::TooLong(length)) => {
                 self.lines += 1;
-                self.too_long(length);
+                self.report_too_long(length);
             }
             Some(StdinEvent::Endless(limit)) => {
                 let reason = format!("it has more than {limit} bytes, so the rest of the input is not read");
-                self.not_sent(self.lines + 1, "too-long".into(), &reason);
+                self.report_unsent(self.lines + 1, "too-long".into(), &reason);
                 self.ended = true;
             }
             Some(StdinEvent::Replaced) => {

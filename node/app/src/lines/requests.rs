@@ -19,7 +19,7 @@ pub(super) struct LineRequests {
     /// The conversations that are accepted, or that the user has entered.
     wanted: BTreeSet<RoomName>,
     /// The authors of the requests that the chat was started with. Their updates may still be on their way.
-    given: BTreeSet<AuthorId>,
+    initial_requesters: BTreeSet<AuthorId>,
     held: Vec<(RoomName, Update)>,
     /// The conversations that have lost updates, and how many.
     lost: BTreeMap<RoomName, u64>,
@@ -33,8 +33,8 @@ impl LineRequests {
         let contacts = if wanted.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
         let requests =
             contacts.iter().filter(|contact| contact.standing == Standing::Request && wanted.contains(&contact.room));
-        let given = requests.map(|contact| contact.author).collect();
-        Self { wanted, given, ..Self::default() }
+        let initial_requesters = requests.map(|contact| contact.author).collect();
+        Self { wanted, initial_requesters, ..Self::default() }
     }
 
     pub(super) fn want(&mut self, room: &RoomName) {
@@ -55,7 +55,7 @@ impl LineRequests {
     /// Returns an update unless it is held.
     pub(super) fn admit(&mut self, node: &Client, update: Update) -> Option<Update> {
         if let Update::Request(contact) = &update {
-            let was_given = self.given.remove(&contact.author);
+            let was_given = self.initial_requesters.remove(&contact.author);
             if !was_given {
                 // The alias may have been that of a conversation that was forgotten.
                 self.wanted.remove(&contact.room);
@@ -80,11 +80,11 @@ impl LineRequests {
 
     /// Returns the updates of the conversations that are accepted now.
     pub(super) fn release(&mut self, contacts: &[Contact]) -> Vec<Update> {
-        let with = |standing| {
+        let rooms_with = |standing| {
             contacts.iter().filter(move |contact| contact.standing == standing).map(|contact| contact.room.clone())
         };
-        self.wanted.extend(with(Standing::Accepted));
-        let blocked: BTreeSet<RoomName> = with(Standing::Blocked).collect();
+        self.wanted.extend(rooms_with(Standing::Accepted));
+        let blocked: BTreeSet<RoomName> = rooms_with(Standing::Blocked).collect();
         let released = self.held.extract_if(.., |(room, _)| self.wanted.contains(room));
         let mut released: Vec<Update> = released.map(|(_, update)| update).collect();
         let lost = self.lost.extract_if(.., |room, _| self.wanted.contains(room));

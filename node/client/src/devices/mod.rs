@@ -7,6 +7,9 @@ use distchat_node::{DeviceError, DeviceId, DeviceKind, LinkCode, LinkState};
 use self::report::DeviceReport;
 use super::rpc::{Client, Problem};
 
+/// How many digits of a device's id the user must give.
+const MIN_ID_DIGITS: usize = 4;
+
 /// What `retire` does. It is said before the user decides.
 pub const RETIRING: &str = "\
 Your key proves that messages are yours. Replace it if somebody else may have it: a device is lost, or a profile was \
@@ -23,10 +26,11 @@ pub enum DeviceAction {
     List,
     /// Accept the clone whose id begins with these digits.
     Accept(String),
-    /// Take such a device off the list.
+    /// Take the device whose id begins with these digits off the list.
     Forget(String),
     /// Show a code, or else the device that waits for an answer.
     Link,
+    /// Allow or refuse the device that asks to be linked.
     Answer(bool),
 }
 
@@ -81,7 +85,8 @@ pub async fn run(node: &Client, action: DeviceAction) -> Result<DeviceReport, Pr
 
 /// Returns the id and the name of the device whose id begins with these digits.
 async fn find(node: &Client, digits: &str, kinds: &[DeviceKind]) -> Result<Option<(DeviceId, String)>, Problem> {
-    let is_meant = |id: &DeviceId| digits.len() >= 4 && id.to_string().starts_with(&digits.to_ascii_lowercase());
+    let is_meant =
+        |id: &DeviceId| digits.len() >= MIN_ID_DIGITS && id.to_string().starts_with(&digits.to_ascii_lowercase());
     let mut devices = node.devices().await?.into_iter().filter(|device| kinds.contains(&device.kind));
     Ok(devices.find_map(|device| Some((device.id.filter(is_meant)?, device.name))))
 }

@@ -120,7 +120,7 @@ pub fn asking(name: &str, host: &str) -> String {
     )
 }
 
-/// Describes a device. The text is raw.
+/// Describes a device. The text is not escaped.
 pub fn row(device: &Device, clock: &Clock) -> String {
     let seen = match device.seen_ms {
         _ if device.kind == DeviceKind::This => "this device".to_owned(),

@@ -87,14 +87,14 @@ async fn linger(waiting: WaitPolicy, room: &Room, last: Option<Key>) {
 async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem> {
     let node = room.client();
     let name = room.name();
-    let node_runs_on = node.attached_to().is_some();
+    let node_keeps_running = node.attached_to().is_some();
     let mut relays = mailbox::of(node, name).await;
     if relays.is_empty() {
         return Ok(false);
     }
     if name.is_conversation() {
-        // A node that runs on seals a direct message when its time has come.
-        if node_runs_on || room.delivered().await? {
+        // A node that keeps running seals the direct message for the relay later, by itself.
+        if node_keeps_running || room.delivered().await? {
             return Ok(false);
         }
         node.hand_over().await?;
@@ -108,7 +108,7 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
     if let Some(lacking) = relays.iter().find(|relay| !relay.is_deposited) {
         let state = RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()) };
         run.tell(Report::Private(PrivateReport::Relay(state))).await;
-        let when = if node_runs_on { "distchat keeps trying" } else { "it is sent when you next start distchat" };
+        let when = if node_keeps_running { "distchat keeps trying" } else { "it is sent when you next start distchat" };
         run.notice(format!("the relay does not have it yet; {when}")).await;
         return Ok(false);
     }

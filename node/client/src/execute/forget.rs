@@ -68,7 +68,7 @@ fn before_deleting(room: &RoomName, prompt: String, deletion: Agreed) -> Questio
     question.answer("delete", Command::Agreed(deletion))
 }
 
-/// Returns what forgetting a room leaves, and what else it affects. A node of an older release knows of less.
+/// Returns what forgetting a room leaves, and what else it affects. An older node may report only some of that.
 async fn consequences(node: &Client, room: &RoomName) -> Vec<String> {
     let mut all = Vec::new();
     if let Some(earlier) = roll::earlier_messages(node, room).await {

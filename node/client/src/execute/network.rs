@@ -16,7 +16,7 @@ use crate::rpc::{Client, Problem};
 use crate::{catch_up, homes};
 
 /// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.
-const NAMED: usize = 16;
+const ROOMS_SEARCHED_FOR_NAME: usize = 16;
 
 pub(super) async fn peers(run: &mut Run, rooms: Option<Vec<RoomName>>) -> Result<(), Problem> {
     let node = run.node();
@@ -68,7 +68,7 @@ async fn names_of(node: &Client, peers: &[PeerInfo]) -> BTreeMap<AuthorId, Strin
     let mut asked = BTreeSet::new();
     for peer in peers {
         let Some(author) = peer.author else { continue };
-        for name in peer.rooms.iter().take(NAMED) {
+        for name in peer.rooms.iter().take(ROOMS_SEARCHED_FOR_NAME) {
             if nicks.contains_key(&author) {
                 break;
             }

@@ -14,6 +14,10 @@ use crate::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
 use crate::{catch_up, clock, profile, text};
 
+/// How many characters are quoted of a message that was edited or deleted.
+const OLD_TEXT_EXCERPT: usize = 200;
+/// How many characters are quoted to identify any other message.
+const SHORT_EXCERPT: usize = 40;
 /// How long a computer whose clock was never set waits for a peer, who tells it the time.
 const CLOCK_WAIT: Duration = Duration::from_secs(3);
 
@@ -82,17 +86,17 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
     {
         run.notices(warnings::of_text(room.name(), text)).await;
     }
-    let mut done = None;
+    let mut confirmation_text = None;
     if target::open_target(&mut post).is_some() {
         let line = target::find(room, &post, id, run.policy().is_person()).await?;
         if let Some(target) = post.target_mut() {
             *target = line.key;
         }
-        done = confirmation(&post, &line);
+        confirmation_text = confirmation(&post, &line);
     }
     people::name_before_writing(run).await?;
     run.outcome.posted = store(run, room, post).await?;
-    run.notices(done).await;
+    run.notices(confirmation_text).await;
     Ok(())
 }
 
@@ -142,10 +146,13 @@ fn confirmation(post: &Post, target: &Line) -> Option<String> {
     let done = DefaultTarget::of(post).done?;
     let id = target.key.id.short();
     if post.is_revision() {
-        return Some(format!("message {id} is {done}; it was \"{}\"; {COPIES_STAY}", excerpt(target, 200)));
+        return Some(format!(
+            "message {id} is {done}; it was \"{}\"; {COPIES_STAY}",
+            excerpt(target, OLD_TEXT_EXCERPT)
+        ));
     }
     let who = text::with_bot(target, format!("<{}>", target.nick));
-    Some(format!("message {id} is {done}: {who} {}", excerpt(target, 40)))
+    Some(format!("message {id} is {done}: {who} {}", excerpt(target, SHORT_EXCERPT)))
 }
 
 /// Returns the start of a line's text, in one row and without an invitation's secret.

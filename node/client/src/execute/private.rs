@@ -22,7 +22,7 @@ use crate::session::Keeper;
 use crate::{catch_up, team};
 
 /// For how long nothing may arrive while a newcomer fetches the rooms of a team.
-const STALLED: Duration = Duration::from_secs(6);
+const STALLED_AFTER: Duration = Duration::from_secs(6);
 
 pub(super) fn dispatch(run: &mut Run, action: PrivateAction) -> BoxFuture<'_, Result<(), Problem>> {
     match action {
@@ -234,7 +234,7 @@ fn joined_team(report: &PrivateReport) -> Option<String> {
 async fn fetch_team(run: &mut Run, team: &str) -> Result<(), Problem> {
     let node = run.node();
     let node_ends = run.policy().waiting.for_own_node(&node).is_some();
-    if node_ends && !team::sync::rooms(&node, team, STALLED).await? {
+    if node_ends && !team::sync::rooms(&node, team, STALLED_AFTER).await? {
         run.notice(format!("not all of the history of {team} is here yet: the rest comes while distchat runs")).await;
     }
     Ok(())

@@ -14,7 +14,7 @@ use crate::units::Moment;
 use crate::{catch_up, files, search};
 
 /// How many messages are read at once.
-const PAGE: usize = 256;
+const PAGE_SIZE: usize = 256;
 /// How often to check whether the search index is complete.
 const INDEX_POLL: Duration = Duration::from_millis(100);
 /// How long to wait for an index that makes no progress: the disk may be full.
@@ -78,7 +78,7 @@ async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) ->
     if let Some(since) = history.since {
         return print_between(run, &room, since.place(), until).await;
     }
-    // One more shows whether the default leaves anything out.
+    // Reading one extra line shows whether the default limit leaves anything out.
     let count = history.newest.unwrap_or(HISTORY + 1);
     let page = until.map_or(Page::Newest(count), |until| Page::Before(until, count));
     let mut lines = room.lines(page).await?;
@@ -93,11 +93,11 @@ async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) ->
 
 async fn print_between(run: &mut Run, room: &Room, mut after: Key, until: Option<Key>) -> Result<(), Problem> {
     loop {
-        let mut page = room.lines(Page::After(after, PAGE)).await?;
+        let mut page = room.lines(Page::After(after, PAGE_SIZE)).await?;
         if let Some(until) = until {
             page.retain(|line| line.key < until);
         }
-        let last_of_full_page = page.get(PAGE - 1).map(|line| line.key);
+        let last_of_full_page = page.get(PAGE_SIZE - 1).map(|line| line.key);
         print(run, room, page).await;
         match last_of_full_page {
             Some(last) => after = last,

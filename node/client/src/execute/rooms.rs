@@ -164,7 +164,7 @@ pub(super) async fn restart(run: &mut Run, named: Option<RoomName>) -> Result<()
 }
 
 pub(super) async fn is_stored(node: &Client, name: &RoomName) -> Result<bool, Problem> {
-    // Listing all rooms opens the periods of each.
+    // Try a cheaper check first: listing all rooms opens the periods of each.
     if name.is_private() {
         let counts = node.line_counts(Some(name.clone())).await;
         if counts.is_ok_and(|counts| !counts.is_empty()) {
@@ -175,7 +175,7 @@ pub(super) async fn is_stored(node: &Client, name: &RoomName) -> Result<bool, Pr
     Ok(stored.iter().any(|room| room.name == *name))
 }
 
-/// Returns the name of the current room, and fails unless the profile has it. A chat's current room is open, so it has.
+/// Returns the name of the current room, and fails unless the profile has it. A chat's current room is always stored.
 pub(super) async fn stored(run: &mut Run) -> Result<RoomName, Problem> {
     let name = run.current()?;
     if !run.policy().is_shell() || is_stored(&run.node(), &name).await? {

@@ -15,7 +15,7 @@ use crate::{counts, profile};
 pub(super) struct Run {
     pub(super) context: ExecutionContext,
     pub(super) outcome: Outcome,
-    /// Takes the reports in place of the outcome.
+    /// If set, reports are sent here instead of being collected in the outcome.
     stream: Option<mpsc::Sender<Report>>,
 }
 

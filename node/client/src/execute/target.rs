@@ -31,7 +31,7 @@ pub struct DefaultTarget {
 }
 
 impl DefaultTarget {
-    /// For a person, to whom their bots are somebody else.
+    /// Returns the default for a person. The lines of their own bots count as somebody else's.
     pub fn of(post: &Post) -> Self {
         let answer = Self {
             among: Page::Newest(LOOK_BACK),

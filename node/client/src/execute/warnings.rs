@@ -73,7 +73,7 @@ async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
     if let Some(direct) = RoomName::direct(name).ok().filter(|direct| is_known || direct.is_notes()) {
         return Some(format!("a direct message goes to {direct}"));
     }
-    // `ana` for Ana Lopez.
+    // The name may be one word of a team member's name, such as `ana` for Ana Lopez.
     let mut conversations = BTreeSet::new();
     for member in teams.iter().flat_map(|team| &team.members).filter(|member| !member.own) {
         let nick = member.person.nick.as_deref().unwrap_or_default().to_lowercase();

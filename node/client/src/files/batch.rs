@@ -17,7 +17,7 @@ use crate::report::Report;
 use crate::rpc::{Problem, Room};
 
 /// The codes of problems that concern one file alone.
-const OF_ONE_FILE: [&str; 9] = [
+const SINGLE_FILE_CODES: [&str; 9] = [
     "no-holder",
     "no-such-file",
     "wrong-bytes",
@@ -29,11 +29,11 @@ const OF_ONE_FILE: [&str; 9] = [
     "cancelled",
 ];
 /// The code with which a fetch is put off. It never reaches the user.
-const LATER: &str = "later";
+const PUT_OFF_CODE: &str = "later";
 /// How long a file waits for a holder once another has had none. The node goes on looking for one.
-const TURN: Duration = Duration::from_millis(250);
+const TURN_LENGTH: Duration = Duration::from_millis(250);
 /// How many entries that were left out are named.
-const NAMED: usize = 10;
+const MAX_NAMED: usize = 10;
 
 pub struct Batch {
     files: VecDeque<SharedFile>,
@@ -44,13 +44,13 @@ pub struct Batch {
     /// The files that had no holder. They come last, and take turns.
     put_off: BTreeMap<Key, PutOff>,
     /// The senders of the files in `put_off`. Their other files are the least likely to have a holder.
-    absent: BTreeSet<AuthorId>,
+    absent_senders: BTreeSet<AuthorId>,
     /// The code of each failure so far.
     failures: Vec<std::borrow::Cow<'static, str>>,
 }
 
 struct PutOff {
-    asked: Instant,
+    first_asked_at: Instant,
     is_told: bool,
 }
 
@@ -83,17 +83,17 @@ impl Batch {
             target,
             extracts,
             put_off: BTreeMap::new(),
-            absent: BTreeSet::new(),
+            absent_senders: BTreeSet::new(),
             failures: Vec::new(),
         })
     }
 
     pub fn next_file(&mut self) -> Option<SharedFile> {
-        let at = self.files.iter().position(|file| !self.absent.contains(&file.author));
+        let at = self.files.iter().position(|file| !self.absent_senders.contains(&file.author));
         self.files.remove(at.unwrap_or(0))
     }
 
-    /// Whether an earlier turn of a file has reported [`Progress::NoHolder`].
+    /// Whether an earlier turn of a file has reported [`TransferProgress::NoHolder`].
     pub fn is_told(&self, file: &SharedFile) -> bool {
         self.put_off.get(&file.key).is_some_and(|put_off| put_off.is_told)
     }
@@ -115,12 +115,12 @@ impl Batch {
         if let (SaveTarget::Folder(folder), Mode::Once) = (&self.target, mode) {
             let folder = folder.clone();
             let copy = file.clone();
-            if let Some(path) = blocking(move || Ok(present(&folder, &copy))).await? {
+            if let Some(path) = blocking(move || Ok(existing_copy(&folder, &copy))).await? {
                 return Ok(vec![Report::File(FileReport::Present { room: name, file: file.clone(), path }.into())]);
             }
         }
         let SavedFile { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
-            Err(problem) if problem.code == LATER => return Ok(Vec::new()),
+            Err(problem) if problem.code == PUT_OFF_CODE => return Ok(Vec::new()),
             Err(Problem { code, message }) if self.total > 1 && self.is_of_one_file(&code).await => {
                 self.failures.push(code.clone());
                 let message =
@@ -133,7 +133,11 @@ impl Batch {
         if !left_out.is_empty() {
             let why = "links that lead out of the folder or cannot be made here, special files, and sparse files; \
                        to get them, save the archive without --extract, and unpack it with tar";
-            reports.push(Report::Notice(format!("left out of {}: {} ({why})", file.name, join_first(left_out, NAMED))));
+            reports.push(Report::Notice(format!(
+                "left out of {}: {} ({why})",
+                file.name,
+                join_first(left_out, MAX_NAMED)
+            )));
         }
         if self.extracts && !extracts && !self.is_several {
             reports.push(Report::Notice(format!("{} is no .tar archive, so it is saved as it is", file.name)));
@@ -150,7 +154,7 @@ impl Batch {
         Ok(reports)
     }
 
-    /// Saves a file, or fails with [`LATER`] if it has no holder and others wait.
+    /// Saves a file, or fails with [`PUT_OFF_CODE`] if it has no holder and others wait.
     async fn take_turn(
         &mut self,
         room: &Room,
@@ -159,34 +163,37 @@ impl Batch {
         mut progress: impl FnMut(TransferProgress) -> Result<(), Problem>,
     ) -> Result<SavedFile, Problem> {
         let now = Instant::now();
-        let asked = self.put_off.get(&file.key).map(|put_off| put_off.asked);
+        let first_asked_at = self.put_off.get(&file.key).map(|put_off| put_off.first_asked_at);
         // The user may have cancelled it between its turns.
-        if asked.is_some()
+        if first_asked_at.is_some()
             && let Some(status) = room.files_among(vec![file.key]).await?.pop()
             && matches!(status.state, FileState::Failed { code, .. } if code == FileError::Cancelled.code())
         {
             return Err(FileError::Cancelled.into());
         }
-        let patient_until = match asked {
-            Some(asked) => (asked + NO_HOLDER).max(now + TURN),
+        let patient_until = match first_asked_at {
+            Some(first_asked_at) => (first_asked_at + NO_HOLDER).max(now + TURN_LENGTH),
             None if self.put_off.is_empty() => now + NO_HOLDER,
-            None => now + TURN,
+            None => now + TURN_LENGTH,
         };
         let others_wait = !self.files.is_empty();
         let progress = |step| match step {
             // The user is told once every file has had a turn.
             TransferProgress::NoHolder if others_wait => {
-                if asked.is_some() {
+                if first_asked_at.is_some() {
                     progress(step)?;
                 }
-                Err(Problem::new(LATER, ""))
+                Err(Problem::new(PUT_OFF_CODE, ""))
             }
             step => progress(step),
         };
         let saved = get::get(room, file, &self.target, mode, patient_until, progress).await;
-        if saved.as_ref().is_err_and(|problem| problem.code == LATER) {
-            self.put_off.insert(file.key, PutOff { asked: asked.unwrap_or(now), is_told: asked.is_some() });
-            self.absent.insert(file.author);
+        if saved.as_ref().is_err_and(|problem| problem.code == PUT_OFF_CODE) {
+            self.put_off.insert(
+                file.key,
+                PutOff { first_asked_at: first_asked_at.unwrap_or(now), is_told: first_asked_at.is_some() },
+            );
+            self.absent_senders.insert(file.author);
             self.files.push_back(file.clone());
         }
         saved
@@ -194,7 +201,7 @@ impl Batch {
 
     async fn is_of_one_file(&self, code: &str) -> bool {
         // A volume may refuse one name, or one size.
-        OF_ONE_FILE.contains(&code) || code == "unwritable" && self.target.check().await.is_ok()
+        SINGLE_FILE_CODES.contains(&code) || code == "unwritable" && self.target.check().await.is_ok()
     }
 
     /// Fails with the code of the first failure, if there was one.
@@ -208,7 +215,7 @@ impl Batch {
 }
 
 /// Returns where a folder has this file from an earlier run. Blocks.
-fn present(folder: &Path, file: &SharedFile) -> Option<PathBuf> {
+fn existing_copy(folder: &Path, file: &SharedFile) -> Option<PathBuf> {
     let paths = part::numbered(&file.name).map(|name| folder.join(name));
     let mut existing = paths.take_while(|path| path.symlink_metadata().is_ok());
     let copy = existing.find(|path| get::is_copy(path, file))?;

@@ -9,7 +9,7 @@ const VARIABLE: &str = "XDG_DOWNLOAD_DIR";
 pub(super) fn folder() -> PathBuf {
     let home = env::home_dir().unwrap_or_default();
     if let Ok(value) = env::var(VARIABLE)
-        && let Some(folder) = path(&value, &home)
+        && let Some(folder) = absolute_path(&value, &home)
     {
         return folder;
     }
@@ -28,7 +28,7 @@ fn of_desktop(home: &Path) -> Option<PathBuf> {
     let text = std::fs::read(config.unwrap_or_else(|| home.join(".config")).join("user-dirs.dirs")).ok()?;
     let text = String::from_utf8_lossy(&text);
     let value = text.lines().rev().find_map(|line| line.trim().strip_prefix(VARIABLE)?.strip_prefix('='))?;
-    path(&unquote(value), home).filter(|folder| folder != home)
+    absolute_path(&unquote(value), home).filter(|folder| folder != home)
 }
 
 fn unquote(value: &str) -> String {
@@ -44,7 +44,7 @@ fn unquote(value: &str) -> String {
     unquoted
 }
 
-fn path(value: &str, home: &Path) -> Option<PathBuf> {
+fn absolute_path(value: &str, home: &Path) -> Option<PathBuf> {
     let below_home = ["$HOME", "${HOME}", "~"].iter().find_map(|start| Path::new(value).strip_prefix(start).ok());
     let path = match below_home {
         Some(rest) => home.join(rest),

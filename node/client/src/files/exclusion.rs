@@ -9,9 +9,9 @@ use crate::rpc::Problem;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Exclusion {
     pub(super) typed: String,
-    /// For a name, or the end of a path.
+    /// Matched against a name, or the end of a path.
     ends: Vec<Pattern>,
-    /// For the real path.
+    /// Matched against the real path.
     real: Vec<Pattern>,
 }
 
@@ -28,15 +28,15 @@ pub(super) struct PathNames<'a> {
 impl Exclusion {
     /// Blocks.
     pub(super) fn new(typed: &str) -> Result<Self, Problem> {
-        let text = slashed(typed.as_ref());
+        let text = with_slashes(typed.as_ref());
         let text = text.trim_start_matches("./").trim_end_matches('/');
         if text.is_empty() {
             return Err(Problem::new("usage", "--exclude needs a name or a pattern"));
         }
         let (folder, rest) = split_real(&paths::expand(text));
         // The folder exists, so its name has no wildcards.
-        let escaped = PathBuf::from(glob::Pattern::escape(&slashed(&folder)));
-        let real = readings(&slashed(&folder.join(&rest)), &slashed(&escaped.join(&rest)));
+        let escaped = PathBuf::from(glob::Pattern::escape(&with_slashes(&folder)));
+        let real = readings(&with_slashes(&folder.join(&rest)), &with_slashes(&escaped.join(&rest)));
         Ok(Self { typed: typed.to_owned(), ends: readings(text, text), real })
     }
 
@@ -45,22 +45,22 @@ impl Exclusion {
     }
 
     pub(super) fn matches(&self, names: &PathNames<'_>) -> bool {
-        let path = slashed(names.path);
-        let real = slashed(names.real);
+        let path = with_slashes(names.path);
+        let real = with_slashes(names.real);
         // As for rsync and git, `/sub` is at the top of the folder.
-        let from_top = format!("/{}", slashed(names.within));
+        let from_top = format!("/{}", with_slashes(names.within));
         let mut ends = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1).chain([&*path, &*from_top]);
         ends.any(|end| self.ends.iter().any(|pattern| pattern.matches(end)))
             || self.real.iter().any(|pattern| pattern.matches(&real))
     }
 }
 
-/// `a [1].pdf` is a name as well as a pattern.
+/// Returns one pattern for the literal name and one with wildcards, since `a [1].pdf` can be read as either.
 fn readings(name: &str, pattern: &str) -> Vec<Pattern> {
     [&glob::Pattern::escape(name), pattern].into_iter().filter_map(Pattern::new).collect()
 }
 
-fn slashed(path: &Path) -> String {
+fn with_slashes(path: &Path) -> String {
     path.to_string_lossy().replace(MAIN_SEPARATOR, "/")
 }
 

@@ -16,7 +16,7 @@ use tar::{Entry, EntryType};
 use super::part::{self, FolderWriter};
 use super::untar;
 
-/// The folder within the part.
+/// The folder into which the archive is unpacked, within the hidden [`part`] folder.
 const ROOT: &str = "content";
 /// How many links, or other entries without content, an archive may have. They are kept in memory.
 const MAX_LINKS: usize = 100_000;
@@ -40,7 +40,7 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) ->
         fs::create_dir(&root)?;
         Ok(root)
     })?;
-    let mut tops = BTreeSet::new();
+    let mut top_names = BTreeSet::new();
     let mut entries = Entries::default();
     untar::for_each(&mut content, malformed, |entry| {
         let (kind, raw) = match untar::sparse_path(entry).map_err(malformed)? {
@@ -51,11 +51,11 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) ->
         if kind == EntryType::XGlobalHeader {
             return Ok(());
         }
-        let path = inside(&raw).ok_or_else(|| invalid(format!("its entry {} leads out of it", raw.display())))?;
+        let path = plain_path(&raw).ok_or_else(|| invalid(format!("its entry {} leads out of it", raw.display())))?;
         let Some(top) = path.iter().next() else { return Ok(()) };
         // Only whether there is more than one top-level name matters.
-        if tops.len() < 2 {
-            tops.insert(top.to_owned());
+        if top_names.len() < 2 {
+            top_names.insert(top.to_owned());
         }
         entries.add(entry, kind, &path, &root, part).map_err(|error| match error.kind() {
             ErrorKind::InvalidFilename | ErrorKind::InvalidInput => {
@@ -64,13 +64,13 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) ->
             _ => error,
         })
     })?;
-    let only = tops.first().filter(|top| tops.len() == 1 && root.join(top).is_dir());
-    let left_out = make_links(entries.later, &root, only.is_some(), part)?;
+    let only_folder = top_names.first().filter(|top| top_names.len() == 1 && root.join(top).is_dir());
+    let left_out = make_links(entries.deferred, &root, only_folder.is_some(), part)?;
 
     // One call instead of one for each file, which would take minutes for a large folder.
     #[cfg(target_os = "linux")]
     rustix::fs::syncfs(fs::File::open(&root)?)?;
-    let (folder, name) = match only {
+    let (folder, name) = match only_folder {
         Some(top) => (root.join(top), safe_name(&top.to_string_lossy())),
         None => (root, safe_name(stem(name).unwrap_or(name))),
     };
@@ -94,7 +94,7 @@ fn make_links(
     for (path, DeferredEntry { kind, to }) in entries {
         let depth = path.iter().count().saturating_sub(uncounted);
         let is_made = part.with_folder(|_| {
-            Ok(match (kind, inside(&to)) {
+            Ok(match (kind, plain_path(&to)) {
                 (EntryType::Link, Some(to)) => fs::hard_link(root.join(to), root.join(&path)).is_ok(),
                 (EntryType::Symlink, _) if stays_inside(&to, depth) => symlink(&to, root.join(&path)).is_ok(),
                 _ => false,
@@ -119,7 +119,7 @@ struct Entries {
     /// The hashes of the paths that files were written to.
     files: BTreeSet<[u8; 32]>,
     /// The entries without content, and where they lead.
-    later: BTreeMap<PathBuf, DeferredEntry>,
+    deferred: BTreeMap<PathBuf, DeferredEntry>,
 }
 
 impl Entries {
@@ -133,11 +133,11 @@ impl Entries {
     ) -> io::Result<()> {
         let to = entry.link_name().map_err(malformed)?.unwrap_or_default().into_owned();
         // This is how tar stores a file that it was given twice.
-        if kind.is_hard_link() && inside(&to).is_some_and(|to| to == path) {
+        if kind.is_hard_link() && plain_path(&to).is_some_and(|to| to == path) {
             return Ok(());
         }
         let hash = *blake3::hash(path.as_os_str().as_encoded_bytes()).as_bytes();
-        self.later.remove(path);
+        self.deferred.remove(path);
         if self.files.remove(&hash) {
             part.with_folder(|_| fs::remove_file(root.join(path)))?;
         }
@@ -156,9 +156,11 @@ impl Entries {
                     self.files.insert(hash);
                 }
             }
-            _ if self.later.len() == MAX_LINKS => return Err(invalid(format!("it has more than {MAX_LINKS} links"))),
+            _ if self.deferred.len() == MAX_LINKS => {
+                return Err(invalid(format!("it has more than {MAX_LINKS} links")));
+            }
             _ => {
-                self.later.insert(path.to_owned(), DeferredEntry { kind, to });
+                self.deferred.insert(path.to_owned(), DeferredEntry { kind, to });
             }
         }
         Ok(())
@@ -188,7 +190,7 @@ fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &FolderWriter) -> 
 }
 
 /// Returns a path as plain names, unless it is absolute or goes up.
-fn inside(path: &Path) -> Option<PathBuf> {
+fn plain_path(path: &Path) -> Option<PathBuf> {
     let plain = |component| match component {
         // On Windows, `a:b` is a stream of `a`, and `CON` a device.
         Component::Normal(name) if cfg!(windows) => {

@@ -12,9 +12,9 @@ use super::pattern::{Pattern, fold};
 use crate::rpc::{Problem, Room};
 
 /// How many of a room's newest files are searched.
-const SEARCHED: usize = 100_000;
+const MAX_SEARCHED: usize = 100_000;
 /// How many similar names are offered for one that is not found.
-const SUGGESTED: usize = 3;
+const SUGGESTED_NAMES: usize = 3;
 /// How many ids are offered for a name that several files have.
 const SUGGESTED_IDS: usize = 10;
 /// A shorter word is never taken for the start of an id.
@@ -56,7 +56,7 @@ pub async fn among<T: Send + 'static>(
     room: &Room,
     find: impl FnOnce(&Listing) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
-    let files = room.files(SEARCHED).await?;
+    let files = room.files(MAX_SEARCHED).await?;
     let own = room.own_author();
     let room = room.name().clone();
     let with_forms = |status: FileStatus| {
@@ -109,7 +109,7 @@ impl Listing {
         }
         let is_known = |word: &str| !self.candidates(word).is_empty() || !self.matching(word).is_empty();
         // A path with no name before it counts as the folder only if it exists. Otherwise it is probably a file's name.
-        let is_alone = |text: &str, folder: &PathBuf| paths::is_place(text) && folder.is_dir();
+        let is_lone_folder = |text: &str, folder: &PathBuf| paths::is_place(text) && folder.is_dir();
         while !rest.is_empty() {
             let (word, mut after) = paths::raw_word(rest);
             if word == "--all" {
@@ -117,7 +117,7 @@ impl Listing {
             } else if word == "--extract" {
                 typed.extracts = true;
             } else if let Some(folder) =
-                folder(rest).filter(|folder| all || !words.is_empty() || is_alone(rest, folder))
+                folder(rest).filter(|folder| all || !words.is_empty() || is_lone_folder(rest, folder))
             {
                 typed.folder = Some(folder);
                 after = "";
@@ -197,12 +197,12 @@ impl Listing {
                 names.insert(file.status.file.name.clone());
             }
         }
-        let but = if names.is_empty() {
+        let suggestion = if names.is_empty() {
             String::new()
         } else {
-            format!(", but it has {}", super::join_first(names.into_iter().collect(), SUGGESTED))
+            format!(", but it has {}", super::join_first(names.into_iter().collect(), SUGGESTED_NAMES))
         };
-        Problem::new("no-such-file", format!("{} has no file {word}{but}; `files` lists them", self.room))
+        Problem::new("no-such-file", format!("{} has no file {word}{suggestion}; `files` lists them", self.room))
     }
 }
 

@@ -76,7 +76,7 @@ impl SaveTarget {
         .await
     }
 
-    /// Blocks.
+    /// Creates the hidden folder for the unfinished file. Stdout needs none. Blocks.
     fn begin(&self) -> io::Result<Option<PartFolder>> {
         match self {
             Self::Folder(folder) => {
@@ -97,7 +97,7 @@ impl SaveTarget {
         mode: Mode,
     ) -> io::Result<SavedFile> {
         let name = &file.name;
-        let (whole, name, left_out) = if mode == Mode::Extract {
+        let (finished_path, name, left_out) = if mode == Mode::Extract {
             let unpacked = extract::unpack(content, name, part)?;
             (unpacked.folder, unpacked.name, unpacked.left_out)
         } else {
@@ -105,16 +105,16 @@ impl SaveTarget {
             content.save_to(&mut file)?;
             (path, name.clone(), Vec::new())
         };
-        let place = |path: PathBuf| {
-            let existed = match part.move_out(&whole, &path) {
+        let move_to = |path: PathBuf| {
+            let existed = match part.move_out(&finished_path, &path) {
                 Err(_) if mode == Mode::Once && is_copy(&path, file) => true,
                 moved => moved.map(|()| false)?,
             };
             Ok((std::path::absolute(path)?, existed))
         };
         let (path, existed) = match self {
-            Self::Folder(folder) => part::with_free_name(&name, |name| place(folder.join(name))),
-            _ => place(self.path().to_owned()),
+            Self::Folder(folder) => part::with_free_name(&name, |name| move_to(folder.join(name))),
+            _ => move_to(self.path().to_owned()),
         }?;
         // The file is there by now, and not every folder can be opened or synced.
         #[cfg(unix)]

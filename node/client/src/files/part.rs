@@ -13,14 +13,14 @@ use std::thread::{self, JoinHandle};
 use tempfile::TempDir;
 
 /// How many numbered names are tried if a name is taken.
-const NUMBERS: usize = 10_000;
+const MAX_NUMBERED_NAMES: usize = 10_000;
 const PREFIX: &str = ".distchat-";
 const SUFFIX: &str = ".part";
-/// The file within the folder that its program holds a lock on. It is empty until then.
+/// The file within the folder that its program holds a lock on. It is empty until it is locked.
 const LOCK: &str = "lock";
 
 /// The target that was last searched for abandoned parts, so that a batch of files reads it once.
-static SWEPT: Mutex<Option<PathBuf>> = Mutex::new(None);
+static LAST_SWEPT: Mutex<Option<PathBuf>> = Mutex::new(None);
 
 /// The threads that remove the folders of cancelled transfers. Unlike those of the runtime, they are waited for at the end.
 static REMOVING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
@@ -37,7 +37,7 @@ pub(super) struct FolderWriter {
     folder: Arc<Mutex<Option<LockedFolder>>>,
 }
 
-/// The lock is closed first, because some file systems keep an open file.
+/// The lock is closed first, because some file systems cannot remove an open file.
 struct LockedFolder {
     _lock: File,
     folder: TempDir,
@@ -45,7 +45,7 @@ struct LockedFolder {
 
 impl PartFolder {
     pub(super) fn create(target: &Path) -> io::Result<Self> {
-        let swept = SWEPT.lock().unwrap_or_else(PoisonError::into_inner).replace(target.to_owned());
+        let swept = LAST_SWEPT.lock().unwrap_or_else(PoisonError::into_inner).replace(target.to_owned());
         if swept.as_deref() != Some(target) {
             remove_abandoned(target);
         }
@@ -201,7 +201,8 @@ pub(super) fn with_free_name<T>(name: &str, mut create: impl FnMut(String) -> io
 /// Returns a name, and then the same with a number before the extension: `a (1).tar.gz`.
 pub(super) fn numbered(name: &str) -> impl Iterator<Item = String> {
     let (stem, extension) = name.split_at(name.rfind(".tar.").or(name.rfind('.')).unwrap_or(name.len()));
-    std::iter::once(name.to_owned()).chain((1..NUMBERS).map(move |number| format!("{stem} ({number}){extension}")))
+    std::iter::once(name.to_owned())
+        .chain((1..MAX_NUMBERED_NAMES).map(move |number| format!("{stem} ({number}){extension}")))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use super::selection::{self, ShareFilter};
 use crate::rpc::Problem;
 
 /// How many names are offered for a completion.
-const COMPLETIONS: usize = 200;
+const MAX_COMPLETIONS: usize = 200;
 
 /// The argument of `/share`.
 #[derive(Debug, Default)]
@@ -30,13 +30,13 @@ pub(super) struct ShareArguments {
 /// is a pattern and there is no caption: otherwise they may be the first words of the caption.
 pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
     let mut split = ShareArguments::default();
-    let text = options(text, &mut split.filter)?;
+    let text = read_options(text, &mut split.filter)?;
     if text.is_empty() {
         return Err(Problem::new("usage", "/share needs a path"));
     }
 
     let (first, rest) = first_path(text);
-    let mut rest = options(rest, &mut split.filter)?;
+    let mut rest = read_options(rest, &mut split.filter)?;
     if first.is_dir() && !rest.is_empty() && !is_quoted(text) {
         let why = format!(
             "there is no file {text}, so nothing was shared; to share the folder {} with a caption, put it in quotes",
@@ -50,11 +50,11 @@ pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
     let mut guessed = Vec::new();
     let mut caption = rest;
     let is_list = split.has_pattern;
-    while let Some((paths, after)) = further(rest) {
+    while let Some((paths, after)) = next_paths(rest) {
         let (typed, _) = word(rest);
         let is_named = is_list || paths == [typed];
         let is_certain = is_named && guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
-        rest = options(after, &mut split.filter)?;
+        rest = read_options(after, &mut split.filter)?;
         guessed.extend(paths);
         if is_certain {
             split.paths.append(&mut guessed);
@@ -74,7 +74,7 @@ pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
     let after_separator = if has_no_caption { Some("") } else { rest.strip_prefix("-- ") };
     let (next_word, _) = word(rest);
     if let Some(after) = after_separator
-        && (is_several || further(after).is_some() || stray_option(after).is_some())
+        && (is_several || next_paths(after).is_some() || stray_option(after).is_some())
     {
         split.paths.append(&mut guessed);
         caption = after;
@@ -110,12 +110,12 @@ fn first_path(text: &str) -> (PathBuf, &str) {
 
 /// Finds a word of a caption that is rather a mistyped or misplaced option.
 fn stray_option(caption: &str) -> Option<&str> {
-    let ours = ["--excl", "--exlu", "--skip-unreadable", "--remove-position"];
-    caption.split_whitespace().find(|word| ours.iter().any(|ours| word.starts_with(ours)))
+    let option_starts = ["--excl", "--exlu", "--skip-unreadable", "--remove-position"];
+    caption.split_whitespace().find(|word| option_starts.iter().any(|start| word.starts_with(start)))
 }
 
 /// Reads the files that the next word stands for, if there are any.
-fn further(text: &str) -> Option<(Vec<PathBuf>, &str)> {
+fn next_paths(text: &str) -> Option<(Vec<PathBuf>, &str)> {
     let (path, after) = word(text);
     if path.exists() {
         let is_meant = !path.is_dir() || (path.is_absolute() && is_quoted(text));
@@ -132,7 +132,7 @@ fn matches_files(path: &Path) -> bool {
 }
 
 /// Reads the options with which a text begins, and returns the rest.
-fn options<'a>(mut text: &'a str, filter: &mut ShareFilter) -> Result<&'a str, Problem> {
+fn read_options<'a>(mut text: &'a str, filter: &mut ShareFilter) -> Result<&'a str, Problem> {
     loop {
         let (option, after) = raw_word(text);
         text = match option.split_once('=').unwrap_or((&option, "")) {
@@ -192,7 +192,7 @@ pub fn complete(typed: &str) -> Vec<String> {
         }
     }
     paths.sort();
-    paths.truncate(COMPLETIONS);
+    paths.truncate(MAX_COMPLETIONS);
     paths
 }
 

@@ -40,20 +40,21 @@ impl Pattern {
     }
 }
 
+/// Returns a name in lower case and as it would be typed, for comparisons.
 pub fn fold(name: &str) -> String {
     as_typed(&name.to_lowercase())
 }
 
 /// Returns what somebody types who reads a name. macOS has a narrow space in the name of every screenshot.
 fn as_typed(name: &str) -> String {
-    let key = |c: char| match c {
+    let on_keyboard = |c: char| match c {
         '\u{ad}' | '\u{200b}' | '\u{2060}' | '\u{feff}' => None,
         '\u{2010}'..='\u{2014}' | '\u{2212}' => Some('-'),
         '\u{2018}' | '\u{2019}' => Some('\''),
         _ if c.is_whitespace() => Some(' '),
         _ => Some(c),
     };
-    name.chars().filter_map(key).nfc().collect()
+    name.chars().filter_map(on_keyboard).nfc().collect()
 }
 
 /// For a path that does not exist, returns the only file whose name looks the same. Blocks.

@@ -20,13 +20,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(40);
 pub(super) const NO_HOLDER: Duration = Duration::from_secs(3);
 /// How many seconds before the expected end of a fetch saving begins. A kill leaves behind what is being saved, so that
 /// must not take the hours that a fetch may.
-const HEAD_START: u64 = 10;
+const HEAD_START_SECONDS: u64 = 10;
 /// A smaller file is saved in no time, and only after its fetch.
-const LARGE: u64 = 32 << 20;
+const MIN_SIZE_TO_SAVE_EARLY: u64 = 32 << 20;
 /// The length of all pieces but the last.
-const PIECE: u64 = MAX_READ as u64;
+const PIECE_LENGTH: u64 = MAX_READ as u64;
 /// How many pieces are read before the fetch is looked at again.
-const ROUND: usize = 64;
+const PIECES_PER_ROUND: usize = 64;
 
 /// An offset, and the bytes that stand there.
 pub(super) type FilePiece = (u64, Vec<u8>);
@@ -73,7 +73,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         loop {
             match self.follow_fetch().await? {
                 FetchStage::Held => return Ok(()),
-                FetchStage::EndsSoon if in_any_order && self.file.size >= LARGE => return Ok(()),
+                FetchStage::EndsSoon if in_any_order && self.file.size >= MIN_SIZE_TO_SAVE_EARLY => return Ok(()),
                 _ => sleep(POLL_INTERVAL).await,
             }
         }
@@ -83,9 +83,9 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     /// receiver has failed, or has reached the end of an archive.
     pub(super) async fn send(&mut self, to: mpsc::Sender<FilePiece>) -> Result<(), SendFailure> {
         let mut sent = BTreeSet::new();
-        let until = Instant::now() + Duration::from_secs(6 * HEAD_START);
+        let until = Instant::now() + Duration::from_secs(6 * HEAD_START_SECONDS);
         while self.fetch != FetchStage::Held && !to.is_closed() {
-            if self.send_arrived(&to, &mut sent).await < ROUND {
+            if self.send_arrived(&to, &mut sent).await < PIECES_PER_ROUND {
                 sleep(POLL_INTERVAL).await;
             }
             match self.follow_fetch().await? {
@@ -94,22 +94,22 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
                 _ => {}
             }
         }
-        if self.copy.is_none() && self.file.size > PIECE {
+        if self.copy.is_none() && self.file.size > PIECE_LENGTH {
             self.open_copy().await;
         }
-        let mut done = sent.len() as u64 * PIECE;
+        let mut done = sent.len() as u64 * PIECE_LENGTH;
         for offset in (0..self.file.size).step_by(MAX_READ) {
             if sent.contains(&offset) {
                 continue;
             }
-            let Ok(place) = to.reserve().await else { break };
-            if offset + PIECE >= self.file.size {
+            let Ok(permit) = to.reserve().await else { break };
+            if offset + PIECE_LENGTH >= self.file.size {
                 // An open copy can still be read when its file is deleted.
                 self.state().await?;
             }
             let bytes = self.read(offset).await?;
             done += bytes.len() as u64;
-            place.send((offset, bytes));
+            permit.send((offset, bytes));
             (self.progress)(TransferProgress::Saving(done))?;
         }
         Ok(())
@@ -127,7 +127,9 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         let left = |done| self.file.size.saturating_sub(done);
         self.fetch = match state {
             FileState::Held => FetchStage::Held,
-            FileState::Fetching { done, rate } if left(done) < rate.saturating_mul(HEAD_START) => FetchStage::EndsSoon,
+            FileState::Fetching { done, rate } if left(done) < rate.saturating_mul(HEAD_START_SECONDS) => {
+                FetchStage::EndsSoon
+            }
             FileState::Fetching { .. } => FetchStage::GoesOn,
             _ => FetchStage::Stalled,
         };
@@ -151,14 +153,14 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     /// Sends pieces that have arrived in the copy. Adds their offsets to `sent`, and returns how many they are.
     async fn send_arrived(&mut self, to: &mpsc::Sender<FilePiece>, sent: &mut BTreeSet<u64>) -> usize {
         let held = self.open_copy().await.map(|copy| copy.held).unwrap_or_default();
-        let whole = held.iter().flat_map(|range| range.start.div_ceil(PIECE)..range.end / PIECE);
-        let is_due = |offset: &u64| offset + PIECE < self.file.size && !sent.contains(offset);
-        let due: Vec<u64> = whole.map(|number| number * PIECE).filter(is_due).take(ROUND).collect();
+        let whole = held.iter().flat_map(|range| range.start.div_ceil(PIECE_LENGTH)..range.end / PIECE_LENGTH);
+        let is_due = |offset: &u64| offset + PIECE_LENGTH < self.file.size && !sent.contains(offset);
+        let due: Vec<u64> = whole.map(|number| number * PIECE_LENGTH).filter(is_due).take(PIECES_PER_ROUND).collect();
         let before = sent.len();
         for offset in due {
-            let Ok(place) = to.reserve().await else { break };
+            let Ok(permit) = to.reserve().await else { break };
             let Some(bytes) = self.read_copy(offset).await else { break };
-            place.send((offset, bytes));
+            permit.send((offset, bytes));
             sent.insert(offset);
         }
         sent.len() - before

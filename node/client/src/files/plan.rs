@@ -20,6 +20,7 @@ use crate::text::plural::count;
 const NAMED: usize = 5;
 /// How many of several files are named.
 const LISTED: usize = 20;
+/// How many members of the room are read at most.
 const MEMBERS: usize = 1_000;
 
 /// What is to be shared.
@@ -94,8 +95,9 @@ impl SharePlan {
     pub(super) async fn question(self, warnings: Warnings, room: &Room) -> Result<Question, Problem> {
         let others = room.members(MEMBERS).await?.into_iter().filter(|member| !member.own);
         let readers = audience(room.name());
-        let now = join_first(others.map(|member| member.nick).collect(), NAMED);
-        let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {now}", warnings.lines.join("\n"));
+        let member_names = join_first(others.map(|member| member.nick).collect(), NAMED);
+        let text =
+            format!("{}\n\nIt goes to {readers}.\nOthers there so far: {member_names}", warnings.lines.join("\n"));
         let verb = if self.filter.skips_unreadable { "share the rest" } else { "share" };
         let mut answers = vec![(verb.to_owned(), self.clone())];
         if warnings.has_position {
@@ -138,23 +140,26 @@ impl Warnings {
         let mut photos = Vec::new();
         let mut unchecked = Vec::new();
         for source in sources {
-            let at = source.path.as_deref().unwrap_or(Path::new(""));
+            let source_path = source.path.as_deref().unwrap_or(Path::new(""));
             let positions = source.positions()?;
             unchecked.extend(positions.unchecked);
-            let positions = positions.removable;
+            let removable = positions.removable;
             if source.is_folder {
-                let files = source.files.iter().map(|file| file.strip_prefix(at).unwrap_or(file).display().to_string());
+                let files = source
+                    .files
+                    .iter()
+                    .map(|file| file.strip_prefix(source_path).unwrap_or(file).display().to_string());
                 let count = count(source.files.len() as u64, "file");
                 let size = ByteSize(source.content_size);
                 let files = join_first(files.collect(), NAMED);
-                self.lines.push(format!("the folder {} has {count}, {size}: {files}", at.display()));
-                if positions > 0 {
-                    self.lines.push(format!("photos in it with a GPS position: {positions}"));
+                self.lines.push(format!("the folder {} has {count}, {size}: {files}", source_path.display()));
+                if removable > 0 {
+                    self.lines.push(format!("photos in it with a GPS position: {removable}"));
                 }
-            } else if positions > 0 {
-                photos.push(at.display().to_string());
+            } else if removable > 0 {
+                photos.push(source_path.display().to_string());
             }
-            self.has_position |= positions > 0;
+            self.has_position |= removable > 0;
         }
         self.lines.extend(match &photos[..] {
             [] => None,

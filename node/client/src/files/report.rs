@@ -75,7 +75,7 @@ impl FileReport {
 }
 
 fn file_event(event: &str, room: &RoomName, file: &SharedFile, details: Value) -> Value {
-    merge([json!({"event": event, "room": room}), object(file), details])
+    merge([json!({"event": event, "room": room}), file_fields(file), details])
 }
 
 fn list_item(status: &FileStatus) -> Value {
@@ -83,10 +83,10 @@ fn list_item(status: &FileStatus) -> Value {
         Some(room) => json!({"earlier": room}),
         None => json!({}),
     };
-    merge([object(&status.file), json!(status.state), earlier])
+    merge([file_fields(&status.file), json!(status.state), earlier])
 }
 
-fn object(SharedFile { key, author, name, size, root, media_type, caption, .. }: &SharedFile) -> Value {
+fn file_fields(SharedFile { key, author, name, size, root, media_type, caption, .. }: &SharedFile) -> Value {
     let time = clock::rfc3339(key.time.millis());
     json!({
         "id": key.id, "author": author, "time": time, "name": name, "size": size, "hash": root,
@@ -109,10 +109,10 @@ fn row(FileStatus { file, state, .. }: &FileStatus, nick: Option<&String>, clock
     };
     let id = file.key.id.short();
     let size = ByteSize(file.size);
-    let at = file.key.time.millis();
+    let shared_at_ms = file.key.time.millis();
     let who = nick.map_or_else(|| file.author.short(), |nick| name(nick));
     let what = format!("{} <{who}> {}", visible(&file.name), visible_start(&file.caption, 200));
-    format!("{id}  {}  {size:>6}  {state:<7}  {}", clock.date_time(at), what.trim_end())
+    format!("{id}  {}  {size:>6}  {state:<7}  {}", clock.date_time(shared_at_ms), what.trim_end())
 }
 
 pub fn percent(done: u64, of: u64) -> u64 {

@@ -1,6 +1,6 @@
 //! What is never shared: a profile, and its backup. Everything here that takes a path blocks.
 //!
-//! A profile has a key, secrets, and the archive itself while that grows. It is known by its files, so this holds for all
+//! A profile holds a key, secrets, and the upload that is being written. It is recognised by its files, so this holds for all
 //! profiles, wherever they are and whichever process uses them.
 //!
 //! The invariant: a path is checked before it is opened. A process that closes any descriptor of a file loses its POSIX locks
@@ -16,7 +16,7 @@ use crate::rpc::Problem;
 /// A key is 64 digits, and perhaps the end of a line.
 const KEY_SIZES: std::ops::RangeInclusive<u64> = 64..=66;
 /// How a backup begins: with the name of its first entry.
-const BACKUP: &[u8] = b"distchat-backup.json\0";
+const BACKUP_START: &[u8] = b"distchat-backup.json\0";
 
 /// Refuses a path that leads to a profile, or into one.
 pub(super) fn check_outside(path: &Path) -> Result<(), Problem> {
@@ -61,13 +61,13 @@ pub fn check_no_profile(folder: &Path) -> Result<(), Problem> {
 /// Reads enough for [`check_start`].
 pub(super) fn read_start(from: impl Read) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
-    from.take(BACKUP.len() as u64).read_to_end(&mut start)?;
+    from.take(BACKUP_START.len() as u64).read_to_end(&mut start)?;
     Ok(start)
 }
 
 /// Refuses content that begins as a backup does.
 pub fn check_start(name: impl std::fmt::Display, start: &[u8]) -> Result<(), Problem> {
-    if !start.starts_with(BACKUP) {
+    if !start.starts_with(BACKUP_START) {
         return Ok(());
     }
     let why = format!("{name} is a backup of a profile, with its key and its private rooms, so nothing was shared");

@@ -12,7 +12,7 @@ use super::{join_first, secrets};
 use crate::rpc::Problem;
 
 /// How many files are named in a notice.
-const NAMED: usize = 8;
+const MAX_NAMED: usize = 8;
 
 /// What is left out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl ShareFilter {
         Ok(Self { excluded, skips_unreadable })
     }
 
-    /// Returns [`WalkItem::Excluded`], if that is so.
+    /// Returns [`WalkItem::Excluded`] if any exclusion matches the path.
     fn exclusion(&self, names: &PathNames<'_>) -> Option<WalkItem> {
         let matching = self.excluded.iter().filter(|exclusion| exclusion.matches(names));
         let by: Vec<String> = matching.map(|exclusion| exclusion.typed.clone()).collect();
@@ -88,7 +88,7 @@ impl ShareFilter {
             ));
         }
         if !self.skips_unreadable && !notes.unreadable.is_empty() {
-            let files = join_first(notes.unreadable, NAMED);
+            let files = join_first(notes.unreadable, MAX_NAMED);
             let why =
                 format!("nothing was shared, since this cannot be read: {files}; --skip-unreadable shares the rest");
             return Err(Problem::new("unreadable", why));
@@ -132,7 +132,7 @@ impl ShareFilter {
                 visit(&path, excluded)?;
                 continue;
             }
-            match readable(&path) {
+            match metadata_if_readable(&path) {
                 Err(error) => visit(&path, WalkItem::Unreadable(error))?,
                 Ok(metadata) if metadata.is_dir() => {
                     visit(&path, WalkItem::Entry(metadata))?;
@@ -146,7 +146,7 @@ impl ShareFilter {
     }
 }
 
-fn readable(path: &Path) -> io::Result<Metadata> {
+fn metadata_if_readable(path: &Path) -> io::Result<Metadata> {
     let metadata = fs::symlink_metadata(path)?;
     if metadata.is_dir() {
         fs::read_dir(path)?;
@@ -180,14 +180,15 @@ impl Notes {
     pub fn notices(&self) -> Vec<String> {
         let mut notices = Vec::new();
         if !self.hidden.is_empty() {
-            let hidden = join_first(self.hidden.clone(), NAMED);
+            let hidden = join_first(self.hidden.clone(), MAX_NAMED);
             notices.push(format!("hidden files are included: {hidden}; --exclude '.*' leaves them out"));
         }
         if !self.excluded.is_empty() {
-            notices.push(format!("excluded: {}", join_first(self.excluded.clone(), NAMED)));
+            notices.push(format!("excluded: {}", join_first(self.excluded.clone(), MAX_NAMED)));
         }
         if !self.unreadable.is_empty() {
-            notices.push(format!("left out, since it cannot be read: {}", join_first(self.unreadable.clone(), NAMED)));
+            notices
+                .push(format!("left out, since it cannot be read: {}", join_first(self.unreadable.clone(), MAX_NAMED)));
         }
         notices
     }

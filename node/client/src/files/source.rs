@@ -11,7 +11,7 @@ use crate::files::photo::{self, PositionFilter};
 use crate::rpc::Problem;
 
 /// How many bytes of a photo are filtered at once.
-const PART: u64 = 256 << 10;
+const FILTER_PART_LENGTH: u64 = 256 << 10;
 /// In a tar archive, a header takes one block, and content is padded to whole blocks.
 const TAR_BLOCK: u64 = 512;
 
@@ -137,11 +137,11 @@ impl ShareSource {
 
     fn write_file(&self, name: &Path, file: impl Read, to: &mut impl Write) -> Result<bool, Problem> {
         if !self.without_position {
-            copy(name, file, to)?;
+            copy_unless_backup(name, file, to)?;
             return Ok(false);
         }
         let mut file = WithoutPosition::new(file);
-        copy(name, &mut file, to)?;
+        copy_unless_backup(name, &mut file, to)?;
         let findings = file.filter.findings();
         Ok(findings.is_unchecked || findings.is_archive)
     }
@@ -195,7 +195,7 @@ impl<R: Read> Read for WithoutPosition<R> {
             && let Some(file) = &mut self.file
         {
             let mut part = Vec::new();
-            if file.take(PART).read_to_end(&mut part)? > 0 {
+            if file.take(FILTER_PART_LENGTH).read_to_end(&mut part)? > 0 {
                 self.ready = self.filter.push(&part).into();
             } else {
                 self.ready = self.filter.finish().into();
@@ -207,7 +207,7 @@ impl<R: Read> Read for WithoutPosition<R> {
 }
 
 /// Copies all but a backup. What comes through a pipe cannot be looked at earlier.
-fn copy(name: &Path, mut from: impl Read, to: &mut impl Write) -> Result<(), Problem> {
+fn copy_unless_backup(name: &Path, mut from: impl Read, to: &mut impl Write) -> Result<(), Problem> {
     let start = secrets::read_start(&mut from).map_err(unreadable(name))?;
     secrets::check_start(name.display(), &start)?;
     io::copy(&mut start.as_slice().chain(from), to).map(drop).map_err(unreadable(name))

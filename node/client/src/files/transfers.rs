@@ -24,7 +24,7 @@ const MAX_TRANSFERS: usize = 64;
 /// How many files are listed, and looked at for fetches to cancel.
 pub const LISTED: usize = 1_000;
 /// From which size on the user is told that a file is being read.
-const LARGE: u64 = 50_000_000;
+const MIN_SIZE_TO_ANNOUNCE: u64 = 50_000_000;
 
 pub struct Transfers {
     running: FuturesUnordered<BoxFuture<'static, Vec<Report>>>,
@@ -33,7 +33,7 @@ pub struct Transfers {
     news_sender: mpsc::Sender<Report>,
     /// Cancels the transfers of each room.
     stops: BTreeMap<RoomName, CancellationToken>,
-    /// Cancels each share, oldest first. A share that ends cancels its own.
+    /// Cancels each share, oldest first. A share that ends cancels its own token.
     shares: Vec<(RoomName, CancellationToken)>,
     /// Cancelled when the user leaves. Nobody waits for a holder then.
     leaving: CancellationToken,
@@ -193,7 +193,7 @@ struct TransferJob {
 
 impl TransferJob {
     async fn run(self, action: FileAction, reports: &mut Vec<Report>) -> Result<(), Problem> {
-        let _ended = self.stop.drop_guard_ref();
+        let _cancel_at_end = self.stop.drop_guard_ref();
         let report = match action {
             FileAction::Share(text) => return self.share(text, reports).await,
             FileAction::Send(plan) => return self.send(plan, reports).await,
@@ -238,7 +238,7 @@ impl TransferJob {
         // Only the first file gets the caption.
         let mut caption = plan.caption.clone();
         for source in self.read_disk(move || plan.sources()).await? {
-            if let Some(size) = source.size.filter(|size| *size >= LARGE) {
+            if let Some(size) = source.size.filter(|size| *size >= MIN_SIZE_TO_ANNOUNCE) {
                 let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
                 // The receiver lives as long as this job.
                 let _ = self.news.send(Report::Notice(text)).await;
@@ -274,7 +274,7 @@ impl TransferJob {
 
     async fn save(&self, batch: &mut Batch, file: SharedFile) -> Result<Vec<Report>, Problem> {
         let room = self.room.name().clone();
-        let mut untold =
+        let mut pending_notice =
             (!batch.is_told(&file)).then(|| Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
         let progress = |progress| match progress {
             TransferProgress::NoHolder if self.leaving.is_cancelled() => {
@@ -282,10 +282,10 @@ impl TransferJob {
                 Err(Problem::new("no-holder", why))
             }
             TransferProgress::NoHolder => {
-                if let Some(report) = untold.take()
+                if let Some(report) = pending_notice.take()
                     && let Err(full) = self.news.try_send(report)
                 {
-                    untold = Some(full.into_inner());
+                    pending_notice = Some(full.into_inner());
                 }
                 Ok(())
             }

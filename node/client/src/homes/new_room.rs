@@ -8,7 +8,7 @@ use distchat_node::{HomeError, NetworkId, RoomName};
 use crate::rpc::{Client, Problem};
 
 /// How much of a room's name leaves space for the number, in bytes.
-const STEM: usize = 56;
+const MAX_STEM: usize = 56;
 
 /// Returns the name for each network that this computer is on, or only for those on which somebody is held back.
 pub async fn names(node: &Client, room: &RoomName) -> Result<Vec<RoomName>, Problem> {
@@ -42,7 +42,7 @@ async fn set_homes(node: &Client, room: &RoomName, wanted: &[NetworkId]) -> Resu
 
 fn name(room: &RoomName, network: &NetworkId) -> Option<RoomName> {
     let room = room.as_str();
-    let stem = room.get(..room.floor_char_boundary(STEM))?;
+    let stem = room.get(..room.floor_char_boundary(MAX_STEM))?;
     RoomName::parse(&format!("{stem}-{}", number(network))).ok()
 }
 
@@ -50,8 +50,8 @@ fn name(room: &RoomName, network: &NetworkId) -> Option<RoomName> {
 /// get the same digits.
 fn number(network: &NetworkId) -> u32 {
     let ipv4 = network.subnets.iter().find(|subnet| subnet.contains('.'));
-    let mark = network.gateway.as_ref().or(ipv4).or(network.subnets.first());
-    let bytes = mark.into_iter().flat_map(|mark| mark.bytes());
+    let identifier = network.gateway.as_ref().or(ipv4).or(network.subnets.first());
+    let bytes = identifier.into_iter().flat_map(|identifier| identifier.bytes());
     let hash = bytes.fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
     1000 + hash % 9000
 }

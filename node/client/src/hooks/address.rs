@@ -7,8 +7,8 @@ use super::error::HookError;
 use crate::http::listener::Listener;
 
 /// Below the ports that systems hand out by themselves.
-const PORTS: Range<u16> = 20_000..30_000;
-const ATTEMPTS: usize = 20;
+const RANDOM_PORTS: Range<u16> = 20_000..30_000;
+const BIND_ATTEMPTS: usize = 20;
 
 /// Listens on loopback unless an address is given. A missing port is drawn at random: the first free one may be that of another
 /// profile, whose node is not running now.
@@ -18,8 +18,8 @@ pub(super) fn bind(address: Option<SocketAddr>) -> Result<Listener, HookError> {
     if address.port() != 0 {
         return bind(address);
     }
-    let bind_random_port = || bind((address.ip(), rand::random_range(PORTS)).into());
-    for _ in 1..ATTEMPTS {
+    let bind_random_port = || bind((address.ip(), rand::random_range(RANDOM_PORTS)).into());
+    for _ in 1..BIND_ATTEMPTS {
         if let Ok(listener) = bind_random_port() {
             return Ok(listener);
         }

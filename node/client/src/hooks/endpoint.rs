@@ -88,7 +88,7 @@ impl Endpoint {
             error => error.into(),
         })?;
         self.rooms.keep_open(room.name());
-        // Nobody is there to read a warning, as with `send`.
+        // If the members have moved on, `send` only warns. Nobody would read a hook's warning, so it refuses.
         let is_of_room = |moved: &Move| moved.room == *room.name() && !moved.is_rival;
         if room.name().is_private() && node.moves().await?.iter().any(is_of_room) {
             return Err(HookError::Moved(room.name().clone()));

@@ -32,7 +32,7 @@ use crate::http::listener::Listener;
 const MAX_HOOKS: usize = 256;
 const MAX_CONNECTIONS: usize = 64;
 /// How often an address is tried that is taken, or that the computer does not have yet.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The hooks of a running node.
 #[derive(Debug)]
@@ -76,7 +76,7 @@ impl Hooks {
         let start = async || self.resume(node, &mut *self.state(node).await?);
         if let Err(error) = start().await {
             tracing::warn!("{error}");
-            while tokio::time::timeout(RETRY, stop.cancelled()).await.is_err() {
+            while tokio::time::timeout(RETRY_INTERVAL, stop.cancelled()).await.is_err() {
                 let started = start().await;
                 if started.is_ok() {
                     break;
@@ -92,7 +92,7 @@ impl Hooks {
     /// Also opens the hooks' rooms.
     pub(crate) async fn list(&self, node: &Node) -> Result<Vec<Hook>, HookError> {
         let mut state = self.state(node).await?;
-        let unserved = self.resume(node, &mut state).err().map(|error| error.to_string());
+        let listen_error = self.resume(node, &mut state).err().map(|error| error.to_string());
         let Saved { address, hooks } = state.saved.clone();
         let Some(address) = address else { return Ok(Vec::new()) };
         if hooks.is_empty() {
@@ -103,9 +103,9 @@ impl Hooks {
         let mut list = Vec::new();
         for hook in hooks {
             let room = hook.target.display_name(node);
-            let refused = self.endpoint.room(node, &hook).await.err().map(|error| error.to_string());
+            let room_error = self.endpoint.room(node, &hook).await.err().map(|error| error.to_string());
             let url = format!("http://{address}/hooks/{}", hook.token.expose()).into();
-            list.push(Hook { room, name: hook.name.to_string(), url, problem: unserved.clone().or(refused) });
+            list.push(Hook { room, name: hook.name.to_string(), url, problem: listen_error.clone().or(room_error) });
         }
         Ok(list)
     }

@@ -20,23 +20,26 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     if far.is_empty() {
         return vec![Finding::ok(
             "clock",
-            format!("the clock agrees with {} within {}", names(&clocks), span(farthest)),
+            format!("the clock agrees with {} within {}", whose_clocks(&clocks), duration_in_words(farthest)),
         )];
     }
-    let set = format!("set it (on this machine: {})", HERE.set_clock());
-    let how = |ahead: i64| format!("{} {}", span(ahead), if ahead > 0 { "behind" } else { "ahead" });
+    let how_to_set = format!("set it (on this machine: {})", HERE.set_clock());
+    let own_offset =
+        |ahead: i64| format!("{} {}", duration_in_words(ahead), if ahead > 0 { "behind" } else { "ahead" });
     // This machine's clock is the wrong one if most of several peers agree on another time.
-    let together = clocks.iter().filter(|(_, ahead)| !is_far(ahead - median)).count();
-    if clocks.len() > 1 && is_far(median) && together * 2 > clocks.len() {
-        let title = format!("this machine's clock is wrong: it is {}", how(median));
+    let agreeing = clocks.iter().filter(|(_, ahead)| !is_far(ahead - median)).count();
+    if clocks.len() > 1 && is_far(median) && agreeing * 2 > clocks.len() {
+        let title = format!("this machine's clock is wrong: it is {}", own_offset(median));
         return vec![
-            Finding::warning("clock", title).cause(format!("the clocks of {together} other machines agree")).fix(set),
+            Finding::warning("clock", title)
+                .cause(format!("the clocks of {agreeing} other machines agree"))
+                .fix(how_to_set),
         ];
     }
 
     let mut findings = Vec::new();
     for (peer, ahead) in far {
-        let title = format!("this machine's clock is {} that of {}", behind(*ahead), peer.ip);
+        let title = format!("this machine's clock is {} that of {}", behind_or_ahead_of(*ahead), peer.ip);
         let finding = if clocks.len() > 1 {
             Finding::warning("clock-peer", title)
                 .cause(format!("the clock of {} is wrong: it also differs from the others", peer.ip))
@@ -44,18 +47,22 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
         } else {
             Finding::warning("clock", title)
                 .cause("one of the two is wrong, but two clocks alone cannot show which")
-                .fix(format!("check both clocks; on the machine with the wrong one, {set}"))
+                .fix(format!("check both clocks; on the machine with the wrong one, {how_to_set}"))
         };
         findings.push(finding.with_peer(peer.ip));
     }
     findings
 }
 
-fn behind(ahead: i64) -> String {
-    if ahead > 0 { format!("{} behind", span(ahead)) } else { format!("{} ahead of", span(ahead)) }
+fn behind_or_ahead_of(ahead: i64) -> String {
+    if ahead > 0 {
+        format!("{} behind", duration_in_words(ahead))
+    } else {
+        format!("{} ahead of", duration_in_words(ahead))
+    }
 }
 
-fn names(clocks: &[(&ObservedPeer, i64)]) -> String {
+fn whose_clocks(clocks: &[(&ObservedPeer, i64)]) -> String {
     match clocks {
         [(one, _)] => format!("that of {}", one.ip),
         many => format!("those of {} others", many.len()),
@@ -69,7 +76,7 @@ fn median(clocks: &[(&ObservedPeer, i64)]) -> Option<i64> {
 }
 
 /// Returns a duration in words, no more precise than people need.
-fn span(ms: i64) -> String {
+fn duration_in_words(ms: i64) -> String {
     let seconds = ms.unsigned_abs().div_ceil(1000);
     match seconds {
         0..=1 => "a second".to_owned(),

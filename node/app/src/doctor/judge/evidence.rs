@@ -1,4 +1,4 @@
-//! Holds findings against what was seen to work: an obstacle that nodes get around keeps nobody apart.
+//! Compares findings with what was seen to work: an obstacle that nodes get around is no error.
 
 use crate::doctor::{
     finding::{Finding, Severity},
@@ -18,8 +18,8 @@ pub(super) fn weigh(seen: &Observed, findings: &mut [Finding]) {
 fn evidence(seen: &Observed, finding: &Finding) -> Option<String> {
     let is_of_discovery = finding.code.starts_with("multicast-") || finding.code == "peer-deaf";
     let is_meant = |ip: &std::net::IpAddr| finding.peer.as_ref().is_none_or(|peer| *peer == ip.to_string());
-    let works = |peer: &&ObservedPeer| peer.by_fallback && peer.met().is_some() && is_meant(&peer.ip);
-    if is_of_discovery && let Some(peer) = seen.peers.iter().find(works) {
+    let is_met_by_fallback = |peer: &&ObservedPeer| peer.by_fallback && peer.met().is_some() && is_meant(&peer.ip);
+    if is_of_discovery && let Some(peer) = seen.peers.iter().find(is_met_by_fallback) {
         return Some(format!("{} is found all the same, by broadcast or over IPv6", peer.ip));
     }
     let is_of_connecting = is_of_discovery || ["peer-unreachable", "no-network"].contains(&finding.code);

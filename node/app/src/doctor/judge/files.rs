@@ -9,9 +9,9 @@ use crate::doctor::{
 
 /// With less free space than this, in bytes, no message can be stored: SQLite's write-ahead log alone takes 16 MiB
 /// before it is written back.
-const FULL: u64 = 32 << 20;
+const FULL_BELOW: u64 = 32 << 20;
 /// With less free space than this, in bytes, it is time to tidy up.
-const SCARCE: u64 = 512 << 20;
+const SCARCE_BELOW: u64 = 512 << 20;
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -68,10 +68,10 @@ fn directory(files: &Files) -> Option<Finding> {
 }
 
 fn space(files: &Files) -> Option<Finding> {
-    let free = files.free.filter(|free| *free < SCARCE)?;
+    let free = files.free.filter(|free| *free < SCARCE_BELOW)?;
     let title = format!("only {} MiB are free on the disk with the history, {}", free >> 20, files.dir.display());
     let fix = "free some space on it, or move the profile to another disk and give its directory with --data-dir";
-    Some(if free < FULL {
+    Some(if free < FULL_BELOW {
         Finding::apart("disk-full", title)
             .cause("the disk is full: messages cannot be stored, and so cannot be sent")
             .fix(fix)
@@ -157,8 +157,8 @@ mod tests {
     fn each_file_problem_is_reported() {
         check(|files| files.exists = false, "data-dir-absent", Severity::Ok);
         check(|files| files.unwritable = Some("Permission denied".into()), "data-dir", Severity::Apart);
-        check(|files| files.free = Some(FULL - 1), "disk-full", Severity::Apart);
-        check(|files| files.free = Some(FULL), "disk-scarce", Severity::Warning);
+        check(|files| files.free = Some(FULL_BELOW - 1), "disk-full", Severity::Apart);
+        check(|files| files.free = Some(FULL_BELOW), "disk-scarce", Severity::Warning);
         check(|files| files.key = KeyFile::Open(0o644), "key-readable", Severity::Warning);
         check(|files| files.key = KeyFile::Bad("no".into()), "key-unusable", Severity::Apart);
         check(|files| files.key = KeyFile::Absent, "key-absent", Severity::Warning);

@@ -10,7 +10,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(no_network(seen));
     findings.extend(seen.lans().filter_map(multicast_off));
-    findings.extend(networks(seen));
+    findings.extend(misrouted_networks(seen));
     findings.extend(multicast_route(seen));
     findings.extend(default_route(seen));
     findings
@@ -25,7 +25,7 @@ fn no_network(seen: &Observed) -> Option<Finding> {
     if has_lan || seen.peers.iter().any(|peer| peer.by_fallback) {
         return None;
     }
-    let is_other = |interface: &&Interface| {
+    let is_virtual_with_address = |interface: &&Interface| {
         !matches!(interface.kind, InterfaceKind::Loopback | InterfaceKind::Lan) && !interface.links.is_empty()
     };
     let finding = Finding::apart("no-network", "this machine is not on a local network");
@@ -33,7 +33,7 @@ fn no_network(seen: &Observed) -> Option<Finding> {
         .interfaces
         .iter()
         .find(|interface| interface.kind == InterfaceKind::Lan && interface.carrier == Some(false));
-    Some(match (unplugged, seen.interfaces.iter().find(is_other)) {
+    Some(match (unplugged, seen.interfaces.iter().find(is_virtual_with_address)) {
         (Some(interface), _) => finding
             .cause(format!("{} has no cable or Wi-Fi connection, or is switched off", interface.name))
             .fix(format!("plug in the cable or join a Wi-Fi network; `ip link set {} up` turns it on", interface.name))
@@ -62,7 +62,7 @@ fn multicast_off(interface: &Interface) -> Option<Finding> {
 }
 
 /// Reports networks whose hosts are reached through another interface.
-fn networks(seen: &Observed) -> Vec<Finding> {
+fn misrouted_networks(seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (own, by) in &seen.routes.networks {
         match by {

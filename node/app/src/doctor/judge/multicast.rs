@@ -26,14 +26,14 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
         // Containers and tunnels that drop multicasts keep nobody apart.
         let lan = seen.interface(&multicast.interface).filter(|interface| interface.kind == InterfaceKind::Lan);
         if lan.is_some_and(|interface| interface.multicast != Some(false) && interface.carrier != Some(false)) {
-            findings.extend(own(multicast, heard_on(seen, &multicast.interface)));
+            findings.extend(judge_alone(multicast, heard_on(seen, &multicast.interface)));
         }
     }
     for peer in &seen.peers {
         if let Some(exchange) = &peer.exchange {
             // Nobody expects multicast of a VPN.
             let is_vpn = seen.vpn_to(peer).is_some();
-            let with_peer = between(peer, exchange, seen);
+            let with_peer = judge_with_peer(peer, exchange, seen);
             findings.extend(with_peer.into_iter().filter(|finding| !is_vpn || finding.severity == Severity::Ok));
         }
     }
@@ -70,7 +70,7 @@ fn heard_on(seen: &Observed, interface: &str) -> bool {
 }
 
 /// Returns what can be said about an interface without a peer.
-fn own(multicast: &MulticastCheck, heard: bool) -> Vec<Finding> {
+fn judge_alone(multicast: &MulticastCheck, heard: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     let name = &multicast.interface;
     if let Some(why) = &multicast.mute {
@@ -114,7 +114,7 @@ fn cannot_hear(name: &str) -> Finding {
 }
 
 /// Returns what this machine and a peer can say together.
-fn between(peer: &ObservedPeer, exchange: &MulticastTest, seen: &Observed) -> Vec<Finding> {
+fn judge_with_peer(peer: &ObservedPeer, exchange: &MulticastTest, seen: &Observed) -> Vec<Finding> {
     let here = &exchange.here;
     let name = peer.ip;
     let gets_out = exchange.there.heard.contains(&exchange.there.interface);
@@ -162,7 +162,7 @@ fn outgoing_loss(name: IpAddr, exchange: &MulticastTest) -> Finding {
             .on_interface(here)
             .in_direction(Direction::Out)
     } else {
-        on_the_way(here, Direction::Out, format!("{name} receives no multicast from this machine"))
+        lost_on_the_way(here, Direction::Out, format!("{name} receives no multicast from this machine"))
     }
 }
 
@@ -187,12 +187,12 @@ fn incoming_loss(name: IpAddr, exchange: &MulticastTest, seen: &Observed) -> Fin
     } else if exchange.send_error_here.is_none() && !exchange.echo_here && !heard_on(seen, here) {
         cannot_hear(here)
     } else {
-        on_the_way(here, Direction::In, format!("this machine receives no multicast from {name}"))
+        lost_on_the_way(here, Direction::In, format!("this machine receives no multicast from {name}"))
     }
 }
 
 /// Reports a loss between two machines that are both well, as far as they can tell.
-fn on_the_way(here: &str, direction: Direction, title: String) -> Finding {
+fn lost_on_the_way(here: &str, direction: Direction, title: String) -> Finding {
     Finding::apart("multicast-lost", title)
         .cause(
             "both machines can send, and hear themselves, so the packets are lost in between: by an access point that \

@@ -39,35 +39,35 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 }
 
 /// Whether the peer is a DistributedChat node, of any version.
-fn is_ours(met: &Met) -> bool {
+fn is_distchat(met: &Met) -> bool {
     met.speaks || met.family.starts_with(FAMILY) || !met.versions.is_empty()
 }
 
 fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
-    let finish = |finding: Finding| {
+    let with_context = |finding: Finding| {
         let finding = if finding.peer.is_none() { finding.with_peer(peer.ip) } else { finding };
         match (&finding.interface, &peer.here) {
             (None, Some(here)) => finding.on_interface(here),
             _ => finding,
         }
     };
-    let Some(met) = peer.met() else { return unreachable(peer, seen).into_iter().map(finish).collect() };
-    if !is_ours(met) {
+    let Some(met) = peer.met() else { return unreachable(peer, seen).into_iter().map(with_context).collect() };
+    if !is_distchat(met) {
         // Other programs on the network do not matter, unless the user gave their address.
         let other = Finding::warning("other-program", format!("another program answers at {}", peer.ip))
             .cause(format!("it calls itself \"{}\" and does not speak {FAMILY}", met.agent))
             .fix("check the address and its port");
-        return if !peer.is_found() { vec![finish(other)] } else { Vec::new() };
+        return if !peer.is_found() { vec![with_context(other)] } else { Vec::new() };
     }
     if !met.speaks {
-        return vec![finish(other_version(peer, met))];
+        return vec![with_context(other_version(peer, met))];
     }
     let mut findings = Vec::new();
     findings.push(Finding::ok("peer", format!("{} is reachable and speaks the same version ({})", peer.ip, met.agent)));
     findings.extend(closed_ports(peer));
     findings.extend(no_help(peer, seen));
     findings.extend(not_found(peer, seen));
-    findings.into_iter().map(finish).collect()
+    findings.into_iter().map(with_context).collect()
 }
 
 fn other_version(peer: &ObservedPeer, met: &Met) -> Finding {
@@ -116,10 +116,10 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let ip = peer.ip;
     let ports = ports.join(", ");
     let failures = peer.dials.iter().filter_map(|(_, met)| met.as_ref().err());
-    let best = failures.min_by_key(|unmet| rank(unmet))?;
+    let most_telling = failures.min_by_key(|unmet| rank(unmet))?;
     let alive = peer.is_found();
     let finding = Finding::apart("peer-unreachable", format!("cannot connect to {ip}")).in_direction(Direction::Out);
-    if matches!(best, Unmet::NoWay(_) | Unmet::Silence) {
+    if matches!(most_telling, Unmet::NoWay(_) | Unmet::Silence) {
         if let Some((cause, fix)) = vpn::unreachable(peer, seen, &ports) {
             return Some(finding.cause(cause).fix(fix));
         }
@@ -131,7 +131,7 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
             return Some(isolated(finding, peer));
         }
     }
-    Some(match best {
+    Some(match most_telling {
         Unmet::Other(_) => Finding::warning("peer-other", format!("the node at {ip} is not the one in the address"))
             .cause("a node has a new peer id after every start")
             .fix("leave out the end of the address, from /p2p/ on"),
@@ -252,10 +252,10 @@ fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     if peer.is_found() || !peer.on_link || !passes || !seen.mdns {
         return None;
     }
-    let off = matches!(&peer.who, Some(Ok(who)) if !who.mdns);
+    let has_mdns_off = matches!(&peer.who, Some(Ok(who)) if !who.mdns);
     let finding =
         Finding::warning("peer-not-found", format!("{} was not discovered, although multicast works", peer.ip));
-    Some(if off {
+    Some(if has_mdns_off {
         finding.cause("it runs with --no-mdns").fix("remove that option there, or keep using --connect")
     } else {
         finding.cause("it did not answer in time").fix("run doctor again; if this persists, restart the program there")
@@ -271,22 +271,22 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
         Via::Tcp => ("TCP connections", "tcp-in-blocked"),
         Via::Udp => ("UDP packets (QUIC)", "udp-in-blocked"),
     };
-    let (peer, back) = tried.iter().find(|(_, back)| !came(back)).or(tried.first())?;
+    let (peer, back) = tried.iter().find(|(_, back)| !has_arrived(back)).or(tried.first())?;
     let port = back.port;
-    if came(back) {
+    if has_arrived(back) {
         let mut finding =
             Finding::ok("port-open", format!("{name} reach port {port} of this machine")).in_direction(Direction::In);
         finding.interface = peer.here.clone();
         return Some(finding);
     }
-    let some_come = tried.iter().any(|(_, back)| came(back));
+    let some_arrive = tried.iter().any(|(_, back)| has_arrived(back));
     let how = match &back.outcome {
         Outcome::Closed if back.came.is_none() => "nothing listens there any more".to_owned(),
         Outcome::Closed => "they are rejected before they reach the program".to_owned(),
         Outcome::Done | Outcome::Silence => "they are silently dropped".to_owned(),
         Outcome::Failed(why) => format!("the other system says \"{why}\""),
     };
-    let cause = if some_come {
+    let cause = if some_arrive {
         format!(
             "{how}, but those from others arrive: the firewall of {} drops them, or this one's admits only some",
             peer.ip
@@ -306,12 +306,13 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
     Some(finding)
 }
 
-fn came(back: &DialBack) -> bool {
+fn has_arrived(back: &DialBack) -> bool {
     back.came.unwrap_or(back.outcome == Outcome::Done)
 }
 
+/// Explains why no node was found. Returns nothing if one was, or if a peer that could not be reached may be one.
 fn nobody(seen: &Observed) -> Vec<Finding> {
-    if seen.peers.iter().any(|peer| peer.met().is_none_or(is_ours)) {
+    if seen.peers.iter().any(|peer| peer.met().is_none_or(is_distchat)) {
         return Vec::new();
     }
     // A reflector's queries are those of other hosts.

@@ -12,13 +12,14 @@ use crate::doctor::observed::Observed;
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     // Rooms at one relay may have different tokens, or one may be full.
-    let mut alike = BTreeMap::<_, (&RoomRelay, Vec<&str>)>::new();
+    let mut by_relay_and_problem = BTreeMap::<_, (&RoomRelay, Vec<&str>)>::new();
     for relay in &seen.relays.rooms {
-        let (_, rooms) = alike.entry((&relay.relay, &relay.problem)).or_insert((relay, Vec::new()));
+        let (_, rooms) = by_relay_and_problem.entry((&relay.relay, &relay.problem)).or_insert((relay, Vec::new()));
         rooms.push(relay.room.as_str());
     }
 
-    let mut findings: Vec<Finding> = alike.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", "))).collect();
+    let mut findings: Vec<Finding> =
+        by_relay_and_problem.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", "))).collect();
     findings.extend(seen.relays.rooms.iter().find_map(of_clock));
     for moved in &seen.relays.moves {
         findings.push(Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
@@ -27,7 +28,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     findings
 }
 
-/// Somebody who works from home expects nobody on their own network.
+/// Marks an empty LAN as harmless if a relay is connected: somebody who works from home expects nobody nearby.
 pub(super) fn excuse_solitude(seen: &Observed, findings: &mut [Finding]) {
     let is_served = seen.relays.rooms.iter().any(is_connected);
     if !is_served {

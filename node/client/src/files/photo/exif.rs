@@ -6,15 +6,15 @@
 use std::ops::Range;
 
 /// The tag that points to the GPS directory.
-const GPS: usize = 0x8825;
+const GPS_TAG: usize = 0x8825;
 /// Latitude and longitude, of the camera and of what it shows.
-const COORDINATES: [usize; 4] = [0x02, 0x04, 0x14, 0x16];
+const COORDINATE_TAGS: [usize; 4] = [0x02, 0x04, 0x14, 0x16];
 /// Twice the number of GPS tags that exist.
 const MAX_TAGS: usize = 64;
-/// More than any GPS value has. A damaged count must not cost the pixels behind it.
+/// More bytes than any GPS value has. A damaged count must not erase the pixels behind it.
 const MAX_VALUE: usize = 512;
 /// The length of a directory's entry: tag, type, count, and the value or its offset.
-const ENTRY: usize = 12;
+const ENTRY_LENGTH: usize = 12;
 /// Where these fields begin within an entry.
 const TYPE_AT: usize = 2;
 const COUNT_AT: usize = 4;
@@ -31,7 +31,7 @@ struct Tiff<'a> {
 pub(super) fn clear(bytes: &mut [u8]) -> Option<()> {
     let mut tiff = Tiff { is_big_endian: bytes.starts_with(b"MM"), bytes };
     let image = tiff.number(FIRST_DIRECTORY_AT, 4)?;
-    let next = tiff.number(image, 2).and_then(|count| tiff.number(image + 2 + count * ENTRY, 4));
+    let next = tiff.number(image, 2).and_then(|count| tiff.number(image + 2 + count * ENTRY_LENGTH, 4));
     let of_thumbnail = match next {
         None | Some(0) => None,
         Some(thumbnail) => tiff.remove_gps(thumbnail),
@@ -50,8 +50,8 @@ impl Tiff<'_> {
 
     /// Returns the offsets of a directory's entries, as far as they are there.
     fn entries(&self, directory: usize) -> Option<Vec<usize>> {
-        let entries = (0..self.number(directory, 2)?).map(|index| directory + 2 + index * ENTRY);
-        Some(entries.take_while(|entry| entry + ENTRY <= self.bytes.len()).collect())
+        let entries = (0..self.number(directory, 2)?).map(|index| directory + 2 + index * ENTRY_LENGTH);
+        Some(entries.take_while(|entry| entry + ENTRY_LENGTH <= self.bytes.len()).collect())
     }
 
     fn value(&self, entry: usize) -> Option<Range<usize>> {
@@ -63,21 +63,23 @@ impl Tiff<'_> {
             _ => 1,
         };
         let length = self.number(entry + COUNT_AT, 4)?.saturating_mul(unit).min(MAX_VALUE);
+        // A value of up to four bytes is in the entry itself. For a longer one, the entry has its offset.
         let start = if length <= 4 { entry + VALUE_AT } else { self.number(entry + VALUE_AT, 4)? };
         (start < self.bytes.len()).then(|| start..start.saturating_add(length).min(self.bytes.len()))
     }
 
     /// Cameras without a fix write the directory all the same, with numerators of zero.
     fn is_coordinate(&self, entry: usize) -> bool {
+        // A fraction is a numerator and a denominator of four bytes each.
         let is_set = |value: Range<usize>| {
             self.bytes[value].chunks(8).flat_map(|fraction| fraction.iter().take(4)).any(|&byte| byte != 0)
         };
-        self.number(entry, 2).is_some_and(|tag| COORDINATES.contains(&tag)) && self.value(entry).is_some_and(is_set)
+        self.number(entry, 2).is_some_and(|tag| COORDINATE_TAGS.contains(&tag)) && self.value(entry).is_some_and(is_set)
     }
 
     fn remove_gps(&mut self, directory: usize) -> Option<()> {
         let entries = self.entries(directory)?;
-        let pointer = *entries.iter().find(|&&entry| self.number(entry, 2) == Some(GPS))?;
+        let pointer = *entries.iter().find(|&&entry| self.number(entry, 2) == Some(GPS_TAG))?;
         let gps_offset = self.number(pointer + VALUE_AT, 4)?;
         let mut tags = self.entries(gps_offset)?;
         tags.truncate(MAX_TAGS);
@@ -86,16 +88,16 @@ impl Tiff<'_> {
         }
 
         let values: Vec<_> = tags.iter().filter_map(|&tag| self.value(tag)).collect();
-        let gps_directory = tags.first()? - 2..tags.last()? + ENTRY;
+        let gps_directory = tags.first()? - 2..tags.last()? + ENTRY_LENGTH;
         self.bytes[gps_directory].fill(0);
         for value in values {
             self.bytes[value].fill(0);
         }
 
         // The later entries, and the offset of the next directory, move up.
-        let end = self.bytes.len().min(entries.last()? + ENTRY + 4);
-        self.bytes.copy_within(pointer + ENTRY..end, pointer);
-        self.bytes[end - ENTRY..end].fill(0);
+        let end = self.bytes.len().min(entries.last()? + ENTRY_LENGTH + 4);
+        self.bytes.copy_within(pointer + ENTRY_LENGTH..end, pointer);
+        self.bytes[end - ENTRY_LENGTH..end].fill(0);
         let count = u16::try_from(entries.len() - 1).ok()?;
         let count = if self.is_big_endian { count.to_be_bytes() } else { count.to_le_bytes() };
         self.bytes[directory..directory + 2].copy_from_slice(&count);

@@ -49,7 +49,7 @@ impl Format {
     /// Returns the format of a file that begins so, and how many bytes come before its first step.
     pub(super) fn of(start: &[u8], findings: &mut Findings) -> (Self, u64) {
         let has = |at: usize, signature: &[u8]| start.get(at..).is_some_and(|rest| rest.starts_with(signature));
-        // Camcorders write packets of 192 bytes, and dashcams those of 188.
+        // Camcorders write packets of 192 bytes, and dashcams those of 188. Look for the sync byte of the first three.
         let is_transport_stream = [[4, 196, 388], [0, 188, 376]].iter().any(|all| all.iter().all(|at| has(*at, b"G")));
         let is_box = |kind: &&[u8; 4]| has(4, *kind) && start.contains(&0);
         if has(0, jpeg::SIGNATURE) {

@@ -8,12 +8,14 @@ use flate2::read::ZlibDecoder;
 use super::{Findings, WINDOW, big_endian, crc32, embedded};
 
 pub(super) const SIGNATURE: &[u8] = b"\x89PNG\r\n\x1a\n";
+/// The length, the type and the checksum of a chunk take four bytes each.
+const CHUNK_OVERHEAD: u64 = 12;
 /// A private type, which viewers skip.
-const BLANK: &[u8] = b"frEe";
+const BLANK_TYPE: &[u8] = b"frEe";
 
 /// Clears the chunk with which the bytes begin, and returns its length. Returns `None` at the end of the image.
 pub(super) fn chunk(bytes: &mut [u8], findings: &mut Findings) -> Option<u64> {
-    let length = big_endian(bytes.get(..4)?) + 12;
+    let length = big_endian(bytes.get(..4)?) + CHUNK_OVERHEAD;
     match bytes.get(4..8)? {
         b"IEND" => return None,
         b"eXIf" | b"exIf" | b"tEXt" | b"zTXt" | b"iTXt" => {
@@ -41,7 +43,7 @@ fn clear(chunk: &mut [u8], findings: &mut Findings) -> Option<()> {
     let mut has_changed = clear_position(data, findings);
     // What is compressed or encoded would not fit into its place again, so the whole chunk goes.
     if !has_changed && kind.ends_with(b"Xt") && text_has_position(kind, data, findings)? {
-        kind.copy_from_slice(BLANK);
+        kind.copy_from_slice(BLANK_TYPE);
         data.fill(0);
         has_changed = true;
     }

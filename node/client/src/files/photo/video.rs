@@ -8,7 +8,7 @@ use super::{Findings, WINDOW, big_endian, embedded, find};
 const GPS_BOXES: [&[u8]; 7] = [b"gps ", b"gps0", b"GPS ", b"udat", b"NCDT", b"\xa9lat", b"\xa9xyz"];
 /// The formats of the tracks in which action cameras and drones keep them. The last three are subtitles and photos.
 const GPS_TRACKS: [&[u8]; 9] = [b"gpmd", b"camm", b"djmd", b"rtmd", b"marl", b"RVMI", b"tx3g", b"text", b"jpeg"];
-const GARMIN: &[u8] = b"\x9b\x63\x0f\x8d";
+const GARMIN_UUID_START: &[u8] = b"\x9b\x63\x0f\x8d";
 
 /// Walks through the top level of an ISO media file. Each box begins with its length and its type.
 #[derive(Default)]
@@ -23,6 +23,7 @@ impl Boxes {
     pub(super) fn step(&mut self, bytes: &mut [u8], end: usize, findings: &mut Findings) -> u64 {
         if self.left == 0 {
             let length = match bytes.get(..4).map(big_endian) {
+                // The length 1 means that the real one follows the type, in eight bytes.
                 Some(1) => bytes.get(8..16).map(big_endian),
                 length => length,
             };
@@ -75,7 +76,7 @@ fn may_have_position(kind: &[u8], body: &[u8]) -> bool {
     match kind {
         b"stsd" => body.get(12..16).is_some_and(|format| GPS_TRACKS.contains(&format)),
         b"keyd" => body.starts_with(b"mdtacom.apple.quicktime.location"),
-        b"uuid" => body.starts_with(GARMIN),
+        b"uuid" => body.starts_with(GARMIN_UUID_START),
         // A value of Apple's list follows, and has its own turn.
         _ if body.get(4..8) == Some(b"data") => false,
         _ => GPS_BOXES.contains(&kind),
@@ -121,6 +122,7 @@ pub(super) fn matroska(bytes: &mut [u8], end: usize, findings: &mut Findings) ->
 fn clear_tags(tags: &mut [u8]) -> bool {
     let mut has_position = false;
     for at in 0..tags.len() {
+        // The id of a TagString element.
         if let [0x44, 0x87, rest @ ..] = &mut tags[at..]
             && let Some((width, length @ ..128)) = element_size(rest)
             && let Some(text) = rest.get_mut(width..width + length as usize).filter(|text| is_coordinates(text))
@@ -129,6 +131,7 @@ fn clear_tags(tags: &mut [u8]) -> bool {
             has_position = true;
         }
     }
+    // If the tags begin with a CRC-32 element, it must match the new content.
     if has_position && let Some(([0xbf, 0x84, checksum @ ..], rest)) = tags.split_first_chunk_mut::<6>() {
         *checksum = super::crc32(rest).to_le_bytes();
     }

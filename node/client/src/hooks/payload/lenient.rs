@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-/// The error is that of the text as it was sent.
+/// Parses JSON, and mends it if necessary. An error refers to the text as it was sent.
 pub(super) fn parse(json: &[u8]) -> serde_json::Result<Value> {
     let error = match serde_json::from_slice(json) {
         Ok(value) => return Ok(value),
@@ -16,10 +16,10 @@ pub(super) fn parse(json: &[u8]) -> serde_json::Result<Value> {
 fn mended(mut rest: &str) -> String {
     let mut json = String::new();
     let mut in_string = false;
-    let unit = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
+    let leading_escape = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
     loop {
         let mut units = Vec::new();
-        while let Some(unit) = unit(rest)
+        while let Some(unit) = leading_escape(rest)
             && let Some(after) = rest.get(r"\u0000".len()..)
         {
             units.push(unit);

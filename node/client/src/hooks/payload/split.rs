@@ -8,6 +8,7 @@ const FENCE: &str = "```";
 /// word. Code that goes on in the next part is closed, and opened again.
 pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
     let prefix = bot.prefix();
+    // Leave space for an opening and a closing fence, each with up to two newlines.
     let space = max - prefix.len() - 2 * (FENCE.len() + 2);
     let mut parts = Vec::new();
     let mut rest = text;
@@ -31,14 +32,14 @@ pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
 }
 
 fn cut(text: &str, space: usize) -> (&str, &str) {
-    let (most, rest) = text.split_at(text.floor_char_boundary(space));
-    let end = |blank| most.rfind(blank).filter(|at| !rest.is_empty() && *at > space / 2);
+    let (longest_part, rest) = text.split_at(text.floor_char_boundary(space));
+    let end = |blank| longest_part.rfind(blank).filter(|at| !rest.is_empty() && *at > space / 2);
     let length = if let Some(line_end) = end('\n') {
         line_end
     } else if let Some(word_end) = end(' ') {
         word_end + 1
     } else {
-        most.len()
+        longest_part.len()
     };
     let (part, rest) = text.split_at(length);
     (part, rest.strip_prefix('\n').unwrap_or(rest))
