@@ -23,15 +23,18 @@ pub(super) enum Size {
 /// ones that do not even name an author.
 pub(super) fn of(conn: &Connection, room: RoomNo) -> Result<Size, StoreError> {
     let tx = conn.unchecked_transaction()?;
-    let known = "SELECT bytes FROM sums
+    let stored_size_query = "SELECT bytes FROM sums
         WHERE room = ?1 AND bytes = (SELECT ifnull(sum(bytes), 0) FROM author WHERE room = ?1)";
-    if let Some(bytes) = tx.prepare_cached(known)?.query_row([room.0], |row| row.get::<_, i64>(0)).optional()? {
+    if let Some(bytes) =
+        tx.prepare_cached(stored_size_query)?.query_row([room.0], |row| row.get::<_, i64>(0)).optional()?
+    {
         return Ok(Size::Known(bytes.cast_unsigned()));
     }
-    // SQLite would group these by sorting them with their messages, which takes ten times as long and much memory.
-    let count = "SELECT substr(bytes, 39, 32), length(bytes) FROM message
+    // `substr(bytes, 39, 32)` is the author, who ends at byte 70. The lengths are added up here, because
+    // SQLite would group the rows by sorting them with their messages, which takes ten times as long and much memory.
+    let lengths_query = "SELECT substr(bytes, 39, 32), length(bytes) FROM message
         WHERE room = ? AND typeof(bytes) = 'blob' AND length(bytes) >= 70";
-    let mut statement = tx.prepare(count)?;
+    let mut statement = tx.prepare(lengths_query)?;
     let mut rows = statement.query([room.0])?;
     let mut counted: BTreeMap<AuthorId, u64> = BTreeMap::new();
     while let Some(row) = rows.next()? {
@@ -43,11 +46,11 @@ pub(super) fn of(conn: &Connection, room: RoomNo) -> Result<Size, StoreError> {
 /// Adds new messages to the sizes of their authors, whose rows must exist, and of their rooms. An unknown size stays
 /// unknown.
 pub(super) fn grow(conn: &Connection, grown: &BTreeMap<(RoomNo, AuthorId), usize>) -> Result<(), StoreError> {
-    let mut of_author = conn.prepare_cached("UPDATE author SET bytes = bytes + ? WHERE room = ? AND author = ?")?;
-    let mut of_room = conn.prepare_cached("UPDATE sums SET bytes = bytes + ? WHERE room = ?")?;
+    let mut grow_author = conn.prepare_cached("UPDATE author SET bytes = bytes + ? WHERE room = ? AND author = ?")?;
+    let mut grow_room = conn.prepare_cached("UPDATE sums SET bytes = bytes + ? WHERE room = ?")?;
     for ((room, author), bytes) in grown.iter().filter(|(_, bytes)| **bytes > 0) {
-        of_author.execute(params![*bytes as i64, room.0, author.0])?;
-        of_room.execute(params![*bytes as i64, room.0])?;
+        grow_author.execute(params![*bytes as i64, room.0, author.0])?;
+        grow_room.execute(params![*bytes as i64, room.0])?;
     }
     Ok(())
 }

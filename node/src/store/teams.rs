@@ -60,8 +60,8 @@ impl Store {
         let query =
             "SELECT max(time), max(seq) FROM message WHERE room = ? AND time <= ? AND substr(bytes, 39, 32) = ?";
         self.on_reader(move |conn| {
-            let given = params![room.0, until.0.cast_signed(), author.0];
-            let (time, seq): (Option<i64>, Option<i64>) = conn.query_row(query, given, |row| row.try_into())?;
+            let parameters = params![room.0, until.0.cast_signed(), author.0];
+            let (time, seq): (Option<i64>, Option<i64>) = conn.query_row(query, parameters, |row| row.try_into())?;
             match (time, seq) {
                 (Some(time), Some(seq)) => Ok(Some((Timestamp(time.cast_unsigned()), seq.cast_unsigned()))),
                 _ => Ok(None),

@@ -1,5 +1,5 @@
 //! The tokens of the latest posts, by which a repeated post is recognised. A token is stored in its message's transaction.
-//! That of several messages is stored with the last one.
+//! If a post has several messages, its token is stored with the last one.
 
 use std::collections::HashSet;
 
@@ -21,8 +21,8 @@ pub(super) fn add(conn: &Connection, room: RoomNo, tokens: &[(PostToken, Key)]) 
     for (token, key) in tokens {
         insert.execute(params![room.0, token.0, key.time.0.cast_signed(), key.id.0])?;
     }
-    let expired = conn.last_insert_rowid() - MAX_TOKENS as i64;
-    conn.prepare_cached("DELETE FROM post_token WHERE rowid <= ?")?.execute([expired])?;
+    let last_expired_rowid = conn.last_insert_rowid() - MAX_TOKENS as i64;
+    conn.prepare_cached("DELETE FROM post_token WHERE rowid <= ?")?.execute([last_expired_rowid])?;
     Ok(())
 }
 

@@ -26,6 +26,7 @@ pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
 /// A commit of this many live messages is part of a burst. The writer waits for more, because each transaction
 /// rewrites the same few pages. A catch-up, or a larger commit, would only lose time.
 const BURST: std::ops::Range<usize> = 48..512;
+/// How long the writer waits for more commits of a burst.
 const GATHER: std::time::Duration = std::time::Duration::from_millis(12);
 
 /// A task for the writer. Tasks are done in order.
@@ -140,15 +141,15 @@ impl StoreWriter {
         unwound(|| job(&self.conn));
     }
 
-    /// Leaves it to the caller to refuse the commits behind a failed one.
+    /// Returns and forgets the error of a room's failed commit. The caller must then refuse the later commits itself.
     pub(super) fn take_failure(&mut self, room: RoomNo) -> Option<StoreError> {
         self.stale.remove(&room)
     }
 
     pub(super) fn commit(&mut self, group: Vec<Queued>) {
-        let (late, group): (Vec<_>, Vec<_>) =
+        let (refused, group): (Vec<_>, Vec<_>) =
             group.into_iter().partition(|queued| self.stale.contains_key(&queued.job.room));
-        for queued in late {
+        for queued in refused {
             let why = self.stale.get(&queued.job.room).cloned().unwrap_or(StoreError::Stale);
             queued.finish(Err(why));
         }
@@ -183,12 +184,12 @@ impl StoreWriter {
         if let Some(path) = &self.path {
             salvage::note(path, &error);
         }
-        let alone = group.len() == 1;
+        let is_only_commit = group.len() == 1;
         for queued in group {
             let room = queued.job.room;
             let result = if let Some(why) = self.stale.get(&room) {
                 Err(why.clone())
-            } else if alone {
+            } else if is_only_commit {
                 Err(error.clone())
             } else {
                 self.write(std::slice::from_ref(&queued))
@@ -229,7 +230,7 @@ impl StoreWriter {
         if let Err(error) = self.anchor.check_at_close(&self.conn) {
             tracing::warn!(%error, "the history is closed");
             if matches!(error, StoreError::Displaced { copy: Err(_), .. }) && self.anchor.is_history_displaced() {
-                // The log may still have its name. Its messages must not move into a file that has none.
+                // The log may still be in the directory. A checkpoint would move its messages into a file that is not.
                 return;
             }
         }

@@ -14,6 +14,7 @@ const SPELL: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(crate) struct Backoff {
     pause: Duration,
+    /// When the latest pause ends.
     last: Option<Instant>,
 }
 

@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// Returns whether it is to be run again.
+/// A check, which returns whether it is to be run again.
 type Check = Box<dyn FnMut() -> bool + Send>;
 
 /// A handle to the thread, which runs only while somebody waits.
@@ -36,7 +36,8 @@ impl fmt::Debug for Poller {
 }
 
 impl Poller {
-    /// Calls `check` once a second until it returns something. It may block for a moment. If it panics, so does this. If this is
+    /// Calls `check` once a second until it returns something. The check may block for a moment, and its panic reaches
+    /// the caller. If this future is
     /// cancelled, `check` is dropped in the next round.
     pub(crate) async fn until<T: Send + 'static>(&self, mut check: impl FnMut() -> Option<T> + Send + 'static) -> T {
         let (sender, found) = oneshot::channel();

@@ -50,9 +50,9 @@ impl Intensity {
         if self.crashes.len() >= MAX_RESTARTS {
             return Decision::GiveUp;
         }
-        let before = self.crashes.len();
+        let earlier_crashes = self.crashes.len();
         self.crashes.push_back(now);
-        let pause = match before.checked_sub(1) {
+        let pause = match earlier_crashes.checked_sub(1) {
             None => Duration::ZERO,
             Some(doublings) => PAUSE * (1 << doublings),
         };

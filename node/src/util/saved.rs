@@ -112,11 +112,11 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
         let mut is_failing = false;
         let mut is_last = false;
         while !is_last {
-            let at = *due.borrow_and_update();
+            let deadline = *due.borrow_and_update();
             is_last = tokio::select! {
                 biased;
                 () = stop.cancelled() => true,
-                () = sleep_until(at.unwrap_or_else(Instant::now)), if at.is_some() => false,
+                () = sleep_until(deadline.unwrap_or_else(Instant::now)), if deadline.is_some() => false,
                 _ = due.changed() => continue,
             };
             let was_due = self.due.send_replace(None);

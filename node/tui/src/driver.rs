@@ -43,7 +43,7 @@ const FRAME_INTERVAL: Duration = Duration::from_millis(33);
 /// How often the chat's memory is written to disk.
 const REMEMBER_INTERVAL: Duration = Duration::from_secs(20);
 /// How long keys wait while a private room is being entered. They are meant for it, but Ctrl-C must work if the node hangs.
-const TYPE_AHEAD: Duration = Duration::from_secs(2);
+const TYPE_AHEAD_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the terminal may take to accept the last frame, and the node the last reading positions.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the node may take to carry out what was typed, and then to stop.
@@ -70,7 +70,7 @@ pub(super) struct Chat {
     logs: Logs,
     /// What was last written to disk.
     memory: Memory,
-    kept: MemoryWriter,
+    memory_writer: MemoryWriter,
     options: TuiOptions,
     desktop: Desktop,
     outbox: Outbox,
@@ -81,7 +81,7 @@ pub(super) struct Chat {
     /// When the chat's memory is written to disk again.
     remember_due: Instant,
     /// When the last key was handled that did not have to wait.
-    typed: Instant,
+    last_key_at: Instant,
     nearby_due: Instant,
     solitude: nearby::Solitude,
     events_due: Instant,
@@ -110,7 +110,7 @@ impl Chat {
         Self {
             events: node.events().await,
             view: View::new(node.clone()),
-            kept: MemoryWriter::new(app.memory.clone()),
+            memory_writer: MemoryWriter::new(app.memory.clone()),
             memory: app.memory.clone(),
             outbox,
             node,
@@ -125,7 +125,7 @@ impl Chat {
             leaving: None,
             lines_to_copy: None,
             remember_due: now + REMEMBER_INTERVAL,
-            typed: now,
+            last_key_at: now,
             nearby_due: now,
             solitude: nearby::Solitude::begin(),
             events_due: now,
@@ -175,7 +175,7 @@ impl Chat {
             self.events.next().await
         };
         let log = self.logs.lines.as_mut().map(mpsc::Receiver::recv);
-        let takes_keys = !self.app.entering || self.typed.elapsed() >= TYPE_AHEAD;
+        let takes_keys = !self.app.entering || self.last_key_at.elapsed() >= TYPE_AHEAD_TIMEOUT;
         let mut next_frame = Some(self.drawn + FRAME_INTERVAL);
         tokio::select! {
             biased;
@@ -191,8 +191,8 @@ impl Chat {
                 self.drawn = Instant::now();
                 next_frame = None;
             }
-            Some(finished) = self.outbox.next() => self.take(done(finished)),
-            Some(done) = self.pending.next(), if !self.pending.is_empty() => self.take(done),
+            Some(finished) = self.outbox.next() => self.take_result(effect_result(finished)),
+            Some(done) = self.pending.next(), if !self.pending.is_empty() => self.take_result(done),
             event = event => match event {
                 Some(first) => self.take_events(first),
                 None => return Ok(false),
@@ -306,7 +306,7 @@ impl Chat {
         self.app.set_status(current.into_iter().collect(), self.app.peers, now);
     }
 
-    fn take(&mut self, done: Option<EffectResult>) {
+    fn take_result(&mut self, done: Option<EffectResult>) {
         let Some(done) = done else { return };
         if let EffectResult::Ran { .. } | EffectResult::Erased(_) = done {
             // The room may have changed, and another chat of the profile may be started soon.
@@ -336,7 +336,7 @@ impl Chat {
 
     fn event(&mut self, event: Event) -> std::io::Result<()> {
         if !self.app.entering {
-            self.typed = Instant::now();
+            self.last_key_at = Instant::now();
         }
         if self.lines_to_copy.is_some() && matches!(event, Event::Key(_)) {
             self.lines_to_copy = None;
@@ -426,8 +426,8 @@ impl Chat {
 
     fn look_for_erased_lines(&mut self) {
         let Some(directory) = self.node.directory().map(ToOwned::to_owned) else { return };
-        let kept = self.kept.clone();
-        let erased = tokio::task::spawn_blocking(move || kept.erased(&directory));
+        let writer = self.memory_writer.clone();
+        let erased = tokio::task::spawn_blocking(move || writer.erased(&directory));
         self.pending.push(erased.map(|lines| lines.ok().map(EffectResult::Erased)).boxed());
     }
 
@@ -438,7 +438,7 @@ impl Chat {
         // This fails only if the terminal is gone. It is restored all the same.
         let _ = self.draw();
         // If this takes too long, the node must still be stopped.
-        let _ = tokio::time::timeout(STOP_TIMEOUT, self.complete()).await;
+        let _ = tokio::time::timeout(STOP_TIMEOUT, self.drain_outbox()).await;
         let positions = self.app.unsaved_positions().into_iter().map(|change| self.node.change_state(change));
         // Positions are only a convenience, and the node may hang.
         let saving = tokio::time::timeout(SAVE_TIMEOUT, futures::future::join_all(positions));
@@ -461,12 +461,12 @@ impl Chat {
 
     /// Carries out what was typed before the user left. Its room may not even be open yet. A message that cannot be sent
     /// goes back into the input, which is remembered for the next time.
-    async fn complete(&mut self) {
+    async fn drain_outbox(&mut self) {
         self.outbox.transfers.abandon();
         while !self.outbox.is_empty() {
             tokio::select! {
-                Some(finished) = self.outbox.next() => self.take(done(finished)),
-                Some(done) = self.pending.next() => self.take(done),
+                Some(finished) = self.outbox.next() => self.take_result(effect_result(finished)),
+                Some(done) = self.pending.next() => self.take_result(done),
                 () = self.signals.recv() => return,
             }
             self.outbox.transfers.abandon();
@@ -477,20 +477,20 @@ impl Chat {
     fn remember(&mut self) -> Option<BoxFuture<'static, Option<EffectResult>>> {
         let directory = self.node.directory()?.to_owned();
         let memory = self.app.memory();
-        if *memory == self.memory && !self.kept.is_behind() {
+        if *memory == self.memory && !self.memory_writer.is_behind() {
             return None;
         }
         self.remember_due = Instant::now() + REMEMBER_INTERVAL;
         let memory = memory.clone();
         self.memory.clone_from(&memory);
-        let kept = self.kept.clone();
-        let written = tokio::task::spawn_blocking(move || kept.write(&memory, &directory));
+        let writer = self.memory_writer.clone();
+        let written = tokio::task::spawn_blocking(move || writer.write(&memory, &directory));
         Some(written.map(|written| written.ok()?.err().map(EffectResult::Failed)).boxed())
     }
 }
 
 /// Returns what the chat must know of a post or command. A stored post comes back as an event.
-fn done(finished: Finished) -> Option<EffectResult> {
+fn effect_result(finished: Finished) -> Option<EffectResult> {
     match finished {
         Finished::Post { room, post, result, .. } => {
             result.err().map(|why| EffectResult::NotPosted { room, post, why: why.message })

@@ -54,8 +54,8 @@ pub async fn run(
 ) -> Result<(), Failure> {
     let failed =
         |error| Failure::unexpected(format!("the terminal cannot be used: {error}; for plain lines, add `| cat`"));
-    let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    if plain {
+    let wants_no_colour = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    if wants_no_colour {
         options.theme = ThemeChoice::None;
     }
     let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
@@ -65,7 +65,7 @@ pub async fn run(
     if is_first_window && let Some(text) = &options.session.attached {
         app.notice(text);
     }
-    let log = remember(&node, &mut app).await;
+    let log_file = restore_memory_and_open_log(&node, &mut app).await;
     let terminal = Screen::open(options.mouse).and_then(|screen| Ok((screen, Keyboard::open()?)));
     let (screen, keyboard) = match terminal {
         Ok(terminal) => terminal,
@@ -74,12 +74,12 @@ pub async fn run(
             return Err(failed(error));
         }
     };
-    let chat = Chat::new(node, app, screen, keyboard, signals, Logs { lines: logs, file: log }, options).await;
+    let chat = Chat::new(node, app, screen, keyboard, signals, Logs { lines: logs, file: log_file }, options).await;
     Box::pin(chat.run()).await.map_err(failed)
 }
 
 /// Restores what the previous run remembered, and returns the log file. Shows a notice if there is a problem with either.
-async fn remember(node: &Client, app: &mut App) -> Option<LogFile> {
+async fn restore_memory_and_open_log(node: &Client, app: &mut App) -> Option<LogFile> {
     let directory = node.directory()?.to_owned();
     let opening = tokio::task::spawn_blocking(move || (Memory::read(&directory), LogFile::open(&directory)));
     let (memory, log) = opening.await.ok()?;

@@ -85,7 +85,7 @@ pub(super) async fn fetch(
     })
 }
 
-/// How many loads of one thing begin between two ticks. A history that arrives changes it all the time.
+/// How many loads of one thing begin between two ticks. Without a limit, an arriving history would cause load after load.
 const LOADS_PER_TICK: u8 = 4;
 
 /// Decides when something that has changed is loaded again.

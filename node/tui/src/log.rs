@@ -74,12 +74,12 @@ impl RotatingFile {
 
     /// Begins a new file if this one is too long.
     fn rotate_if_full(&mut self) -> std::io::Result<()> {
-        let own = self.file.metadata()?;
-        if own.len() < MAX_BYTES {
+        let open_file = self.file.metadata()?;
+        if open_file.len() < MAX_BYTES {
             return Ok(());
         }
         let path = self.directory.join(NAME);
-        if std::fs::metadata(&path).is_ok_and(|named| !is_same(&own, &named)) {
+        if std::fs::metadata(&path).is_ok_and(|file_at_path| !is_same_file(&open_file, &file_at_path)) {
             // Another chat has already begun a new file.
             self.file = append(&path)?;
             return Ok(());
@@ -114,13 +114,13 @@ impl Write for RotatingFile {
 }
 
 #[cfg(unix)]
-fn is_same(one: &Metadata, other: &Metadata) -> bool {
+fn is_same_file(one: &Metadata, other: &Metadata) -> bool {
     use std::os::unix::fs::MetadataExt;
     (one.dev(), one.ino()) == (other.dev(), other.ino())
 }
 
 #[cfg(not(unix))]
-fn is_same(_: &Metadata, other: &Metadata) -> bool {
+fn is_same_file(_: &Metadata, other: &Metadata) -> bool {
     // If the file is short, another chat has begun it.
     other.len() >= MAX_BYTES
 }

@@ -82,7 +82,7 @@ pub(super) struct RoomView {
     pub(super) draft: String,
     /// The place up to which everything was read. `None` until it is known.
     pub(super) read: Option<Key>,
-    /// The message after which the line above new messages stands.
+    /// The message after which the unread divider stands.
     pub(super) unread_divider: Option<Key>,
     /// The last value of `unread_divider` that the user has seen.
     seen_divider: Option<Key>,
@@ -163,7 +163,7 @@ impl RoomView {
     pub(super) fn close_thread(&mut self) {
         if self.thread.take().is_some() {
             self.selected = None;
-            self.mark_unread();
+            self.move_unread_divider();
         }
     }
 
@@ -173,7 +173,7 @@ impl RoomView {
         self.active_transcript_mut().refresh();
     }
 
-    /// Goes to the newest lines, as the user has asked. After a jump, that reads them.
+    /// Goes to the newest lines, as the user has asked. This ends the pause after a jump, so they count as read.
     pub(super) fn go_to_newest(&mut self) {
         self.pause.take_if(|pause| *pause == Pause::Jumped);
         self.active_transcript_mut().follow();
@@ -277,30 +277,30 @@ impl RoomView {
         self.mentions = 0;
     }
 
-    /// Moves the line above new messages to the first unread one, if there is any. A line that the user has not seen
+    /// Moves the unread divider to the first unread message, if there is any. A divider that the user has not seen
     /// yet stays where it is.
-    pub(super) fn mark_unread(&mut self) {
+    pub(super) fn move_unread_divider(&mut self) {
         if self.unread > 0 && self.is_done_with_divider() {
             self.unread_divider = self.read;
         }
     }
 
-    /// Notes whether the line above new messages is on the screen.
-    pub(super) fn see_line(&mut self) {
+    /// Notes whether the unread divider is on the screen.
+    pub(super) fn note_divider_seen(&mut self) {
         if self.thread.is_some() || !self.transcript.is_in_place() {
             return;
         }
         if self.read.is_none_or(|read| self.transcript.shows_after(read) || self.transcript.is_last(read)) {
             self.pause.take_if(|pause| *pause == Pause::Jumped);
         }
-        if self.unread_divider.is_some_and(|line| self.transcript.shows_after(line)) {
+        if self.unread_divider.is_some_and(|divider| self.transcript.shows_after(divider)) {
             self.seen_divider = self.unread_divider;
         }
     }
 
-    /// Whether the user has seen the line above new messages, or there is nothing below it.
+    /// Whether the user has seen the unread divider, or there is nothing below it.
     pub(super) fn is_done_with_divider(&self) -> bool {
-        self.unread_divider.is_none_or(|line| self.seen_divider == Some(line) || self.transcript.is_last(line))
+        self.unread_divider.is_none_or(|divider| self.seen_divider == Some(divider) || self.transcript.is_last(divider))
     }
 
     pub(super) fn remember(&self, memory: &mut Memory) {
@@ -337,9 +337,9 @@ impl RoomView {
 
     /// Takes the result of a load. `None` if it failed. `now` is in milliseconds since 1970.
     pub(super) fn loaded(&mut self, number: u64, loaded: Option<Loaded>, now: u64) {
-        let first = !self.transcript.is_loaded();
+        let is_first_load = !self.transcript.is_loaded();
         self.transcript.loaded(number, loaded);
-        if first && self.transcript.is_loaded() {
+        if is_first_load && self.transcript.is_loaded() {
             self.first_look(now);
         }
     }

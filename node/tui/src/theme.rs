@@ -56,7 +56,7 @@ impl Theme {
             ThemeChoice::Auto | ThemeChoice::None => Color::Indexed(either),
         };
         let coloured = |dark, light, either| plain.fg(colour(dark, light, either));
-        let none = Self {
+        let colourless = Self {
             nicks: &[],
             dim: plain.add_modifier(Modifier::DIM),
             day: plain.add_modifier(Modifier::DIM),
@@ -73,11 +73,11 @@ impl Theme {
             strong: plain.add_modifier(Modifier::BOLD),
         };
         let (nicks, selected): (&[u8], _) = match choice {
-            ThemeChoice::None => return none,
+            ThemeChoice::None => return colourless,
             ThemeChoice::Dark => (&ON_DARK, plain.bg(Color::Indexed(237))),
             ThemeChoice::Light => (&ON_LIGHT, plain.bg(Color::Indexed(253))),
             // No background suits a text whose colour is not known.
-            ThemeChoice::Auto => (&ON_EITHER, none.selected),
+            ThemeChoice::Auto => (&ON_EITHER, colourless.selected),
         };
         Self {
             nicks,
@@ -91,7 +91,7 @@ impl Theme {
             good: coloured(114, 22, 28),
             selected,
             bar: coloured(252, 236, 252).bg(colour(236, 254, 16)),
-            ..none
+            ..colourless
         }
     }
 

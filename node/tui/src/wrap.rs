@@ -14,7 +14,7 @@ pub(super) type Piece = (String, Style);
 
 /// How many columns the text may take on a terminal.
 pub(super) fn columns(text: &str) -> usize {
-    text.graphemes(true).map(widest).sum()
+    text.graphemes(true).map(grapheme_columns).sum()
 }
 
 /// How many columns the spans may take on a terminal.
@@ -28,7 +28,7 @@ pub(super) fn cells(text: &str) -> usize {
 }
 
 /// Some terminals, such as tmux, add up the widths of a grapheme's code points.
-fn widest(grapheme: &str) -> usize {
+fn grapheme_columns(grapheme: &str) -> usize {
     let cells = usize::from(grapheme.cell_width());
     if grapheme.is_ascii() {
         return cells;
@@ -46,7 +46,7 @@ struct Rows {
     width: usize,
     indent: Vec<Span<'static>>,
     indent_width: usize,
-    most: usize,
+    max_rows: usize,
     done: Vec<Line<'static>>,
     row: Vec<Span<'static>>,
     column: usize,
@@ -56,19 +56,19 @@ struct Rows {
 }
 
 /// Breaks text into rows of at most `width` columns. The first row continues after `head`, the others begin with
-/// `indent`. Words stay whole if they fit on a row. Makes at most `most` rows, and returns whether there was more.
+/// `indent`. Words stay whole if they fit on a row. Makes at most `max_rows` rows, and returns whether there was more.
 pub(super) fn wrap(
     head: Vec<Span<'static>>,
     indent: Vec<Span<'static>>,
     pieces: &[Piece],
     width: usize,
-    most: usize,
+    max_rows: usize,
 ) -> (Vec<Line<'static>>, bool) {
     let mut rows = Rows {
         width,
         indent_width: span_columns(&indent),
         indent,
-        most,
+        max_rows,
         done: Vec::new(),
         column: span_columns(&head),
         row: head,
@@ -79,7 +79,7 @@ pub(super) fn wrap(
     'text: for (text, style) in pieces {
         for (number, line) in text.split('\n').enumerate() {
             if number > 0 {
-                rows.word(&mut word);
+                rows.add_word(&mut word);
                 rows.end_row();
             }
             for run in line.split_inclusive(' ') {
@@ -88,7 +88,7 @@ pub(super) fn wrap(
                     word.push((letters.to_owned(), *style));
                 }
                 if letters.len() < run.len() {
-                    rows.word(&mut word);
+                    rows.add_word(&mut word);
                     rows.blanks.push((" ".to_owned(), *style));
                 }
             }
@@ -97,7 +97,7 @@ pub(super) fn wrap(
             }
         }
     }
-    rows.word(&mut word);
+    rows.add_word(&mut word);
     if !rows.cut {
         rows.end_row();
     }
@@ -107,7 +107,7 @@ pub(super) fn wrap(
 impl Rows {
     /// Completes the current row.
     fn end_row(&mut self) {
-        if self.done.len() == self.most {
+        if self.done.len() == self.max_rows {
             self.cut = true;
             return;
         }
@@ -125,7 +125,7 @@ impl Rows {
     }
 
     /// Adds a complete word, which may have several styles.
-    fn word(&mut self, pieces: &mut Vec<Piece>) {
+    fn add_word(&mut self, pieces: &mut Vec<Piece>) {
         if pieces.is_empty() {
             return;
         }
@@ -146,7 +146,7 @@ impl Rows {
                 if self.cut {
                     return;
                 }
-                let columns = widest(grapheme);
+                let columns = grapheme_columns(grapheme);
                 if self.column + columns > self.width && self.column > self.indent_width {
                     self.end_row();
                 }
@@ -164,7 +164,7 @@ pub(super) fn fit(text: &str, width: usize) -> String {
     let mut fitted = String::new();
     let mut column = 0;
     for grapheme in text.graphemes(true) {
-        column += widest(grapheme);
+        column += grapheme_columns(grapheme);
         if column + 1 > width {
             break;
         }

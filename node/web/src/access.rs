@@ -34,7 +34,7 @@ const HEADERS: [(&str, &str); 5] = [
     ("cache-control", "no-store"),
 ];
 
-/// Tells an open page whether the program still has its modules.
+/// Names the version of the assets, so that an open page can tell whether the program still serves that page's modules.
 const ASSETS_VERSION: HeaderName = HeaderName::from_static("distchat-assets");
 
 /// Whom a listener is for.
@@ -81,9 +81,10 @@ impl Site {
         if let Some(url) = self.public_url()
             && url.is_host(host)
         {
-            return is_from(headers, &url.to_string()).then_some(Route::Proxy);
+            return has_no_other_origin(headers, &url.to_string()).then_some(Route::Proxy);
         }
-        let is_direct = is_own_host(host, self.audience, local) && is_from(headers, &format!("http://{host}"));
+        let is_direct =
+            is_own_host(host, self.audience, local) && has_no_other_origin(headers, &format!("http://{host}"));
         is_direct.then_some(Route::Direct)
     }
 
@@ -146,7 +147,7 @@ impl User {
         }
     }
 
-    /// Returns the room that a route names. Calls are checked by their declarations.
+    /// Returns the room that a route names. A guest gets only their own. For calls, `Caller::authorize` checks that.
     pub(super) fn room(&self, web: &Web, name: &RoomName) -> Result<Room, Problem> {
         let may_enter = self.guest().is_none_or(|guest| guest.identity.room == *name);
         if may_enter { Ok(web.room(name)) } else { Err(forbidden()) }
@@ -222,7 +223,7 @@ pub(super) async fn guard_loopback(
     next: Next,
 ) -> Response {
     let host = text(request.headers(), header::HOST).filter(|host| is_own_host(host, Audience::Owner, local));
-    let is_own = host.is_some_and(|host| is_from(request.headers(), &format!("http://{host}")));
+    let is_own = host.is_some_and(|host| has_no_other_origin(request.headers(), &format!("http://{host}")));
     with_headers(if is_own {
         next.run(request).await
     } else {
@@ -230,7 +231,7 @@ pub(super) async fn guard_loopback(
     })
 }
 
-fn is_from(headers: &HeaderMap, own: &str) -> bool {
+fn has_no_other_origin(headers: &HeaderMap, own: &str) -> bool {
     headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == own.as_bytes())
 }
 

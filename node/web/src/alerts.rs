@@ -141,7 +141,7 @@ pub(super) async fn of_page(web: &Web, user: &User, room: Option<&RoomName>) -> 
 
 async fn outdated(web: &Web) -> Option<Alert> {
     let service = web.service.clone()?;
-    let stop = if service.is_background() { "Choose Quit in Settings" } else { "Press Ctrl-C in its terminal" };
+    let how_to_stop = if service.is_background() { "Choose Quit in Settings" } else { "Press Ctrl-C in its terminal" };
     if !service.is_outdated().await {
         return None;
     }
@@ -149,7 +149,7 @@ async fn outdated(web: &Web) -> Option<Alert> {
         room: None,
         title: "update",
         summary: format!(
-            "DistributedChat was updated or moved, but the old version still runs. {stop}, and open it again."
+            "DistributedChat was updated or moved, but the old version still runs. {how_to_stop}, and open it again."
         ),
         text: vec!["Closing this page does not end the old version. Your messages and settings stay.".to_owned()],
         choices: Vec::new(),

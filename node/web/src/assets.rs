@@ -152,7 +152,7 @@ pub(super) struct Assets {
     by_name: BTreeMap<&'static str, Asset>,
 }
 
-/// The first use compresses them, and so blocks.
+/// The first use compresses the assets, and so blocks.
 pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(SOURCES, ""));
 pub(super) static LAB_ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(LAB_SOURCES, "lab/"));
 
@@ -191,7 +191,7 @@ fn text_of(sources: Sources, name: &str) -> &'static str {
     }
 }
 
-/// Returns the modules that one needs before it runs. What it loads with `import()` is not among them.
+/// Returns the modules that `entry` needs before it runs. What it loads with `import()` is not among them.
 fn imported_by(sources: Sources, entry: &str) -> Vec<String> {
     let mut modules = vec![entry.to_owned()];
     let mut done = 0;

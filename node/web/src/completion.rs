@@ -34,7 +34,7 @@ fn is_offered(command: &Slash, is_guest: bool) -> bool {
 operations! {
     impl Caller, without stubs;
 
-    /// Returns the commands that this user can type. The room only shows that a guest may ask.
+    /// Returns the commands that this user can type. `room` is there only because each call of a guest must name their room.
     #[operation("commands", Read, page = Guests)]
     fn commands(&self, room: Option<RoomName>) -> Vec<CommandHelp> {
         let _ = room;

@@ -24,13 +24,13 @@ use super::socket::{RoomKind, State};
 use super::{Web, lock, presence};
 
 /// How many pushes a page may fall behind before it loads everything again.
-const QUEUE: usize = 256;
+const MAX_QUEUED_PUSHES: usize = 256;
 /// How long updates gather after a batch.
 const GATHER: Duration = Duration::from_millis(15);
 /// How many updates a batch has at most.
-const UPDATES: usize = 16_384;
+const MAX_BATCH_UPDATES: usize = 16_384;
 /// With more new or changed lines of a room in one batch, pages load it again instead.
-const LINES: usize = 200;
+const MAX_PUSHED_LINES: usize = 200;
 
 /// What a page gets without asking.
 #[derive(Serialize)]
@@ -119,7 +119,7 @@ pub(super) struct Hub {
 
 impl Default for Hub {
     fn default() -> Self {
-        Self { pushes: broadcast::Sender::new(QUEUE), synced: Mutex::default(), settings: Mutex::default() }
+        Self { pushes: broadcast::Sender::new(MAX_QUEUED_PUSHES), synced: Mutex::default(), settings: Mutex::default() }
     }
 }
 
@@ -152,7 +152,7 @@ pub(super) async fn run(web: &Web, mut events: Events) {
     load_settings(web).await;
     while let Some(first) = events.next().await {
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
-        for notification in std::iter::once(first).chain(waiting.take(UPDATES)) {
+        for notification in std::iter::once(first).chain(waiting.take(MAX_BATCH_UPDATES)) {
             match notification {
                 Notification::Update(update) => batch.handle(web, update).await,
                 Notification::Back => batch.reload_everything(web),
@@ -273,7 +273,7 @@ fn has_guests(web: &Web, room: &RoomName) -> bool {
 }
 
 fn changed_lines(room: &RoomName, changes: &[Change], audience: Audience) -> Push {
-    if changes.len() > LINES {
+    if changes.len() > MAX_PUSHED_LINES {
         return Push::Reload { room: Some(room.clone()) };
     }
     let mut added = Vec::new();
@@ -289,7 +289,7 @@ fn changed_lines(room: &RoomName, changes: &[Change], audience: Audience) -> Pus
     Push::Lines { room: room.clone(), kind: RoomKind::of(room), added, changed }
 }
 
-fn attention(update: &Update) -> Option<Push> {
+fn attention_push(update: &Update) -> Option<Push> {
     Some(match update {
         Update::Inbox { .. } => Push::InboxItems,
         Update::Notification { room, line } => {
@@ -309,7 +309,7 @@ fn forward(hub: &Hub, update: Update) {
     {
         return hub.push(Audience::Owner, &Push::Position { room });
     }
-    if let Some(push) = attention(&update) {
+    if let Some(push) = attention_push(&update) {
         hub.push(Audience::Owner, &push);
     }
     match Report::of(update) {

@@ -103,6 +103,7 @@ impl Web {
 pub struct Server {
     web: Arc<Web>,
     owner: Listener,
+    /// The notice that the owner's port is not the expected one.
     moved: Option<String>,
     _ends_hosting: DropGuard,
 }

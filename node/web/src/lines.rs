@@ -248,7 +248,7 @@ impl Found {
 pub(super) struct Hit {
     room: RoomName,
     line: Excerpt,
-    /// Where the words of a search begin and end in the text, or in the bot's, as JavaScript counts.
+    /// Where the words of a search begin and end in the text, or in the bot's, in UTF-16 units as in JavaScript.
     matches: Vec<(usize, usize)>,
 }
 

@@ -14,7 +14,7 @@ use super::calls::Caller;
 use super::lines::escaped;
 use super::metrics::Families;
 
-const MEMBERS: usize = 1_000;
+const MAX_MEMBERS: usize = 1_000;
 
 #[derive(Serialize)]
 pub(super) struct Network {
@@ -64,16 +64,16 @@ operations! {
         let room = web.room(name);
         let info = web.node.room_info(name).ok_or_else(|| RoomError::Left(name.clone()))?;
         // A room that has failed names nobody, and is still shown.
-        let members = room.members(MEMBERS).await.unwrap_or_default();
+        let members = room.members(MAX_MEMBERS).await.unwrap_or_default();
         // A peer's turn to compare may be minutes away, but a receipt comes at once.
         let newest = room.lines(Page::Newest(1)).await.unwrap_or_default().iter().map(|line| line.key).collect();
         let receipts = room.receipts(newest).await.unwrap_or_default();
         let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
-        let far = web.node.far_peers().await.unwrap_or_default();
+        let far_peers = web.node.far_peers().await.unwrap_or_default();
         let relays = via::mailbox::of(&web.node, name).await;
         let relay = relays.first().map(|relay| escaped(&via::report::state(relay)));
 
-        let peer = |peer: PeerInfo| {
+        let describe_peer = |peer: PeerInfo| {
             let member = members.iter().find(|member| Some(member.author) == peer.author);
             let state = if !peer.rooms.contains(name) {
                 PeerState::Elsewhere
@@ -85,11 +85,11 @@ operations! {
                 PeerState::Unconfirmed
             };
             let nick = member.map(|member| escaped(&member.nick));
-            let route = route::name(&peer, &far);
-            let far = route::describe(&peer, &far);
+            let route = route::name(&peer, &far_peers);
+            let far = route::describe(&peer, &far_peers);
             Peer { id: peer.peer_id.to_string(), nick, address: peer.address, state, route, far }
         };
-        let peers = web.node.peers().into_iter().map(peer).collect();
+        let peers = web.node.peers().into_iter().map(describe_peer).collect();
         let statistics = room.statistics().await?;
         Ok(Network { peers, statistics, messages: info.messages, fingerprint: info.fingerprint, state: info.state, relay })
     }

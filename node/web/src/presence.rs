@@ -14,10 +14,10 @@ use super::hub::Push;
 /// How often the node is told again that a guest is online.
 const RENEWAL: Duration = Duration::from_secs(10);
 /// How many typists a page is told of. It names two, and one may be its own.
-const TYPISTS: usize = 4;
+const MAX_TYPISTS: usize = 4;
 
-/// Runs `page`, and has its guest listed as online meanwhile. `place` is what counts the page as open.
-pub(super) async fn attend(web: &Web, user: &User, place: impl Sized, page: impl Future<Output = ()>) {
+/// Runs `page`, and has its guest listed as online meanwhile. The page counts as open until `permit` is dropped.
+pub(super) async fn attend(web: &Web, user: &User, permit: impl Sized, page: impl Future<Output = ()>) {
     let page = user.dismissal().run_until_cancelled_owned(page);
     let Some(guest) = user.guest() else { return page.await.unwrap_or_default() };
     let renew = async {
@@ -30,7 +30,7 @@ pub(super) async fn attend(web: &Web, user: &User, place: impl Sized, page: impl
         _ = page => {}
         () = renew => {}
     }
-    drop(place);
+    drop(permit);
     report(web, guest).await;
 }
 
@@ -45,7 +45,7 @@ async fn report(web: &Web, guest: &Guest) {
 /// Guests do not notice whom the host has muted, nor that the host has turned typing off.
 pub(super) fn typing(room: &RoomName, typists: &[Typist], audience: Audience) -> Push {
     let shown = typists.iter().filter(|typist| !typist.hidden || audience == Audience::Guests);
-    let authors: Vec<AuthorId> = shown.map(|typist| typist.author).take(TYPISTS).collect();
+    let authors: Vec<AuthorId> = shown.map(|typist| typist.author).take(MAX_TYPISTS).collect();
     Push::Typing { room: room.clone(), authors }
 }
 

@@ -16,7 +16,7 @@ use super::guests::entrance;
 use super::{Web, assets, files, network, socket};
 
 pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
-    let own = match audience {
+    let audience_routes = match audience {
         Audience::Owner => Router::new()
             .route("/login", post(login))
             .route("/ticket", post(tickets::serve))
@@ -26,7 +26,8 @@ pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
         }
     };
     let site = Site { web, audience };
-    own.route("/session", get(session))
+    audience_routes
+        .route("/session", get(session))
         .route("/socket", get(socket::upgrade))
         .route("/file", get(files::download).post(files::upload))
         .fallback(get(assets::serve))
@@ -56,13 +57,13 @@ async fn login(
         let secret = site.web.phones.sign_in(&site.web.saved, &token).await?;
         return Ok(site.logged_in(&secret));
     }
-    let own = site.web.saved.read(|saved| saved.token.clone());
-    if own.is(&token) {
-        return Ok(site.logged_in(&own));
+    let owner_token = site.web.saved.read(|saved| saved.token.clone());
+    if owner_token.is(&token) {
+        return Ok(site.logged_in(&owner_token));
     }
     let was_valid_ticket = site.web.tickets.redeem(&token);
     if was_valid_ticket {
-        return Ok(site.logged_in(&own));
+        return Ok(site.logged_in(&owner_token));
     }
     Err(Problem::new(
         "unauthorized",

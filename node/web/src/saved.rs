@@ -39,7 +39,7 @@ pub(super) struct Content {
     /// The codes of the rooms that had guests before.
     #[serde(default)]
     pub(super) other_codes: BTreeMap<RoomName, Credential>,
-    /// The owner's and the guests', as they were used last.
+    /// The owner's port and the guests' port, as they were used last.
     pub(super) ports: [Option<u16>; 2],
     /// Those that the user has given last. The 0.5 preview does not write this.
     pub(super) given_ports: Option<[Option<u16>; 2]>,
@@ -79,7 +79,7 @@ impl WebStore {
         look(&lock(&self.content))
     }
 
-    /// The change holds once it is on disk.
+    /// Changes the content. Readers see the change only once it is on disk.
     pub(super) async fn change<T>(&self, change: impl FnOnce(&mut Content) -> T) -> Result<T, Problem> {
         let _writing = self.writing.lock().await;
         let mut changed = self.read(Content::clone);

@@ -21,7 +21,7 @@ use super::sidebar::{self, About};
 use super::teams;
 
 /// How many updates are taken before anything else gets its turn.
-const UPDATES: usize = 1024;
+const MAX_BATCH_UPDATES: usize = 1024;
 /// How long updates gather after a batch.
 const GATHER: Duration = Duration::from_millis(15);
 /// The page shows a greater count as "99+".
@@ -236,7 +236,7 @@ impl OwnerParts {
 
     fn follow_all(&mut self, first: &Notification) {
         self.follow(first);
-        for _ in 1..UPDATES {
+        for _ in 1..MAX_BATCH_UPDATES {
             let Some(next) = self.events.next().now_or_never().flatten() else { break };
             self.follow(&next);
         }

@@ -11,7 +11,7 @@ use super::lines::{HexKey, escaped};
 use super::welcome::Hint;
 use super::{Web, guests, screen};
 
-const MEMBERS: usize = 500;
+const MAX_MEMBERS: usize = 500;
 
 #[derive(Clone, PartialEq, Serialize)]
 pub(super) struct About {
@@ -104,7 +104,7 @@ pub(super) async fn about(web: &Web, user: &User, name: &RoomName) -> Result<Abo
         guest: member.is_guest(),
         muted: is_owner && web.hub.settings().is_muted(name, member.author),
     };
-    let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
+    let members = room.members(MAX_MEMBERS).await?.into_iter().map(shown).collect();
     let topic = room.topic().await?.map(|topic| escaped(&topic.text));
     Ok(About { topic, members, hint })
 }

@@ -26,18 +26,18 @@ use super::{Web, presence};
 /// The longest call in bytes: a text of the greatest length, with every character escaped.
 const MAX_CALL: usize = 128 << 10;
 /// How many calls may be unanswered. Further ones are not read.
-const OPEN_CALLS: usize = 16;
+const MAX_OPEN_CALLS: usize = 16;
 /// How often the state is looked at. It is sent if it has changed, and in any case after [`HEARTBEAT`].
-const LOOK: Duration = Duration::from_millis(300);
+const STATE_INTERVAL: Duration = Duration::from_millis(300);
 const HEARTBEAT: Duration = Duration::from_secs(5);
 /// How often the screen looks for changes that no update announces.
-const POLL: Duration = Duration::from_millis(2400);
+const POLL_INTERVAL: Duration = Duration::from_millis(2400);
 /// After how long a page that does not read is disconnected.
-const PATIENCE: Duration = Duration::from_secs(30);
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often a guest's page is pinged, and after how long without an answer it has gone. The browser answers by itself, also
 /// for a tab in the background, whose timers it slows down.
-const PING: Duration = Duration::from_secs(10);
-const SILENCE: Duration = Duration::from_secs(35);
+const PING_INTERVAL: Duration = Duration::from_secs(10);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(35);
 
 #[derive(Serialize)]
 pub(super) struct State {
@@ -100,10 +100,10 @@ pub(super) async fn upgrade(
 
 async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     let mut pushes = web.hub.subscribe();
-    let mut open = FuturesUnordered::<JoinHandle<String>>::new();
+    let mut open_calls = FuturesUnordered::<JoinHandle<String>>::new();
 
-    let mut looks = tokio::time::interval(LOOK);
-    looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut state_ticks = tokio::time::interval(STATE_INTERVAL);
+    state_ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut last_state = Utf8Bytes::default();
     let mut state_sent = Instant::now();
 
@@ -112,25 +112,25 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     let mut pinged = Instant::now();
 
     let mut screen = Screen::new(web.clone(), user.clone());
-    let (to_screen, mut screen_requests) = mpsc::channel(OPEN_CALLS);
+    let (to_screen, mut screen_requests) = mpsc::channel(MAX_OPEN_CALLS);
     let mut polled = Instant::now();
     let mut call_number = 0;
     loop {
         // The owner is not pinged, and no answer can be heard while calls are not read.
-        if !is_guest || open.len() >= OPEN_CALLS {
+        if !is_guest || open_calls.len() >= MAX_OPEN_CALLS {
             heard = Instant::now();
         }
         let text: Utf8Bytes = tokio::select! {
             biased;
-            _ = looks.tick() => {
-                if is_guest && pinged.elapsed() >= PING {
+            _ = state_ticks.tick() => {
+                if is_guest && pinged.elapsed() >= PING_INTERVAL {
                     pinged = Instant::now();
                     // The payload is JSON, for clients that parse every frame.
                     if !send(&mut socket, Message::Ping(Bytes::from_static(b"{}")), heard).await {
                         return;
                     }
                 }
-                if polled.elapsed() >= POLL {
+                if polled.elapsed() >= POLL_INTERVAL {
                     polled = Instant::now();
                     screen.poll();
                 }
@@ -138,7 +138,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 // The node closes its rooms after the server has ended. The page must keep them, for what is typed meanwhile.
                 // Asking only after the state was read leaves no gap.
                 if web.has_ended() {
-                    let is_all_answered = open.is_empty();
+                    let is_all_answered = open_calls.is_empty();
                     if is_all_answered {
                         return;
                     }
@@ -151,7 +151,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 state_sent = Instant::now();
                 state
             }
-            Some(answer) = open.next() => match answer {
+            Some(answer) = open_calls.next() => match answer {
                 Ok(answer) => answer.into(),
                 Err(error) => return tracing::error!(%error, "a call of the page has crashed"),
             },
@@ -159,13 +159,13 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 screen.take(request).await;
                 continue;
             }
-            call = socket.recv(), if open.len() < OPEN_CALLS => match call {
+            call = socket.recv(), if open_calls.len() < MAX_OPEN_CALLS => match call {
                 // A task of its own completes a post even if the page goes away.
                 Some(Ok(Message::Text(call))) => {
                     heard = Instant::now();
                     call_number += 1;
                     let caller = Caller { web: web.clone(), user: user.clone(), call_number, screen: to_screen.clone() };
-                    open.push(tokio::spawn(answer(caller, call)));
+                    open_calls.push(tokio::spawn(answer(caller, call)));
                     continue;
                 }
                 Some(Ok(_)) => {
@@ -192,7 +192,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
 
 /// Returns whether the page is still there. `heard` is when it last sent anything.
 async fn send(socket: &mut WebSocket, message: Message, heard: Instant) -> bool {
-    let until = (Instant::now() + PATIENCE).min(heard + SILENCE);
+    let until = (Instant::now() + SEND_TIMEOUT).min(heard + SILENCE_TIMEOUT);
     if Instant::now() >= until {
         return false;
     }
@@ -228,7 +228,7 @@ async fn answer(caller: Caller, text: Utf8Bytes) -> String {
     let id = request.as_object_mut().and_then(|fields| fields.remove("id")).unwrap_or_default();
     match caller.perform(request).await {
         Ok(answer) => format!(r#"{{"id":{id},"answer":{answer}}}"#),
-        // The page keeps a message for the next start only after this code.
+        // The page keeps a message for the next start only if the error's code is `closed`.
         Err(_) if caller.web.has_ended() => {
             let problem = Problem::new("closed", "DistributedChat has quit");
             json!({"id": id, "problem": problem}).to_string()

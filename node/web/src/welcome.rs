@@ -13,7 +13,7 @@ use super::calls::Caller;
 use super::lock;
 
 /// How many rooms the dialog for joining lists.
-const LISTED: usize = 12;
+const MAX_LISTED_ROOMS: usize = 12;
 
 /// A room that peers are in, and this node is not.
 #[derive(Clone, PartialEq, Serialize)]
@@ -47,7 +47,7 @@ impl Hint {
 }
 
 fn listed(rooms: Vec<(RoomName, usize)>) -> Vec<NearbyRoom> {
-    rooms.into_iter().take(LISTED).map(|(name, peers)| NearbyRoom { name, peers }).collect()
+    rooms.into_iter().take(MAX_LISTED_ROOMS).map(|(name, peers)| NearbyRoom { name, peers }).collect()
 }
 
 operations! {
@@ -62,7 +62,7 @@ operations! {
     /// Returns the name that the user gets with their first message, which may be empty, or nothing if they have one.
     #[operation("offered-name", Read, page = Owner)]
     fn offered_name(&self) -> Option<String> {
-        let has_none = self.web.node.profile_state().await?.nick.is_none();
-        Ok(has_none.then(|| profile::login_name().unwrap_or_default()))
+        let is_nameless = self.web.node.profile_state().await?.nick.is_none();
+        Ok(is_nameless.then(|| profile::login_name().unwrap_or_default()))
     }
 }

@@ -70,14 +70,14 @@ impl Store {
     pub(crate) async fn find_roots(&self, room: RoomNo, shown: Shown, known: Forest) -> Result<Forest, StoreError> {
         self.on_reader(move |conn| {
             let mut forest = known.clone();
-            let mut passed = BTreeMap::new();
+            let mut root_of_visited = BTreeMap::new();
             let tx = conn.unchecked_transaction()?;
             let mut statement = tx.prepare_cached(LINE)?;
             let read = |row: &Row<'_>| Ok(line(row, &shown).map(|(_, author)| (author, row.get(6).ok())));
             for (_, root) in forest.roots.iter_mut().filter(|(line, root)| line != root) {
                 // The lines on the way up. They all have the same root, so later walks can stop at them.
                 let mut path = Vec::new();
-                while path.len() < known.limit && !passed.contains_key(root) && *root <= MAX_KEY {
+                while path.len() < known.limit && !root_of_visited.contains_key(root) && *root <= MAX_KEY {
                     path.push(*root);
                     let Some((author, parent)) = statement.query_row(at(room, root), read).optional()?.flatten() else {
                         break;
@@ -88,8 +88,8 @@ impl Store {
                     let Some(parent) = parent else { break };
                     *root = Key::from_bytes(&parent);
                 }
-                *root = passed.get(root).copied().unwrap_or(*root);
-                passed.extend(path.into_iter().map(|key| (key, *root)));
+                *root = root_of_visited.get(root).copied().unwrap_or(*root);
+                root_of_visited.extend(path.into_iter().map(|key| (key, *root)));
             }
             Ok(forest)
         })
@@ -105,17 +105,17 @@ impl Store {
             let mut last_target = Some(MAX_KEY);
             let roots: BTreeSet<Key> = known.roots.values().copied().collect();
             for root in roots.into_iter().rev() {
-                // Few lines have replies, so this goes from one target to the next.
+                // Few lines have replies, so one query finds the next line that has any, and the roots between need none.
                 if last_target > Some(root) {
                     last_target = about::last_target(&tx, room, kind::REPLY, root)?;
                 }
                 let mut replies = forest.replies.remove(&root).unwrap_or_default();
-                let mut open = replies.clone();
+                let mut unvisited = replies.clone();
                 if last_target == Some(root) {
-                    open.insert(root);
+                    unvisited.insert(root);
                 }
                 while replies.len() < known.limit
-                    && let Some(parent) = open.pop_first()
+                    && let Some(parent) = unvisited.pop_first()
                 {
                     let mut rows = statement.query(params![room.0, parent.to_bytes(), known.limit as i64])?;
                     while replies.len() < known.limit
@@ -127,7 +127,7 @@ impl Store {
                             if let Some(author) = author {
                                 forest.authors.insert(key, author);
                             }
-                            open.insert(key);
+                            unvisited.insert(key);
                         }
                     }
                 }
@@ -142,7 +142,7 @@ impl Store {
 }
 
 /// Reads a row that begins with time, id, author, sequence number, kind and the body's start, unless it is hidden or damaged.
-/// A bot's line has no author here: its owner takes no part in the thread by it.
+/// A bot's line has no author here: the line does not make the bot's owner a participant of the thread.
 fn line(row: &Row<'_>, shown: &Shown) -> Option<(Key, Option<AuthorId>)> {
     let key = read_key(row).ok()?;
     let author = AuthorId(row.get(2).ok()?);

@@ -14,8 +14,8 @@ use rustix::{fs::OFlags, process::geteuid};
 use super::{Refused, Unsafe};
 
 /// How many symbolic links may be on the way, as with the kernel.
-const LINKS: usize = 40;
-const OTHERS: u32 = 0o077;
+const MAX_LINKS: usize = 40;
+const GROUP_AND_OTHERS: u32 = 0o077;
 const GROUP_WRITES: u32 = 0o020;
 const EVERYBODY_WRITES: u32 = 0o002;
 const STICKY: u32 = 0o1000;
@@ -44,16 +44,16 @@ pub(super) fn check_path(dir: &Path) -> Result<Option<String>, Refused> {
 }
 
 fn check_path_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
-    let at = resolve(dir, user)?;
-    let metadata = lstat(&at)?;
+    let resolved = resolve(dir, user)?;
+    let metadata = lstat(&resolved)?;
     if !metadata.is_dir() {
-        return refuse(&at, "it is not a directory");
+        return refuse(&resolved, "it is not a directory");
     }
     if metadata.uid() != user {
-        return refuse(&at, "it belongs to another user");
+        return refuse(&resolved, "it belongs to another user");
     }
 
-    let Some(parent) = at.parent() else { return Ok(None) };
+    let Some(parent) = resolved.parent() else { return Ok(None) };
     check_parent(parent, user)?;
     let Some(group) = writing_group(&lstat(parent)?) else { return Ok(None) };
     let parent = parent.display();
@@ -66,38 +66,38 @@ fn check_path_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
 /// Follows the path as the kernel does, and checks each directory and symbolic link on it. Returns where it leads.
 fn resolve(dir: &Path, user: u32) -> Result<PathBuf, Refused> {
     let absolute = std::path::absolute(dir).map_err(|error| Refused::Io(dir.to_owned(), error))?;
-    let mut ahead: VecDeque<OsString> = parts(&absolute);
-    let mut at = PathBuf::from("/");
+    let mut remaining: VecDeque<OsString> = parts(&absolute);
+    let mut resolved = PathBuf::from("/");
     let mut links = 0;
-    while let Some(part) = ahead.pop_front() {
+    while let Some(part) = remaining.pop_front() {
         if part == ".." {
-            at.pop();
+            resolved.pop();
             continue;
         }
-        let next = at.join(&part);
+        let next = resolved.join(&part);
         let metadata = lstat(&next)?;
         if metadata.is_symlink() {
             links += 1;
-            if links > LINKS {
+            if links > MAX_LINKS {
                 return Err(Refused::Io(dir.to_owned(), io::Error::from(rustix::io::Errno::LOOP)));
             }
             if !is_trusted(&metadata, user) {
                 return refuse(&next, "it is a symbolic link that another user created");
             }
-            check_parent(&at, user)?;
+            check_parent(&resolved, user)?;
             let target = fs::read_link(&next).map_err(|error| Refused::Io(next.clone(), error))?;
             if target.is_absolute() {
-                at = PathBuf::from("/");
+                resolved = PathBuf::from("/");
             }
-            let mut behind = parts(&target);
-            behind.append(&mut ahead);
-            ahead = behind;
+            let mut expanded = parts(&target);
+            expanded.append(&mut remaining);
+            remaining = expanded;
             continue;
         }
-        check_not_world_writable(&at)?;
-        at = next;
+        check_not_world_writable(&resolved)?;
+        resolved = next;
     }
-    Ok(at)
+    Ok(resolved)
 }
 
 /// The group that can write to a directory. Root's group, and the one with this user's number, usually have one member,
@@ -135,11 +135,11 @@ fn check_not_world_writable(dir: &Path) -> Result<(), Refused> {
 
 /// Takes others' permissions away; returns whether they had any.
 pub(super) fn make_private(path: &Path, mode: u32) -> io::Result<bool> {
-    let open = fs::metadata(path)?.mode() & OTHERS != 0;
-    if open {
+    let was_open = fs::metadata(path)?.mode() & GROUP_AND_OTHERS != 0;
+    if was_open {
         fs::set_permissions(path, Permissions::from_mode(mode))?;
     }
-    Ok(open)
+    Ok(was_open)
 }
 
 /// Whether there is a directory to which only its user and root can write, and whose path and entries pass the checks.
@@ -153,19 +153,22 @@ pub(super) fn is_closed(dir: &Path) -> bool {
 
 /// Looks at what is in the directory, and takes others' permissions away from its files.
 pub(super) fn secure_entries(dir: &Path) -> Result<Vec<String>, Refused> {
-    let mut opened = Vec::new();
+    let mut corrected = Vec::new();
     for (path, metadata) in checked_entries(dir, own_uid())? {
         if metadata.is_file() && metadata.uid() == own_uid() {
             match make_private(&path, metadata.mode() & 0o700) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Ok(true) => opened.push(path),
+                Ok(true) => corrected.push(path),
                 Ok(false) => {}
                 Err(error) => return Err(Refused::Io(path, error)),
             }
         }
     }
-    opened.sort();
-    Ok(opened.iter().map(|path| format!("other users had access to {}: it is now private", path.display())).collect())
+    corrected.sort();
+    Ok(corrected
+        .iter()
+        .map(|path| format!("other users had access to {}: it is now private", path.display()))
+        .collect())
 }
 
 /// Lists the directory. Fails if an entry belongs to neither its user nor root, or leads elsewhere.

@@ -66,7 +66,8 @@ fn is_obsolete(question: &Question, alerts: &[Alert]) -> bool {
 impl App {
     /// Notifies the user, unless this author has just done so several times.
     pub(super) fn notify(&mut self, author: AuthorId, key: Key, title: String, text: String) {
-        if self.alerts.throttle.admits(author, false, self.now) {
+        let is_bot = false;
+        if self.alerts.throttle.admits(author, is_bot, self.now) {
             self.effects.push(Effect::Notify { key, title, text });
         }
     }
@@ -85,7 +86,7 @@ impl App {
         deferred.push_back(DeferredNotification { due_ms: self.now + DEFERRAL_MS, room: room.clone(), line });
     }
 
-    pub(super) fn notify_of_waiting(&mut self) {
+    pub(super) fn notify_of_deferred(&mut self) {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
             let DeferredNotification { room: name, line, .. } = due;
@@ -122,11 +123,11 @@ impl App {
 
     /// Asks once about each new alert. Somebody who waits in several rooms causes one question, in the room on the screen.
     fn ask_about_new_alerts(&mut self, alerts: &[Alert]) {
-        let was_asked = std::mem::take(&mut self.alerts.asked);
+        let asked_before = std::mem::take(&mut self.alerts.asked);
         for alert in alerts.iter().filter(|alert| alert.is_new) {
             let subject = (alert.title, alert.room.clone());
             let is_on_screen = alert.room.is_none() || alert.room == self.current;
-            if was_asked.contains(&subject) {
+            if asked_before.contains(&subject) {
                 self.alerts.asked.push(subject);
             } else if is_on_screen {
                 self.alerts.asked.push(subject);

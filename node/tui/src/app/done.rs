@@ -195,7 +195,7 @@ impl App {
         self.error_notice(&format!("that was not sent: {why}"));
     }
 
-    /// Shows a result that needs a form of its own. Returns false for others.
+    /// Shows a report about a private room or a contact, if plain text does not suit it. Returns false for others.
     fn show_private(&mut self, private: &PrivateReport) -> bool {
         for room in &mut self.rooms {
             room.names_stale = true;
@@ -223,7 +223,7 @@ impl App {
         true
     }
 
-    /// Whether a report is about a move of the room on the screen, which has a row for that.
+    /// Whether a report is about a move of the room on the screen, whose transcript already shows the move.
     pub(super) fn is_shown_in_transcript(&self, report: &Report) -> bool {
         let Report::Private(PrivateReport::MovedOn(moved)) = report else { return false };
         self.current.as_ref() == Some(&moved.room) && !moved.is_rival

@@ -39,7 +39,8 @@ const MIN_TRANSCRIPT_ROWS: u16 = 3;
 const ROOMS_SHARE: u16 = 6;
 /// The maximum height of the text that is being typed.
 const MAX_INPUT_ROWS: usize = 6;
-const NOTICES: usize = 4;
+const MAX_SHOWN_NOTICES: usize = 4;
+const MAX_ROWS_PER_NOTICE: usize = 4;
 /// From which height on the topic is shown.
 const MIN_HEIGHT_FOR_TOPIC: u16 = 8;
 /// What the status bar says until the user has sent something.
@@ -113,11 +114,11 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
 pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     app.refresh_list();
     let area = frame.area();
-    let shown = app.editor.wrapped(usize::from(area.width).saturating_sub(columns(PROMPT)));
-    let input_rows = shown.rows.len().clamp(1, MAX_INPUT_ROWS);
+    let wrapped_input = app.editor.wrapped(usize::from(area.width).saturating_sub(columns(PROMPT)));
+    let input_rows = wrapped_input.rows.len().clamp(1, MAX_INPUT_ROWS);
     let hints = [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, false));
     let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.error));
-    let notices: Vec<(String, bool)> = hints.chain(notices).take(NOTICES).collect();
+    let notices: Vec<(String, bool)> = hints.chain(notices).take(MAX_SHOWN_NOTICES).collect();
 
     let Panes { topic, rooms, mut middle, members, bar, input } = divide_screen(area, input_rows, app);
     let buffer = frame.buffer_mut();
@@ -137,14 +138,14 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     if app.focused
         && let Some(room) = app.room_mut()
     {
-        room.see_line();
+        room.note_divider_seen();
     }
     draw_topic(buffer, topic, app, &mut targets);
     draw_rooms(buffer, rooms, app, &mut targets);
     draw_members(buffer, members, app, &mut targets);
     draw_bar(buffer, bar, topic.height > 0, app, &mut targets);
 
-    let cursor = draw_input(buffer, input, &shown, input_rows, &app.theme);
+    let cursor = draw_input(buffer, input, &wrapped_input, input_rows, &app.theme);
     if let Some(asked) = app.questions.front() {
         Popup::Question(asked.clone()).draw(buffer, area, app, &mut targets);
     } else if let Some(mut popup) = app.popup.take() {
@@ -257,7 +258,8 @@ fn draw_notices(buffer: &mut Buffer, remaining: &mut Rect, app: &App, notices: &
     for (text, error) in notices {
         let style = if *error { app.theme.error } else { app.theme.dim };
         let head = vec![Span::styled("· ", style)];
-        let (rows, _) = wrap(head, vec![Span::raw("  ")], &[(text.clone(), style)], remaining.width.into(), NOTICES);
+        let (rows, _) =
+            wrap(head, vec![Span::raw("  ")], &[(text.clone(), style)], remaining.width.into(), MAX_ROWS_PER_NOTICE);
         if remaining.height < MIN_TRANSCRIPT_ROWS + u16::try_from(rows.len()).unwrap_or(u16::MAX) {
             return;
         }
@@ -294,8 +296,8 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         buffer.set_string(area.x, area.y, text, app.theme.dim);
         return;
     };
-    let blank = height.saturating_sub(page.len());
-    for (row, y) in page.iter().zip(area.top() + u16::try_from(blank).unwrap_or(0)..) {
+    let blank_rows = height.saturating_sub(page.len());
+    for (row, y) in page.iter().zip(area.top() + u16::try_from(blank_rows).unwrap_or(0)..) {
         buffer.set_line(area.x, y, &row.line, area.width);
         let area = Rect { y, height: 1, ..area };
         if row.line.style != Style::default() {
@@ -304,8 +306,8 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         add_row_targets(row, area, app, targets);
     }
     if page.is_empty() {
-        let loaded = app.room().is_some_and(|room| room.active_transcript().is_loaded());
-        let text = if loaded { "nobody has said anything here yet" } else { "…" };
+        let is_loaded = app.room().is_some_and(|room| room.active_transcript().is_loaded());
+        let text = if is_loaded { "nobody has said anything here yet" } else { "…" };
         let mut rows = vec![Line::styled(fit(text, width), app.theme.dim)];
         rows.extend(with_look(app, width, |_, look| look.notes(..)).unwrap_or_default());
         for (row, y) in rows.iter().rev().zip((area.top()..area.bottom()).rev()) {
@@ -358,15 +360,15 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
         area.width -= width;
         buffer.set_string(area.right() + 1, area.y, audience.description, audience.style);
     }
-    let late = room.transcript.earlier();
-    let chip = match late {
+    let late_count = room.transcript.earlier();
+    let chip = match late_count {
         0 => String::new(),
         1 => " ▲ 1 earlier message arrived ".to_owned(),
-        _ => format!(" ▲ {late} earlier messages arrived "),
+        _ => format!(" ▲ {late_count} earlier messages arrived "),
     };
     let width = u16::try_from(columns(&chip)).unwrap_or(0).min(area.width);
     buffer.set_line(area.x, area.y, &line, area.width - width);
-    if late > 0 {
+    if late_count > 0 {
         let chip_area = Rect { x: area.right() - width, width, ..area };
         buffer.set_string(chip_area.x, chip_area.y, fit(&chip, width.into()), app.theme.mention);
         targets.push((chip_area, ClickTarget::Earlier));
@@ -382,20 +384,20 @@ fn first_room(app: &App, rows: usize) -> usize {
 fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     let first = first_room(app, area.height.into());
     for ((number, room), y) in app.rooms.iter().enumerate().skip(first).zip(area.top()..area.bottom()) {
-        let current = Some(&room.name) == app.current.as_ref();
-        let count = status::marks(room);
+        let is_current = Some(&room.name) == app.current.as_ref();
+        let marks = status::marks(room);
         let number = if number < NUMBERED_ROOMS { format!("{} ", number + 1) } else { "  ".to_owned() };
-        let name_width = usize::from(area.width).saturating_sub(number.len() + columns(&count));
+        let name_width = usize::from(area.width).saturating_sub(number.len() + columns(&marks));
         let name = room_labels::label(&room.name, app.room_names(), name_width);
-        let name_style = if current { app.theme.strong } else { room_name_style(room, &app.theme) };
+        let name_style = if is_current { app.theme.strong } else { room_name_style(room, &app.theme) };
         let line = Line::from(vec![
             Span::styled(number, app.theme.dim),
             Span::styled(name, name_style),
-            Span::styled(count, unread_count_style(room, &app.theme)),
+            Span::styled(marks, unread_count_style(room, &app.theme)),
         ]);
         buffer.set_line(area.x, y, &line, area.width);
         let row = Rect { y, height: 1, ..area };
-        if current {
+        if is_current {
             buffer.set_style(row, app.theme.selected);
         }
         targets.push((row, ClickTarget::Room(room.name.clone())));
@@ -428,22 +430,25 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
     let Some(names) = app.room().map(|room| &room.names) else { return };
     let members = names.members();
     let height = usize::from(area.height);
-    let fitting = if members.len() > height { height.saturating_sub(1) } else { members.len() };
-    for (member, y) in members.iter().take(fitting).zip(area.top()..area.bottom()) {
-        let (dot, style) = if member.online { ("● ", app.theme.good) } else { ("○ ", app.theme.dim) };
-        let mut name = if member.online { app.theme.nick(member.author) } else { app.theme.dim };
+    let shown_count = if members.len() > height { height.saturating_sub(1) } else { members.len() };
+    for (member, y) in members.iter().take(shown_count).zip(area.top()..area.bottom()) {
+        let (dot, dot_style) = if member.online { ("● ", app.theme.good) } else { ("○ ", app.theme.dim) };
+        let mut name_style = if member.online { app.theme.nick(member.author) } else { app.theme.dim };
         if member.own {
-            name = name.add_modifier(Modifier::BOLD);
+            name_style = name_style.add_modifier(Modifier::BOLD);
         }
         let text = fit(&names.listed(member), usize::from(area.width).saturating_sub(MEMBER_MARKS_WIDTH));
         let fork = if member.forked { "⑂" } else { "" };
-        let line =
-            Line::from(vec![Span::styled(dot, style), Span::styled(text, name), Span::styled(fork, app.theme.warning)]);
+        let line = Line::from(vec![
+            Span::styled(dot, dot_style),
+            Span::styled(text, name_style),
+            Span::styled(fork, app.theme.warning),
+        ]);
         buffer.set_line(area.x, y, &line, area.width);
         targets.push((Rect { y, height: 1, ..area }, ClickTarget::Member(member.author)));
     }
-    if fitting < members.len() && height > 0 {
-        let text = format!("and {} more: /who", members.len() - fitting);
+    if shown_count < members.len() && height > 0 {
+        let text = format!("and {} more: /who", members.len() - shown_count);
         buffer.set_string(area.x, area.bottom() - 1, fit(&text, area.width.into()), app.theme.dim);
     }
 }
@@ -468,10 +473,11 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
         buffer.set_stringn(right, area.y, &chip, width.into(), app.theme.mention);
         targets.push((Rect { x: right, width, ..area }, target));
     }
-    let line = status::line(app, narrow, narrow || !has_topic);
+    let with_audience = narrow || !has_topic;
+    let line = status::line(app, narrow, with_audience);
     buffer.set_line(area.x, area.y, &line, right - area.x);
-    let hint = right.saturating_sub(HELP.len() as u16);
-    if app.shows_start_hints && usize::from(hint) > line.width() {
-        buffer.set_string(hint, area.y, HELP, Style::new());
+    let help_column = right.saturating_sub(HELP.len() as u16);
+    if app.shows_start_hints && usize::from(help_column) > line.width() {
+        buffer.set_string(help_column, area.y, HELP, Style::new());
     }
 }

@@ -30,7 +30,7 @@ impl RecentTexts {
 }
 
 impl App {
-    /// Must be called before the transcript takes the revision.
+    /// Erases the earlier texts of a message that the user has revised. Must be called before the transcript takes the revision.
     pub(super) fn own_revision(&mut self, room: &RoomName, revision: &Revision) {
         let mut old = self.written.remove(revision.to);
         self.written.add(revision.to, &revision.text);

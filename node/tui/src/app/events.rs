@@ -90,7 +90,7 @@ impl App {
     pub(crate) fn event(&mut self, event: Event) {
         match event {
             Event::Room { room, state, .. } => self.room_event(room, state),
-            // These are part of lines.
+            // The chat learns of these through `Update::Line`.
             Event::Message { .. } | Event::Reacted { .. } | Event::Receipt { .. } => {}
             Event::Topic { room, topic } => {
                 let now = self.now;
@@ -178,7 +178,8 @@ impl App {
         }
     }
 
-    /// Another window may have left the room on the screen. The next message then has other readers.
+    /// Another window may have left the room on the screen. The user is warned, because their next message
+    /// would go to another room.
     fn room_left(&mut self, name: &RoomName) {
         let is_unexpected = !self.entering && self.room().is_some_and(|room| room.name == *name && !room.is_leaving);
         self.close(name);
@@ -213,7 +214,7 @@ impl App {
             // A user who posts here has read what is there. A script of the same profile has not.
             if (looking || has_read_all) && message.is_by_user() && message.delay.is_none() {
                 room.read = room.read.max(Some(message.key));
-                room.unread_divider.take_if(|line| *line < message.key);
+                room.unread_divider.take_if(|divider| *divider < message.key);
             }
             return;
         }
@@ -250,7 +251,7 @@ impl App {
         if let Some(room) = self.room_mut()
             && room.transcript.is_following()
         {
-            // A line marks the messages that arrive while nobody looks.
+            // The unread divider marks the messages that arrive while nobody looks.
             if !focused && room.unread == 0 && room.is_done_with_divider() {
                 room.unread_divider = room.read;
             } else if focused {

@@ -16,9 +16,9 @@ impl App {
             let rest = text.strip_prefix("--extract").unwrap_or(text);
             rest.is_empty() || paths::is_place(rest)
         };
-        if let FileAction::Get(which) | FileAction::Cancel(which) = &mut action
+        if let FileAction::Get(argument) | FileAction::Cancel(argument) = &mut action
             && let Some(room) = self.room_mut()
-            && which.as_deref().is_none_or(names_no_file)
+            && argument.as_deref().is_none_or(names_no_file)
             && let Some(selected) = room.selected
         {
             let is_file = room.selected_line().is_some_and(|line| line.body.file().is_some());
@@ -26,7 +26,7 @@ impl App {
             if !is_file {
                 return self.error_notice("the selected message is not a file");
             }
-            *which = Some(match which.as_deref() {
+            *argument = Some(match argument.as_deref() {
                 Some(options) => format!("{} {options}", selected.id),
                 None => selected.id.to_string(),
             });
@@ -75,14 +75,14 @@ impl App {
         true
     }
 
-    /// Offers these candidates for the text from a byte on, unless the user has typed more.
+    /// Offers these candidates for the text from byte `from` on, unless the text before the cursor is no longer `before`.
     pub(super) fn completed(&mut self, before: &str, from: usize, candidates: Vec<String>) {
         let is_only = candidates.len() == 1;
         if let Some(mut completion) = Completion::among(candidates, before.len() - from)
             && self.editor.before_cursor() == before
         {
-            let (erase, candidate) = completion.step(false);
-            self.editor.replace_before(erase, &candidate);
+            let (replaced_bytes, candidate) = completion.step(false);
+            self.editor.replace_before(replaced_bytes, &candidate);
             // A single candidate ends the completion, so that the next Tab looks into that folder.
             self.completion = if is_only { None } else { Some(completion) };
         }

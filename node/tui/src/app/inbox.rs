@@ -97,7 +97,7 @@ impl InboxView {
         };
     }
 
-    /// Returns the text for the status bar, if anything waits. A request with unread messages counts by those.
+    /// Returns the text for the status bar, if anything waits. A request is counted only if none of its messages is.
     pub(super) fn count(&self) -> Option<String> {
         let unread = || self.listed.items.iter().filter(|item| item.unread);
         let requests = self.listed.requests.iter().filter(|request| unread().all(|item| item.room != request.room));
@@ -164,7 +164,7 @@ impl App {
         }
     }
 
-    /// Tells the node which lines that concern the user have come on the screen. For the end of a frame.
+    /// Tells the node which lines that concern the user have come on the screen. Call it once the transcript is drawn.
     pub(super) fn report_seen(&mut self) {
         let Some(room) = self.room() else { return };
         let is_looking = self.focused && self.popup.is_none() && self.questions.is_empty();

@@ -19,8 +19,8 @@ use crate::transcript::names::named;
 use crate::transcript::styled::highlighted;
 
 /// How many characters of a message are listed, and how many of them may come before the first match.
-const EXCERPT: usize = 300;
-const BEFORE_MATCH: usize = 20;
+const EXCERPT_CHARS: usize = 300;
+const CHARS_BEFORE_MATCH: usize = 20;
 
 /// Returns a note that there may be more to find, since messages are still being indexed.
 pub(super) fn indexing(indexing: Option<Indexing>) -> String {
@@ -37,13 +37,13 @@ pub(super) fn fits(name: &str, filter: &str) -> bool {
 fn excerpt(text: &str, words: &str) -> String {
     if let Some(first_match) = search::matches(words, text).first()
         && let Some(before) = text.get(..first_match.start)
-        && let Some((start, _)) = before.char_indices().nth_back(BEFORE_MATCH)
+        && let Some((start, _)) = before.char_indices().nth_back(CHARS_BEFORE_MATCH)
         && start > 0
         && let Some(rest) = text.get(start..)
     {
-        return format!("…{}", visible_start(rest, EXCERPT));
+        return format!("…{}", visible_start(rest, EXCERPT_CHARS));
     }
-    visible_start(text, EXCERPT)
+    visible_start(text, EXCERPT_CHARS)
 }
 
 impl App {
@@ -71,12 +71,12 @@ impl App {
             (ListSource::Search { .. } | ListSource::Lines(..) | ListSource::Files(_), _) => Default::default(),
         };
         items.retain(|item| !matches!(&item.choice, Choice::Jump(room, key) if self.has_expired(room, *key)));
-        let typed = match filter.as_str() {
+        let title_suffix = match filter.as_str() {
             _ if !source.has_filter() => String::new(),
             "" => ": type to narrow".to_owned(),
             filter => format!(": {filter}"),
         };
-        (visible_start(&(title + &typed), EXCERPT), items)
+        (visible_start(&(title + &title_suffix), EXCERPT_CHARS), items)
     }
 
     pub(super) fn has_expired(&self, room: &RoomName, key: Key) -> bool {

@@ -217,9 +217,9 @@ impl App {
 
     /// Shows the links of a message, or of all on the screen, without the layout. The terminal then wraps them itself, and
     /// knows each as one link.
-    fn show_links(&mut self, of: Option<Key>) {
+    fn show_links(&mut self, message: Option<Key>) {
         let Some(transcript) = self.room().map(RoomView::active_transcript) else { return };
-        let range = match of {
+        let range = match message {
             Some(key) => Some(key..=key),
             None => transcript.seen().map(|seen| seen.first..=seen.last),
         };
@@ -246,7 +246,7 @@ impl App {
         self.popup = Some(Popup::text("help", lines));
     }
 
-    fn complete(&mut self, under_way: Option<Completion>, back: bool) {
+    fn complete(&mut self, under_way: Option<Completion>, backwards: bool) {
         if under_way.is_none() {
             let was_file = self.complete_file();
             if was_file {
@@ -255,8 +255,8 @@ impl App {
         }
         self.completion = under_way.or_else(|| Completion::start(self.editor.before_cursor(), &self.vocabulary()));
         if let Some(completion) = &mut self.completion {
-            let (erase, candidate) = completion.step(back);
-            self.editor.replace_before(erase, &candidate);
+            let (replaced_bytes, candidate) = completion.step(backwards);
+            self.editor.replace_before(replaced_bytes, &candidate);
         }
     }
 

@@ -111,7 +111,7 @@ impl App {
         let is_listed =
             |line: &Line| list.items.iter().any(|item| matches!(item.choice, Choice::Jump(_, key) if key == line.key));
         self.list_reload.is_stale |= match (&list.source, change) {
-            (ListSource::Lines(of, _) | ListSource::Files(of), _) => of == room,
+            (ListSource::Lines(listed_room, _) | ListSource::Files(listed_room), _) => listed_room == room,
             (_, Change::Added(_)) => false,
             (_, Change::Changed(line)) => is_listed(line),
             _ => true,
@@ -177,7 +177,7 @@ impl App {
                 }
                 self.popup = Some(Popup::List(list));
             }
-            // What is typed next must not go to a room that the user believes to have left.
+            // Nothing matches, so the list stays: what is typed next must not go to a room that the user believes to have left.
             None if list.source.has_filter() => self.popup = Some(Popup::List(list)),
             None => {}
         }

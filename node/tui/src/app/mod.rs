@@ -166,7 +166,7 @@ pub(super) struct App {
     unopened: VecDeque<RoomName>,
     /// The drafts, including those of rooms that are not open.
     pub(super) memory: Memory,
-    /// The rooms that have had a lifetime in this run. The state drops that when a room is forgotten.
+    /// The rooms that have had a lifetime in this run. The profile's state loses the lifetime when a room is forgotten.
     forgetting: BTreeSet<RoomName>,
     pub(super) text: TextView,
     /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
@@ -184,7 +184,7 @@ pub(super) struct App {
     list_reload: Reload,
     typing: Typing,
     /// Whether the user was told what an edit leaves behind.
-    pub(super) knows_of_copies: bool,
+    pub(super) knows_that_copies_stay: bool,
     /// The time of the last [`Self::set_status`], in milliseconds since 1970.
     now: u64,
     pub(super) effects: Vec<Effect>,
@@ -230,7 +230,7 @@ impl App {
             inbox: InboxView::default(),
             list_reload: Reload::default(),
             typing: Typing::default(),
-            knows_of_copies: false,
+            knows_that_copies_stay: false,
             now,
             effects: Vec::new(),
         }
@@ -259,7 +259,7 @@ impl App {
         self.now = now;
         self.peers = peers;
         self.alerts.has_own_room = infos.iter().any(|info| self.state.is_notes(&info.name));
-        // There may be thousands, and they are nearly always in the same order in both lists.
+        // There may be thousands of rooms. Both lists nearly always have the same order, so the next index is tried first.
         let mut at = 0;
         let mut due = Vec::new();
         for info in infos {
@@ -278,7 +278,7 @@ impl App {
                 }
                 room.info = Some(info);
                 for message in room.due() {
-                    // No update tells the view of these.
+                    // No update tells the view that a message dated in the future has become due.
                     room.count_again();
                     due.push((room.name.clone(), message));
                 }
@@ -362,7 +362,7 @@ impl App {
 
     /// Requests what is updated once a second.
     pub(super) fn tick(&mut self) {
-        self.notify_of_waiting();
+        self.notify_of_deferred();
         self.drop_expired();
         self.inbox.tick();
         self.list_reload.tick();

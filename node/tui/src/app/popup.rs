@@ -95,19 +95,19 @@ impl Popup {
         }
     }
 
-    /// Returns the number of the first row to show, if `most` rows fit on the screen.
-    fn first(&mut self, rows: &[PopupRow], most: usize) -> usize {
-        let showing = |at| {
-            let last = rows.iter().rposition(|(_, hit)| *hit == Some(at));
-            last.map_or(0, |last| (last + 1).saturating_sub(most))
+    /// Returns the number of the first row to show, if `max_rows` rows fit on the screen.
+    fn first_shown_row(&mut self, rows: &[PopupRow], max_rows: usize) -> usize {
+        let top_row_for = |at| {
+            let last = rows.iter().rposition(|(_, item)| *item == Some(at));
+            last.map_or(0, |last| (last + 1).saturating_sub(max_rows))
         };
         match self {
             Self::Text { top, .. } => {
-                *top = (*top).min(rows.len().saturating_sub(most));
+                *top = (*top).min(rows.len().saturating_sub(max_rows));
                 *top
             }
-            Self::List(list) => showing(list.at),
-            Self::Question(asked) => showing(asked.at),
+            Self::List(list) => top_row_for(list.at),
+            Self::Question(asked) => top_row_for(asked.at),
         }
     }
 
@@ -116,9 +116,9 @@ impl Popup {
         let (title, rows) = self.rows(usize::from(area.width).saturating_sub(FRAME_COLUMNS));
         let window = centred_window(area, &title, &rows);
         let width = window.width;
-        let most = usize::from(window.height).saturating_sub(FRAME_ROWS);
-        let first = self.first(&rows, most);
-        let more = first + most < rows.len() && !matches!(self, Self::Question(_));
+        let max_rows = usize::from(window.height).saturating_sub(FRAME_ROWS);
+        let first = self.first_shown_row(&rows, max_rows);
+        let has_more = first + max_rows < rows.len() && !matches!(self, Self::Question(_));
         let (selected, target): (_, fn(usize) -> ClickTarget) = match self {
             Self::List(list) => (Some(list.at), ClickTarget::Hit),
             Self::Question(asked) => (Some(asked.at), ClickTarget::Answer),
@@ -126,24 +126,24 @@ impl Popup {
         };
 
         Clear.render(window, buffer);
-        let inside = usize::from(width).saturating_sub(2);
+        let inner_width = usize::from(width).saturating_sub(2);
         let edge = |text: &str| {
-            let text = if text.is_empty() { String::new() } else { fit(&format!("─ {text} "), inside) };
-            format!("{text}{}", "─".repeat(inside.saturating_sub(columns(&text))))
+            let text = if text.is_empty() { String::new() } else { fit(&format!("─ {text} "), inner_width) };
+            format!("{text}{}", "─".repeat(inner_width.saturating_sub(columns(&text))))
         };
-        let foot = if more { "▼ PageDown" } else { "" };
+        let foot = if has_more { "▼ PageDown" } else { "" };
         buffer.set_string(window.x, window.y, format!("┌{}┐", edge(&title)), app.theme.dim);
         buffer.set_string(window.x, window.bottom() - 1, format!("└{}┘", edge(foot)), app.theme.dim);
-        for ((line, hit), y) in rows.iter().skip(first).take(most).zip(window.y + 1..) {
+        for ((line, item), y) in rows.iter().skip(first).take(max_rows).zip(window.y + 1..) {
             buffer.set_string(window.x, y, "│", app.theme.dim);
             buffer.set_string(window.right() - 1, y, "│", app.theme.dim);
             buffer.set_line(window.x + 2, y, line, width.saturating_sub(4));
-            if let Some(hit) = hit {
+            if let Some(item) = item {
                 let row = Rect { x: window.x + 1, y, width: width.saturating_sub(2), height: 1 };
-                if selected == Some(*hit) {
+                if selected == Some(*item) {
                     buffer.set_style(row, app.theme.selected);
                 }
-                targets.push((row, target(*hit)));
+                targets.push((row, target(*item)));
             }
         }
     }

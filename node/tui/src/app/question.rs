@@ -46,7 +46,7 @@ impl App {
             KeyCode::Enter => self.answer(at),
             KeyCode::Up | KeyCode::BackTab => asked.at = at.saturating_sub(1),
             KeyCode::Down => asked.at = last.min(at + 1),
-            // Behind a text, Tab was meant to complete it.
+            // If the input has text, Tab was meant to complete that, and must not select an answer.
             KeyCode::Tab if self.editor.is_empty() => asked.at = (at + 1) % (last + 1),
             _ => {
                 asked.at = CANCEL;

@@ -12,7 +12,7 @@ const SEPARATORS: [char; 3] = ['-', '_', '.'];
 /// Returns a room's name in at most `width` columns. A team's name gives way first. `listed` are the rooms beside it.
 pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomName> + Clone, width: usize) -> String {
     let parts = |name: &'a RoomName| name.as_str().split_once('/');
-    let Some((prefix, own)) = room.as_str().split_once('/') else {
+    let Some((prefix, room_part)) = room.as_str().split_once('/') else {
         return shorten(room.as_str(), listed.map(RoomName::as_str), width);
     };
     let prefixes = listed.clone().filter_map(parts).map(|(other, _)| other);
@@ -25,8 +25,8 @@ pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomNa
     let gives_way = is_only_team && left_over < MIN_TEAM_WIDTH && columns(prefix) > MIN_TEAM_WIDTH;
     let prefix_width = if gives_way { 1 } else { left_over.max(MIN_TEAM_WIDTH) }.min(without_slash);
     let short_prefix = shorten(prefix, prefixes, prefix_width);
-    let short_own = shorten(own, siblings, without_slash.saturating_sub(columns(&short_prefix)));
-    format!("{short_prefix}/{short_own}")
+    let short_room_part = shorten(room_part, siblings, without_slash.saturating_sub(columns(&short_prefix)));
+    format!("{short_prefix}/{short_room_part}")
 }
 
 /// Cuts off the end of a name. If others would then read the same, cuts off the start that they share.

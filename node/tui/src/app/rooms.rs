@@ -52,6 +52,7 @@ impl App {
         }
     }
 
+    /// Records which rooms have a lifetime, so that what is typed in them is not saved.
     pub(super) fn note_lifetimes(&mut self) {
         self.forgetting.extend(self.state.lifetimes().map(|(room, _)| room.clone()));
     }
@@ -152,7 +153,7 @@ impl App {
         if let Some(room) = self.room_mut() {
             room.names_stale = true;
             room.pause = None;
-            room.mark_unread();
+            room.move_unread_divider();
             let draft = std::mem::take(&mut room.draft);
             if self.editor.is_empty() {
                 self.editor.insert(&draft);
@@ -186,7 +187,7 @@ impl App {
             room.selected = Some(key);
             room.thread = None;
             room.pause.get_or_insert(Pause::Jumped);
-            room.mark_unread();
+            room.move_unread_divider();
             room.transcript.jump(key);
         }
     }
@@ -235,9 +236,9 @@ impl App {
         }
         let Some(room) = self.room_mut() else { return };
         room.close_thread();
-        room.mark_unread();
-        match room.unread_divider.filter(|line| !room.transcript.is_last(*line)) {
-            Some(line) => room.transcript.jump(line),
+        room.move_unread_divider();
+        match room.unread_divider.filter(|divider| !room.transcript.is_last(*divider)) {
+            Some(divider) => room.transcript.jump(divider),
             None => self.notice("there are no new messages"),
         }
     }

@@ -84,14 +84,14 @@ pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
         (RoomRef::Direct(_), None) => {
             Audience { word: "direct", description: "direct messages".to_owned(), style: theme.good }
         }
-        (RoomRef::Direct(_), Some(with)) if with.standing == Standing::Request => {
+        (RoomRef::Direct(_), Some(partner)) if partner.standing == Standing::Request => {
             Audience { word: "request", description: "request: /accept or /block".to_owned(), style: theme.warning }
         }
-        (RoomRef::Direct(_), Some(with)) => {
-            let style = if with.trust == Trust::Mismatch { theme.error } else { theme.good };
+        (RoomRef::Direct(_), Some(partner)) => {
+            let style = if partner.trust == Trust::Mismatch { theme.error } else { theme.good };
             Audience {
                 word: "direct",
-                description: format!("direct with {}, {}", with.author.short(), trust(with.trust)),
+                description: format!("direct with {}, {}", partner.author.short(), trust(partner.trust)),
                 style,
             }
         }

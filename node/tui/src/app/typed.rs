@@ -33,20 +33,22 @@ impl App {
         let text = question::as_meant(&self.editor.take(), &self.known_rooms());
         self.dismiss_notices();
         self.history.add(&text, self.current.as_ref());
-        let read = slash::read_typed(emoji::expand(&text)).command();
-        let command = read.as_ref().ok().and_then(Option::as_ref);
+        let parsed = slash::read_typed(emoji::expand(&text)).command();
+        let command = parsed.as_ref().ok().and_then(Option::as_ref);
         let room = self.current.clone();
-        let open: Vec<RoomName> = self.room_names().cloned().collect();
-        let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
-        let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
-        let question =
-            typed::check(&text, command, room.as_ref()).or(namesake).or_else(|| self.check_room(&text, command?));
+        let open_rooms: Vec<RoomName> = self.room_names().cloned().collect();
+        let namesake_question = command.and_then(|command| switch::check_join(&text, command, &open_rooms));
+        let is_attempt =
+            namesake_question.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
+        let question = typed::check(&text, command, room.as_ref())
+            .or(namesake_question)
+            .or_else(|| self.check_room(&text, command?));
         // An attempt to enter another room counts as failed until it has succeeded.
         if is_attempt {
             self.is_in_unintended_room = true;
         }
 
-        match (question, read) {
+        match (question, parsed) {
             (Some(question), _) => self.ask(room, question),
             (None, Ok(Some(command @ Command::Private(PrivateAction::Invite(None))))) => {
                 match room.filter(RoomName::is_private) {
@@ -77,6 +79,7 @@ impl App {
         self.room_names().chain(&self.state.joined).chain(suggested).cloned().collect()
     }
 
+    /// Folds or unfolds the selected message.
     pub(super) fn toggle_selected(&mut self) {
         let Some(room) = self.room_mut() else { return };
         let Some(selected) = room.selected else { return };
@@ -111,10 +114,10 @@ impl App {
         if is_revision {
             // The user is told at every deletion, but at an edit only if they do not know yet.
             let is_edit = matches!(post, Post::Edit { .. });
-            if !is_edit || !self.knows_of_copies {
+            if !is_edit || !self.knows_that_copies_stay {
                 self.notice(COPIES_STAY);
             }
-            self.knows_of_copies = true;
+            self.knows_that_copies_stay = true;
         }
 
         let Some(room) = self.room_mut() else {

@@ -44,8 +44,8 @@ impl Completion {
                 emoji::starting_with(word.trim_matches(':')).into_iter().map(str::to_owned).collect()
             }
             _ => {
-                let end = if head.trim().is_empty() { ": " } else { " " };
-                fitting(known.nicks.iter().map(|nick| format!("{nick}{end}")).collect())
+                let suffix = if head.trim().is_empty() { ": " } else { " " };
+                fitting(known.nicks.iter().map(|nick| format!("{nick}{suffix}")).collect())
             }
         };
         Self::among(candidates, word.len())

@@ -157,9 +157,9 @@ impl Editor {
             (KeyCode::End, false, _) | (KeyCode::Char('e'), true, false) => area.move_cursor(CursorMove::End),
             (KeyCode::Backspace, false, false) | (KeyCode::Char('h'), true, false) => {
                 let chars = self.chars_before();
-                let start = self.row_and_column() == (0, 0);
+                let is_at_start = self.row_and_column() == (0, 0);
                 self.back(chars);
-                if !start {
+                if !is_at_start {
                     self.area.delete_str(chars);
                 }
             }

@@ -38,18 +38,18 @@ fn is_border(cell: &Cell) -> bool {
 pub(super) fn write_doubtful_rows(buffer: &mut Buffer, before: &mut BTreeSet<usize>) {
     let width = usize::from(buffer.area.width).max(1);
     let rows = || buffer.content.chunks(width).enumerate();
-    let now: BTreeSet<usize> = rows()
+    let doubtful_rows: BTreeSet<usize> = rows()
         .filter(|(_, cells)| cells.iter().any(|cell| is_doubtful(cell.symbol())))
         .map(|(number, _)| number)
         .collect();
     for (number, cells) in buffer.content.chunks_mut(width).enumerate() {
-        if now.contains(&number) || before.contains(&number) {
+        if doubtful_rows.contains(&number) || before.contains(&number) {
             for cell in cells {
                 cell.set_diff_option(CellDiffOption::AlwaysUpdate);
             }
         }
     }
-    *before = now;
+    *before = doubtful_rows;
 }
 
 /// Crossterm's backend, which writes doubtful text in one piece. It never asks the terminal for the
@@ -137,11 +137,11 @@ impl<W: io::Write> Backend for WidthSafeBackend<W> {
     fn set_cursor_position<P: Into<Position>>(&mut self, position: P) -> io::Result<()> {
         self.cursor = position.into();
         // Only the terminal knows where doubtful text ends. Writing it again leaves the cursor there.
-        let before = self.pieces.iter().find_map(|piece| {
+        let before_cursor = self.pieces.iter().find_map(|piece| {
             let cursor_index = piece.iter().position(|(at, _)| *at == self.cursor)?;
             piece.get(..cursor_index)
         });
-        match before.filter(|cells| !cells.is_empty()) {
+        match before_cursor.filter(|cells| !cells.is_empty()) {
             Some(cells) => write_in_one(&mut self.inner, cells),
             None => self.inner.set_cursor_position(self.cursor),
         }

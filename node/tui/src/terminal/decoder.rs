@@ -14,7 +14,7 @@ const PASTE_END: &[u8] = b"\x1b[201~";
 /// What the answer about the background begins with.
 const BACKGROUND: &[u8] = b"\x1b]11;";
 /// A longer answer has lost its end, and must not swallow what is typed.
-const MAX_ANSWER: usize = 40;
+const MAX_ANSWER_BYTES: usize = 40;
 
 /// Decodes bytes that arrive in pieces.
 #[derive(Debug, Default)]
@@ -51,22 +51,22 @@ impl Decoder {
         match &self.pending[..] {
             // The key Esc is this byte with nothing behind it.
             [ESCAPE] if has_more => {}
-            [ESCAPE] => self.key(),
+            [ESCAPE] => self.decode_key(),
             start if BACKGROUND.starts_with(start) => {}
-            answer if answer.starts_with(BACKGROUND) => self.answer(byte),
+            answer if answer.starts_with(BACKGROUND) => self.decode_answer(byte),
             // It was Alt-] after all.
             [ESCAPE, b']', rest @ ..] => {
                 let rest = rest.to_vec();
                 self.pending.clear();
                 self.push_all(&rest, has_more);
             }
-            paste if paste.starts_with(PASTE_START) => self.paste(),
-            [0x80..=0xff, ..] => self.character(has_more),
-            _ => self.key(),
+            paste if paste.starts_with(PASTE_START) => self.decode_paste(),
+            [0x80..=0xff, ..] => self.decode_character(has_more),
+            _ => self.decode_key(),
         }
     }
 
-    fn key(&mut self) {
+    fn decode_key(&mut self) {
         match terminput::Event::parse_from(&self.pending) {
             Ok(None) => return,
             Ok(Some(event)) => {
@@ -77,9 +77,9 @@ impl Decoder {
         self.pending.clear();
     }
 
-    fn answer(&mut self, last: u8) {
+    fn decode_answer(&mut self, last: u8) {
         let has_ended = last == ESCAPE || last == BELL;
-        if !has_ended && self.pending.len() < MAX_ANSWER {
+        if !has_ended && self.pending.len() < MAX_ANSWER_BYTES {
             return;
         }
         self.expects_backslash = last == ESCAPE;
@@ -89,7 +89,7 @@ impl Decoder {
         self.decoded.extend(colour.and_then(theme_for_background).map(TerminalInput::Background));
     }
 
-    fn paste(&mut self) {
+    fn decode_paste(&mut self) {
         let content = self.pending.strip_prefix(PASTE_START).and_then(|rest| rest.strip_suffix(PASTE_END));
         let Some(content) = content else { return };
         let is_utf8 = str::from_utf8(content).is_ok();
@@ -105,8 +105,8 @@ impl Decoder {
         }
     }
 
-    fn character(&mut self, has_more: bool) {
-        let Err(error) = str::from_utf8(&self.pending) else { return self.key() };
+    fn decode_character(&mut self, has_more: bool) {
+        let Err(error) = str::from_utf8(&self.pending) else { return self.decode_key() };
         let is_incomplete = error.error_len().is_none();
         // The first `é` in Latin-1 looks like the start of a character in UTF-8, so it appears only with the next key.
         let may_go_on = has_more || !self.has_sent_latin1;
@@ -116,7 +116,7 @@ impl Decoder {
         let bytes = std::mem::take(&mut self.pending);
         let Some((first, rest)) = bytes.split_first() else { return };
         self.pending.extend(latin1(*first).to_string().bytes());
-        self.key();
+        self.decode_key();
         self.note_latin1();
         self.push_all(rest, has_more);
     }
@@ -134,11 +134,11 @@ fn latin1(byte: u8) -> char {
 
 /// Returns whether a colour such as `rgb:ffff/ffff/dddd` is dark or light. Each part has one to four digits.
 fn theme_for_background(colour: &str) -> Option<ThemeChoice> {
-    const WEIGHTS: [f32; 3] = [0.299, 0.587, 0.114];
+    const LUMA_WEIGHTS: [f32; 3] = [0.299, 0.587, 0.114];
 
     let mut parts = colour.strip_prefix("rgb:").or_else(|| colour.strip_prefix("rgba:"))?.split('/');
     let mut brightness = 0.0;
-    for weight in WEIGHTS {
+    for weight in LUMA_WEIGHTS {
         let digits = parts.next()?;
         let value = u16::from_str_radix(digits, 16).ok()?;
         let full = u16::from_str_radix(&"f".repeat(digits.len()), 16).ok()?;

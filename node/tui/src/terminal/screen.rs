@@ -193,7 +193,7 @@ impl Drop for Screen {
 fn write(mut frames: mpsc::Receiver<Vec<u8>>) {
     while let Some(frame) = frames.blocking_recv() {
         WRITING.store(true, Ordering::SeqCst);
-        let written = put(&frame);
+        let written = write_to_terminal(&frame);
         WRITING.store(false, Ordering::SeqCst);
         if written.is_err() {
             // Without a terminal there is nobody to tell. Its loss also arrives as a signal.
@@ -202,7 +202,7 @@ fn write(mut frames: mpsc::Receiver<Vec<u8>>) {
     }
 }
 
-fn put(bytes: &[u8]) -> std::io::Result<()> {
+fn write_to_terminal(bytes: &[u8]) -> std::io::Result<()> {
     let mut screen = std::io::stdout().lock();
     screen.write_all(bytes)?;
     screen.flush()
@@ -232,7 +232,7 @@ pub fn restore() {
         Show
     );
     if !WRITING.load(Ordering::SeqCst) {
-        let _ = put(&bytes);
+        let _ = write_to_terminal(&bytes);
     }
     let _ = disable_raw_mode();
 }

@@ -5,7 +5,7 @@ use distchat_client::files::report::{pace, percent};
 use distchat_node::{FileState, FileStatus, Line};
 
 /// The width of the progress bar in columns.
-const BAR: u64 = 10;
+const BAR_WIDTH: u64 = 10;
 
 /// Returns the text of the row below a line, escaped.
 pub(super) fn row(line: &Line) -> Option<String> {
@@ -20,7 +20,7 @@ pub(super) fn row(line: &Line) -> Option<String> {
         FileState::Fetching { done, rate } => {
             let percent = percent(*done, file.size);
             let pace = pace(file.size.saturating_sub(*done), *rate);
-            let bar: String = (0..BAR).map(|at| if at < percent * BAR / 100 { '█' } else { '░' }).collect();
+            let bar: String = (0..BAR_WIDTH).map(|at| if at < percent * BAR_WIDTH / 100 { '█' } else { '░' }).collect();
             format!("{bar} {percent} % · {pace} · /cancel")
         }
         FileState::Failed { code, message } if code != "cancelled" => format!("failed: {}", visible(message)),

@@ -36,7 +36,7 @@ const MAX_EARLIER: usize = 1_000;
 /// How many rows are shown above a message that the reader jumps to.
 const CONTEXT_ROWS: isize = 3;
 /// A smaller delay is not mentioned: messages overtake each other on the way.
-const LATE: Duration = Duration::from_secs(2);
+const MIN_SHOWN_DELAY: Duration = Duration::from_secs(2);
 
 /// The place after every message.
 const END: Key = Key { time: Timestamp(u64::MAX), id: MessageId([0xff; 32]) };
@@ -112,7 +112,7 @@ pub(super) struct Transcript {
 
 /// Returns how much later than it was written a message arrived, if that is worth mentioning.
 pub(super) fn lateness(line: &Line) -> Option<Duration> {
-    line.delay.filter(|delay| *delay >= LATE)
+    line.delay.filter(|delay| *delay >= MIN_SHOWN_DELAY)
 }
 
 impl Transcript {
@@ -322,8 +322,8 @@ impl Transcript {
         let key = line.key;
         if lateness(line).is_some() && !line.is_by_user() && !line.muted {
             // If the next frame shows it, it is not pointed out.
-            let below = self.seen.is_some_and(|seen| key > seen.last);
-            if !below && self.earlier.len() < MAX_EARLIER {
+            let is_below_screen = self.seen.is_some_and(|seen| key > seen.last);
+            if !is_below_screen && self.earlier.len() < MAX_EARLIER {
                 self.earlier.insert(key);
             }
         }
@@ -340,14 +340,14 @@ impl Transcript {
         if !self.covers(key) {
             return;
         }
-        let between = self.seen.is_some_and(|seen| {
-            // The line of a new day, or above new messages, belongs to the first message below it. If the screen begins
-            // with such a line, another message inserted just above that one would take the line away.
-            let takes_line =
+        let would_shift_screen = self.seen.is_some_and(|seen| {
+            // The divider of a day or of unread messages belongs to the first message below it. If the screen begins
+            // with a divider, a message inserted just above that one would take the divider away.
+            let takes_divider =
                 seen.behind < 0 && key < seen.first && self.entries.range(key..seen.first).next().is_none();
-            takes_line || (seen.first < key && key < seen.last)
+            takes_divider || (seen.first < key && key < seen.last)
         });
-        if between && !self.is_following() && !self.entries.contains_key(&key) {
+        if would_shift_screen && !self.is_following() && !self.entries.contains_key(&key) {
             if self.held.len() < MAX_PENDING {
                 self.held.insert(key, line);
             } else {
@@ -398,11 +398,11 @@ impl Transcript {
     }
 
     /// Takes the delivery of a line that was read again, and the state of its file. The rest may be out of date already.
-    pub(super) fn settle(&mut self, read: Line) {
-        let Some(line) = self.entries.get_mut(&read.key).map(Arc::make_mut) else { return };
-        line.delivery = read.delivery;
-        if let (Body::File(shown), Body::File(read)) = (&mut line.body, read.body) {
-            shown.state = read.state;
+    pub(super) fn settle(&mut self, reloaded: Line) {
+        let Some(line) = self.entries.get_mut(&reloaded.key).map(Arc::make_mut) else { return };
+        line.delivery = reloaded.delivery;
+        if let (Body::File(shown), Body::File(reloaded)) = (&mut line.body, reloaded.body) {
+            shown.state = reloaded.state;
         }
     }
 
@@ -419,12 +419,13 @@ impl Transcript {
         };
         let above = self.entries.range(..top).count();
         if above > WINDOW_SIZE / 2 {
-            let keep = self.entries.keys().nth(self.entries.len() - WINDOW_SIZE).copied().unwrap_or(from).min(top);
-            self.entries = self.entries.split_off(&keep);
-            self.covered = Some((keep, to));
-        } else if let Some(last) = self.entries.keys().nth(WINDOW_SIZE - 1).copied() {
-            drop(self.entries.split_off(&last.next()));
-            self.covered = Some((from, last));
+            let first_kept =
+                self.entries.keys().nth(self.entries.len() - WINDOW_SIZE).copied().unwrap_or(from).min(top);
+            self.entries = self.entries.split_off(&first_kept);
+            self.covered = Some((first_kept, to));
+        } else if let Some(last_kept) = self.entries.keys().nth(WINDOW_SIZE - 1).copied() {
+            drop(self.entries.split_off(&last_kept.next()));
+            self.covered = Some((from, last_kept));
         }
     }
 

@@ -12,7 +12,7 @@ use super::names::{MemberNames, NICK_CHARS};
 /// How many notes a room keeps.
 const MAX_NOTES: usize = 500;
 /// More notes in a row are folded into one line.
-const UNFOLDED: usize = 3;
+const MAX_UNFOLDED: usize = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Note {
@@ -93,7 +93,7 @@ impl Notes {
     pub(crate) fn lines(&self, places: impl RangeBounds<Key>, names: &MemberNames) -> Vec<String> {
         let notes: Vec<&Note> =
             self.0.iter().filter(|(place, _)| places.contains(place)).map(|(_, note)| note).collect();
-        if notes.len() <= UNFOLDED {
+        if notes.len() <= MAX_UNFOLDED {
             return notes.iter().map(|note| note.line(names)).collect();
         }
         let Some((last, folded)) = notes.split_last() else { return Vec::new() };

@@ -44,16 +44,16 @@ fn rows(transcript: &Transcript, look: &Look<'_>, entry: &Line) -> impl DoubleEn
 /// Returns the rows before `to`, from the bottom up.
 fn rows_above(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>) -> impl Iterator<Item = PageRow> {
     let entries = transcript.entries();
-    let reach = match to {
+    let candidates = match to {
         Some((key, _)) => entries.range(..=key),
         None => entries.range(..),
     };
-    reach.rev().flat_map(move |(key, entry)| {
-        let past = match to {
+    candidates.rev().flat_map(move |(key, entry)| {
+        let end_offset = match to {
             Some((top, behind)) if top == *key => behind,
             _ => isize::MAX,
         };
-        rows(transcript, look, entry).filter(move |row| row.behind < past).rev()
+        rows(transcript, look, entry).filter(move |row| row.behind < end_offset).rev()
     })
 }
 
@@ -67,12 +67,12 @@ fn rows_from(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) 
 /// Scrolls just as far as it takes to show that message. If it does not fit on the screen, its start is shown.
 pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, height: usize) {
     let Some(VisibleRange { first, behind, .. }) = transcript.seen() else { return };
-    let above = rows_above(transcript, look, Some((first, behind))).take_while(|row| row.key >= key).count();
-    let before = rows_from(transcript, look, first, behind).take_while(|row| row.key < key).count();
-    let with = rows_from(transcript, look, first, behind).take_while(|row| row.key <= key).count();
-    let below = with.saturating_sub(height).min(before);
-    if above != below {
-        scroll(transcript, look, below as isize - above as isize, height);
+    let rows_up = rows_above(transcript, look, Some((first, behind))).take_while(|row| row.key >= key).count();
+    let rows_to_start = rows_from(transcript, look, first, behind).take_while(|row| row.key < key).count();
+    let rows_to_end = rows_from(transcript, look, first, behind).take_while(|row| row.key <= key).count();
+    let rows_down = rows_to_end.saturating_sub(height).min(rows_to_start);
+    if rows_up != rows_down {
+        scroll(transcript, look, rows_down as isize - rows_up as isize, height);
     }
 }
 
@@ -82,9 +82,9 @@ pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, 
     page(transcript, look, height);
     let Some(VisibleRange { first, behind, .. }) = transcript.seen() else { return };
     transcript.release();
-    let by = step.unsigned_abs();
+    let distance = step.unsigned_abs();
     if step < 0 {
-        let above = rows_above(transcript, look, Some((first, behind))).take(by).last();
+        let above = rows_above(transcript, look, Some((first, behind))).take(distance).last();
         let position = match above {
             Some(row) => row.position(),
             // This is the very first row. Hold it, so that messages that arrive before it do not move it.
@@ -92,7 +92,7 @@ pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, 
         };
         return transcript.move_to(position);
     }
-    let rest: Vec<PageRow> = rows_from(transcript, look, first, behind).skip(by).take(height + 1).collect();
+    let rest: Vec<PageRow> = rows_from(transcript, look, first, behind).skip(distance).take(height + 1).collect();
     match rest.first() {
         Some(row) if rest.len() > height || !transcript.is_to_end() => transcript.move_to(row.position()),
         _ => transcript.follow(),
@@ -134,8 +134,8 @@ fn last_page(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<Pag
 /// Returns the rows of a screen that begins with the given row, or `None` if the history ends on that screen.
 fn page_at(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize, height: usize) -> Option<Vec<PageRow>> {
     let first = rows_from(transcript, look, top, isize::MIN).next()?;
-    let missing = if first.key == top { first.behind.saturating_sub(behind) } else { 0 };
-    let mut rows: Vec<PageRow> = match usize::try_from(missing) {
+    let rows_wanted_above = if first.key == top { first.behind.saturating_sub(behind) } else { 0 };
+    let mut rows: Vec<PageRow> = match usize::try_from(rows_wanted_above) {
         Ok(above @ 1..) => rows_above(transcript, look, Some((top, isize::MIN))).take(above.min(height)).collect(),
         _ => Vec::new(),
     };

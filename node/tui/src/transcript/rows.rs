@@ -22,8 +22,8 @@ const FOLDED_ROWS: usize = 16;
 /// How many rows of a message are shown if the user has unfolded it.
 const UNFOLDED_ROWS: usize = 20_000;
 /// From which width on names have a column of their own, and from which it is wider.
-const ALIGNED: usize = 56;
-const WIDE: usize = 96;
+const MIN_WIDTH_FOR_NAME_COLUMN: usize = 56;
+const MIN_WIDTH_FOR_WIDE_NAMES: usize = 96;
 /// How many columns a name may take: without a column of its own, with one, and with the wider one.
 const INLINE_NAME_WIDTH: usize = 20;
 const NAME_WIDTH: usize = 16;
@@ -37,7 +37,7 @@ const REACTION_CHARS: usize = 12;
 /// The width of the mark of an own line's delivery. It is reserved from the start, so that a mark that comes later moves no row.
 const MARK_WIDTH: usize = 7;
 /// What follows a bot's name.
-const BOT: &str = " bot";
+const BOT_SUFFIX: &str = " bot";
 
 type Row = ratatui::text::Line<'static>;
 
@@ -103,7 +103,7 @@ impl Look<'_> {
 
     /// Returns the rows of a line's text, with the mark of its delivery. What exceeds `max_rows` is folded.
     fn text_rows(&self, line: &Line, head: Vec<Span<'static>>, indent: &[Span<'static>], max_rows: usize) -> Vec<Row> {
-        let has_mark = line.own && self.width >= ALIGNED;
+        let has_mark = line.own && self.width >= MIN_WIDTH_FOR_NAME_COLUMN;
         let width = if has_mark { self.width - MARK_WIDTH } else { self.width };
         let (mut rows, is_cut) = wrap_all(head, indent, self.text(line, max_rows), width, max_rows);
         if has_mark
@@ -166,15 +166,15 @@ impl Look<'_> {
         let time = Span::styled(self.clock.time(line.key.time.millis()), theme.dim);
         let name = |width: usize| match &line.bot {
             Some(bot) => {
-                let name = fit(&visible(bot.as_str()), width.saturating_sub(BOT.len()));
-                vec![Span::styled(name, theme.nick(line.author)), Span::styled(BOT, theme.dim)]
+                let name = fit(&visible(bot.as_str()), width.saturating_sub(BOT_SUFFIX.len()));
+                vec![Span::styled(name, theme.nick(line.author)), Span::styled(BOT_SUFFIX, theme.dim)]
             }
             None if line.body.is_action() => vec![Span::styled("*", theme.nick(line.author))],
             None => self.name(line, width),
         };
-        let column = match self.width {
-            WIDE.. => WIDE_NAME_WIDTH,
-            ALIGNED.. => NAME_WIDTH,
+        let name_width = match self.width {
+            MIN_WIDTH_FOR_WIDE_NAMES.. => WIDE_NAME_WIDTH,
+            MIN_WIDTH_FOR_NAME_COLUMN.. => NAME_WIDTH,
             _ => {
                 let mut head = vec![time, Span::raw(" ")];
                 head.extend(name(INLINE_NAME_WIDTH));
@@ -187,14 +187,14 @@ impl Look<'_> {
         } else {
             Span::styled(" │ ", theme.dim)
         };
-        let name = name(column);
-        let missing = column.saturating_sub(span_columns(&name));
+        let name = name(name_width);
+        let padding = name_width.saturating_sub(span_columns(&name));
         // A terminal may need more columns for the name than the frame has cells.
         let spare = span_columns(&name).saturating_sub(name.iter().map(|span| cells(&span.content)).sum());
-        let mut head = vec![time, Span::raw(" ".repeat(missing + 1))];
+        let mut head = vec![time, Span::raw(" ".repeat(padding + 1))];
         head.extend(name);
         head.extend([Span::raw(" ".repeat(spare)), bar.clone()]);
-        (head, vec![Span::raw(" ".repeat(TIME_WIDTH + column)), bar])
+        (head, vec![Span::raw(" ".repeat(TIME_WIDTH + name_width)), bar])
     }
 
     /// Returns the author's name, in at most `width` columns. It has the digits of their key if it may pass for another.
@@ -220,11 +220,12 @@ impl Look<'_> {
         ]
     }
 
-    fn text(&self, line: &Line, most: usize) -> Vec<Paragraph> {
+    fn text(&self, line: &Line, max_rows: usize) -> Vec<Paragraph> {
         // More than this cannot be visible: a column holds at most a few code points.
-        let most = most.saturating_mul(self.width).saturating_mul(8);
+        const MAX_CHARS_PER_COLUMN: usize = 8;
+        let max_chars = max_rows.saturating_mul(self.width).saturating_mul(MAX_CHARS_PER_COLUMN);
         let shown = |text: &str| {
-            let text = text.chars().take(most).collect::<String>().replace('\t', "    ");
+            let text = text.chars().take(max_chars).collect::<String>().replace('\t', "    ");
             text.trim_end_matches('\n').split('\n').map(visible).collect::<Vec<_>>().join("\n")
         };
         let mut lead = Vec::new();
@@ -241,9 +242,9 @@ impl Look<'_> {
         // Only what the author has typed has markup, and not a file's name.
         let whole = line.display_text();
         let typed = line.text();
-        let described = whole.strip_suffix(typed).filter(|described| !described.is_empty());
+        let description = whole.strip_suffix(typed).filter(|description| !description.is_empty());
         let style = if matches!(line.body, Body::Deleted { .. }) { self.theme.dim } else { Style::new() };
-        lead.extend(described.map(|described| (shown(described), style)));
+        lead.extend(description.map(|description| (shown(description), style)));
 
         let mut names: Vec<&str> = Vec::new();
         for mention in &line.mentions {
@@ -312,16 +313,16 @@ fn wrap_all(
     indent: &[Span<'static>],
     paragraphs: Vec<Paragraph>,
     width: usize,
-    most: usize,
+    max_rows: usize,
 ) -> (Vec<Row>, bool) {
     let mut rows = Vec::new();
     let mut head = Some(head);
     for paragraph in paragraphs {
         let first = [head.take().unwrap_or_else(|| indent.to_vec()), paragraph.head].concat();
-        let (more, cut) =
-            wrap(first, [indent, &paragraph.indent].concat(), &paragraph.pieces, width, most - rows.len());
+        let (more, is_cut) =
+            wrap(first, [indent, &paragraph.indent].concat(), &paragraph.pieces, width, max_rows - rows.len());
         rows.extend(more);
-        if cut {
+        if is_cut {
             return (rows, true);
         }
     }

@@ -12,7 +12,7 @@ use super::calls::Caller;
 use super::lines::escaped;
 
 /// How many of a room's newest lines are searched for undelivered ones.
-const RECENT: usize = 200;
+const RECENT_LINES: usize = 200;
 
 #[derive(Serialize)]
 pub(super) struct Desktop {
@@ -33,11 +33,11 @@ impl Caller {
 
     async fn has_undelivered(&self, room: &RoomName) -> Result<bool, Problem> {
         let room = self.web.room(room);
-        // This wakes no room, but also counts changes of name, and what a relay has.
+        // This check wakes no room. But it takes changes of name, and what a relay has, as undelivered, so only a yes is final.
         if room.delivered().await? {
             return Ok(false);
         }
-        let recent = room.lines(Page::Newest(RECENT)).await?;
+        let recent = room.lines(Page::Newest(RECENT_LINES)).await?;
         let own_keys = recent.into_iter().filter(|line| line.own).map(|line| line.key).collect();
         let lines = room.lines(Page::These(own_keys)).await?;
         Ok(lines.iter().any(|line| matches!(line.delivery, Some(Delivery::Stored { on: 0, .. }))))

@@ -12,7 +12,7 @@ use crate::lock;
 use crate::saved::Credential;
 
 /// More than one, because a double click on the icon asks twice.
-const KEPT: usize = 8;
+const MAX_TICKETS: usize = 8;
 const LIFETIME: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
@@ -30,7 +30,7 @@ impl Tickets {
         let ticket = Credential::random();
         let mut open = lock(&self.open);
         open.push_front(Ticket { secret: ticket.clone(), issued: Instant::now() });
-        open.truncate(KEPT);
+        open.truncate(MAX_TICKETS);
         ticket
     }
 

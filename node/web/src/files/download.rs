@@ -36,9 +36,9 @@ pub(crate) async fn download(
         return Err(FileError::NotHeld.into());
     }
 
-    let first = room.read_file(key.0, 0).await?.0;
-    let image_type = raster_type(&first);
-    let player_type = playable_type(&first);
+    let first_bytes = room.read_file(key.0, 0).await?.0;
+    let image_type = raster_type(&first_bytes);
+    let player_type = playable_type(&first_bytes);
     if play && player_type.is_none() {
         return Ok((StatusCode::UNSUPPORTED_MEDIA_TYPE, "this file is neither audio nor video").into_response());
     }
@@ -46,9 +46,9 @@ pub(crate) async fn download(
     let disposition = if play || image_type.is_some() { "inline" } else { "attachment" };
 
     // The content of a message never changes.
-    let tag = format!("\"{}\"", String::from(key));
+    let etag = format!("\"{}\"", String::from(key));
     let size = status.file.size;
-    let part = requested_range(&request, &tag, size);
+    let part = requested_range(&request, &etag, size);
     if part.as_ref().is_some_and(Range::is_empty) {
         let whole = [(header::CONTENT_RANGE, format!("bytes */{size}"))];
         return Ok((StatusCode::RANGE_NOT_SATISFIABLE, whole).into_response());
@@ -58,19 +58,19 @@ pub(crate) async fn download(
         part.as_ref().map(|part| [(header::CONTENT_RANGE, format!("bytes {}-{}/{size}", part.start, part.end - 1))]);
     let range = part.unwrap_or(0..size);
 
-    let name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    let encoded_name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
     let caching =
         if site.web.hub.settings().lifetime(room.name()).is_some() { "no-store" } else { "private, max-age=600" };
     let headers = [
         (header::CONTENT_TYPE, media_type.to_owned()),
         (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
-        (header::CONTENT_DISPOSITION, format!("{disposition}; filename*=UTF-8''{name}")),
+        (header::CONTENT_DISPOSITION, format!("{disposition}; filename*=UTF-8''{encoded_name}")),
         (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'; style-src 'unsafe-inline'".to_owned()),
         (header::CACHE_CONTROL, caching.to_owned()),
         (header::ACCEPT_RANGES, "bytes".to_owned()),
-        (header::ETAG, tag),
+        (header::ETAG, etag),
     ];
-    Ok((code, content_range, headers, content(room, key.0, range, first)).into_response())
+    Ok((code, content_range, headers, content(room, key.0, range, first_bytes)).into_response())
 }
 
 /// Returns `None` if the whole file is to be sent.
@@ -85,21 +85,24 @@ fn requested_range(request: &HeaderMap, etag: &str, size: u64) -> Option<Range<u
 
 /// Streams a range of a file, whose first bytes have been read already.
 fn content(room: Room, key: Key, range: Range<u64>, first: Vec<u8>) -> Body {
-    let known = (range.start == 0).then_some(first);
-    Body::from_stream(stream::try_unfold((room, range, known), move |(room, left, known)| async move {
-        let mut bytes = match known {
-            _ if left.is_empty() => Vec::new(),
-            Some(bytes) => bytes,
-            None => room.read_file(key, left.start).await?.0,
-        };
-        bytes.truncate(usize::try_from(left.end - left.start).unwrap_or(usize::MAX));
-        if bytes.is_empty() {
-            return Ok(None);
-        }
-        let next_start = left.start + bytes.len() as u64;
-        let next_state = (room, next_start..left.end, None);
-        Ok::<_, Problem>(Some((bytes, next_state)))
-    }))
+    let already_read = (range.start == 0).then_some(first);
+    Body::from_stream(stream::try_unfold(
+        (room, range, already_read),
+        move |(room, remaining, already_read)| async move {
+            let mut bytes = match already_read {
+                _ if remaining.is_empty() => Vec::new(),
+                Some(bytes) => bytes,
+                None => room.read_file(key, remaining.start).await?.0,
+            };
+            bytes.truncate(usize::try_from(remaining.end - remaining.start).unwrap_or(usize::MAX));
+            if bytes.is_empty() {
+                return Ok(None);
+            }
+            let next_start = remaining.start + bytes.len() as u64;
+            let next_state = (room, next_start..remaining.end, None);
+            Ok::<_, Problem>(Some((bytes, next_state)))
+        },
+    ))
 }
 
 /// Reads a `Range` header. The range is empty if the file has none of it. Several ranges and malformed ones are

@@ -24,9 +24,9 @@ use super::lock;
 use super::submit::check_partner;
 
 /// After how long without a byte an upload is given up.
-const PATIENCE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How many tokens of uploads are kept.
-const REMEMBERED: usize = 4096;
+const MAX_RECENT_UPLOADS: usize = 4096;
 
 #[derive(Deserialize)]
 pub(super) struct UploadQuery {
@@ -66,7 +66,7 @@ impl Uploads {
             return Arc::clone(&upload.shared);
         }
         let cell = Arc::<OnceCell<()>>::default();
-        uploads.truncate(REMEMBERED - 1);
+        uploads.truncate(MAX_RECENT_UPLOADS - 1);
         uploads.push_front(RecentUpload { author, token, shared: Arc::clone(&cell) });
         cell
     }
@@ -135,7 +135,7 @@ async fn share_once(room: &Room, user: &User, upload: u32, shared: &OnceCell<()>
     if is_repeat { room.client().drop_upload(upload).await } else { Ok(()) }
 }
 
-/// Returns whether the filter may have left a position.
+/// Passes the body to the node in parts. Returns whether the filter may have left a GPS position in the file.
 async fn receive(
     room: &Room,
     upload: u32,
@@ -145,27 +145,27 @@ async fn receive(
 ) -> Result<bool, Problem> {
     let mut body = body.into_data_stream();
     let mut part = Vec::new();
-    let mut left = size;
+    let mut bytes_left = size;
     let mut is_first = true;
-    while left > 0 {
-        let Ok(Some(Ok(bytes))) = tokio::time::timeout(PATIENCE, body.next()).await else {
+    while bytes_left > 0 {
+        let Ok(Some(Ok(bytes))) = tokio::time::timeout(IDLE_TIMEOUT, body.next()).await else {
             return Err(Problem::new("interrupted", "the upload was interrupted"));
         };
-        left = left.saturating_sub(bytes.len() as u64);
+        bytes_left = bytes_left.saturating_sub(bytes.len() as u64);
         match filter.take() {
-            Some(mut moved) => {
+            Some(mut active_filter) => {
                 (filter, part) = blocking(move || {
-                    part.extend(moved.push(&bytes));
-                    if left == 0 {
-                        part.extend(moved.finish());
+                    part.extend(active_filter.push(&bytes));
+                    if bytes_left == 0 {
+                        part.extend(active_filter.finish());
                     }
-                    Ok((Some(moved), part))
+                    Ok((Some(active_filter), part))
                 })
                 .await?;
             }
             None => part.extend_from_slice(&bytes),
         }
-        while part.len() >= UPLOAD_PART || (left == 0 && !part.is_empty()) {
+        while part.len() >= UPLOAD_PART || (bytes_left == 0 && !part.is_empty()) {
             if is_first {
                 is_first = false;
                 secrets::check_start("this file", &part)?;

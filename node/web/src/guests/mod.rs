@@ -29,7 +29,7 @@ pub(super) const SEARCH: &[Operation<Caller>] = search::OPERATIONS;
 const MAX_GUESTS: usize = 200;
 /// How many pages a guest may have open.
 const MAX_PAGES: usize = 4;
-/// With the mark, a nick of 32 characters.
+/// The most characters in a guest's name. With [`GUEST_MARK`] behind it, that makes a nick of 32.
 const MAX_NAME: usize = 24;
 /// The size of the files that a guest may share or have fetched.
 pub(super) const MAX_UPLOAD: u64 = 25_000_000;
@@ -143,9 +143,9 @@ pub(super) struct Guests {
 
 impl Guests {
     pub(super) fn new(room: RoomName, address: SocketAddr, public_url: Option<PublicUrl>, saved: &WebStore) -> Self {
-        let before = saved.read(|saved| saved.guests.clone()).into_iter().filter(|guest| guest.room == room);
+        let returning = saved.read(|saved| saved.guests.clone()).into_iter().filter(|guest| guest.room == room);
         Self {
-            all: Mutex::new(before.map(Guest::new).collect()),
+            all: Mutex::new(returning.map(Guest::new).collect()),
             room,
             address,
             public_url,

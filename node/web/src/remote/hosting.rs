@@ -19,7 +19,7 @@ use crate::guests::{Guests, code};
 use crate::public_url::PublicUrl;
 use crate::{Web, WebOptions, lock, routes};
 
-/// With fewer places, a full room of guests does not fit.
+/// If the listener takes fewer connections than this, a full room of guests does not fit.
 const ENOUGH_PLACES: usize = 256;
 
 pub(crate) struct Hosting {
@@ -67,9 +67,10 @@ impl Hosting {
         }
         // This looks at the port of the last run, which binding replaces.
         let has_older_code = web.saved.change(|saved| code::select(saved, &room)).await?;
-        let (listener, moved) = ports::bind(&web.saved, Audience::Guests, self.address, self.url.is_some()).await?;
+        let (listener, port_notice) =
+            ports::bind(&web.saved, Audience::Guests, self.address, self.url.is_some()).await?;
 
-        let mut notices: Vec<String> = moved.into_iter().collect();
+        let mut notices: Vec<String> = port_notice.into_iter().collect();
         if has_older_code {
             let hint = "if it was shown for another room, make a new one under Settings › Guests";
             notices.push(format!("the guests' code is from a version that did not note its room: {hint}"));

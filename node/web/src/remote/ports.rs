@@ -9,7 +9,7 @@ use crate::access::Audience;
 use crate::saved::WebStore;
 
 /// From here on, systems hand out ports to whoever asks for any.
-const EPHEMERAL: u16 = 32768;
+const FIRST_EPHEMERAL_PORT: u16 = 32768;
 
 /// What differs between the owner's listener and the guests'.
 struct ListenerDefaults {
@@ -37,21 +37,21 @@ pub(crate) async fn bind(
             ListenerDefaults { slot: 1, port: 7661, page: "the guests' page", option: "--guest-listen" }
         }
     };
-    let (last, mut chosen) = saved.read(|saved| {
+    let (last_port, mut given_ports) = saved.read(|saved| {
         // The 0.5 preview did not note whether it was given a port, or had to take one.
-        let guessed = saved.ports.map(|port| port.filter(|port| *port < EPHEMERAL));
+        let guessed = saved.ports.map(|port| port.filter(|port| *port < FIRST_EPHEMERAL_PORT));
         (saved.ports[slot], saved.given_ports.unwrap_or(guessed))
     });
     let ip = if audience == Audience::Guests && !has_proxy { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::LOCALHOST };
-    let usual_port = chosen[slot].unwrap_or(default_port);
+    let usual_port = given_ports[slot].unwrap_or(default_port);
     let wanted = given.unwrap_or((ip, usual_port).into());
 
     let failed = |error| Problem::new("listen", format!("cannot listen on {wanted}: {error}; {option} sets another"));
     let (listener, notice) = match Listener::bind(wanted) {
         Ok(listener) => {
-            let notice = match last {
-                Some(last) if given.is_none() && last != usual_port => {
-                    Some(format!("{page} is on port {usual_port}, not on {last} as last time"))
+            let notice = match last_port {
+                Some(last_port) if given.is_none() && last_port != usual_port => {
+                    Some(format!("{page} is on port {usual_port}, not on {last_port} as last time"))
                 }
                 _ => None,
             };
@@ -61,7 +61,7 @@ pub(crate) async fn bind(
         Err(error) => {
             // Open pages go on if it is the same substitute as last time.
             let bind = |port| Listener::bind((ip, port).into());
-            let listener = bind(last.unwrap_or(0)).or_else(|_| bind(0)).map_err(failed)?;
+            let listener = bind(last_port.unwrap_or(0)).or_else(|_| bind(0)).map_err(failed)?;
             let port = listener.address.port();
             let firewall = if audience == Audience::Guests { ", which your firewall must let in" } else { "" };
             let notice =
@@ -72,11 +72,11 @@ pub(crate) async fn bind(
 
     let port = listener.address.port();
     if given.is_some() {
-        chosen[slot] = Some(port);
+        given_ports[slot] = Some(port);
     }
     let saving = saved.change(|saved| {
         saved.ports[slot] = Some(port);
-        saved.given_ports = Some(chosen);
+        saved.given_ports = Some(given_ports);
     });
     saving.await?;
     Ok((listener, notice))

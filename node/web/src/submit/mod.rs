@@ -73,20 +73,20 @@ operations! {
         answer: Option<Reply>,
         partner: Option<AuthorId>,
     ) -> Output {
-        let (line, read) = match input {
+        let (line, parsed) = match input {
             Input::Line(line) => {
                 let line = self.as_meant(&line, room.as_ref()).await;
                 (line.clone(), read(emoji::expand(&line)))
             }
             Input::Post(post) => (slash::line(&post), Ok(Command::Post(slash::with_emoji(post)))),
         };
-        self.check_rights(&read)?;
+        self.check_rights(&parsed)?;
         if let (Some(room), None) = (&room, self.user.guest()) {
             check_partner(&self.web, room, partner).await?;
         }
         let mut gives_back = false;
-        let command = match self.question_about(&line, &read, room.as_ref()).await {
-            None => read,
+        let command = match self.question_about(&line, &parsed, room.as_ref()).await {
+            None => parsed,
             Some(question) => {
                 let chosen = answer.as_ref().and_then(|reply| reply.answer_to(&question));
                 let Some(chosen) = chosen else { return Ok(Output::asking(&question)) };
@@ -110,10 +110,10 @@ operations! {
     #[operation("press", Once, page = Guests)]
     fn press(&self, room: Option<RoomName>, button: Button, answer: Option<Reply>) -> Output {
         let typed = button.typed_text().to_owned();
-        let read = button.command();
-        self.check_rights(&read)?;
-        let command = match self.question_about(&typed, &read, room.as_ref()).await {
-            None => read?,
+        let parsed = button.command();
+        self.check_rights(&parsed)?;
+        let command = match self.question_about(&typed, &parsed, room.as_ref()).await {
+            None => parsed?,
             Some(question) => match answer.as_ref().and_then(|reply| reply.answer_to(&question)) {
                 Some(chosen) => chosen.command,
                 None => return Ok(Output::asking(&question)),
@@ -125,8 +125,8 @@ operations! {
 
 impl Caller {
     /// Call it before any question, which may name the host's private rooms.
-    fn check_rights(&self, read: &Result<Command, Problem>) -> Result<(), Problem> {
-        match (self.user.guest(), read) {
+    fn check_rights(&self, parsed: &Result<Command, Problem>) -> Result<(), Problem> {
+        match (self.user.guest(), parsed) {
             (None, _) => Ok(()),
             (Some(_), Ok(command)) => check_for_guest(command),
             (Some(_), Err(problem)) => Err(problem.clone()),
@@ -137,10 +137,10 @@ impl Caller {
     async fn question_about(
         &self,
         typed: &str,
-        read: &Result<Command, Problem>,
+        parsed: &Result<Command, Problem>,
         room: Option<&RoomName>,
     ) -> Option<Question> {
-        let command = read.as_ref().ok();
+        let command = parsed.as_ref().ok();
         let mut question = question::about_line(&self.web.node, typed, command, room).await?;
         if self.user.guest().is_some() {
             question.answers.retain(|answer| Some(&answer.command) == command);
