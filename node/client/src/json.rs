@@ -324,7 +324,7 @@ fn encode(object: &impl Serialize) -> OutputLine {
 pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
     let object = match report {
         Report::Ready { author, peer_id, name, listen } => Object::Ready { author: *author, peer_id, name, listen },
-        Report::Event(event) => return of_event(event).into_iter().collect(),
+        Report::Event(event) => return render_event(event).into_iter().collect(),
         Report::Missing { .. } => return Vec::new(),
         Report::Gone => Object::Node { state: "gone" },
         Report::Back => Object::Node { state: "back" },
@@ -446,7 +446,7 @@ pub(crate) fn optional(report: &Report) -> Option<OutputLine> {
 }
 
 /// Formats an event. Returns `None` for events that programs are not told about.
-fn of_event(event: &Event) -> Option<OutputLine> {
+fn render_event(event: &Event) -> Option<OutputLine> {
     let object = match *event {
         // Messages come as lines. The others are for programs that ask for them: see `optional`.
         Event::Message { .. } | Event::Named { .. } | Event::Reacted { .. } | Event::Topic { .. } => return None,

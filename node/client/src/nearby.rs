@@ -13,13 +13,13 @@ use super::rpc::{Client, Seen};
 
 /// How often a user who is alone looks for other rooms.
 pub const INTERVAL: Duration = Duration::from_secs(2);
-const COMMON: &str = "general lobby random chat main team office all everyone dev help support home family class school lan \
+const COMMON_NAMES: &str = "general lobby random chat main team office all everyone dev help support home family class school lan \
                       party games social test";
 /// The characters that a typo may have left out or replaced.
 const ALPHABET: &str = "abcdefghijklmnopqrstuvwxyz0123456789-_.#";
 /// How many rooms of peers are looked at, and how many are suggested.
 pub const SEEN: usize = 200;
-const SUGGESTED: usize = 3;
+const MAX_SUGGESTIONS: usize = 3;
 
 /// How long a chat waits for its first peer before it says [`DOCTOR`].
 const LONG_ALONE: Duration = Duration::from_secs(20);
@@ -66,8 +66,8 @@ pub async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
         return Vec::new();
     }
     let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
-    let is_met_in_own = seen.iter().any(|room| room.name.as_ref() == Some(own));
-    let mut rooms = if is_met_in_own {
+    let are_peers_in_own = seen.iter().any(|room| room.name.as_ref() == Some(own));
+    let mut rooms = if are_peers_in_own {
         let new_rooms = new_room::names(node, own).await.unwrap_or_default();
         let mut rooms = recognised(node, seen, new_rooms.iter().cloned());
         rooms.retain(|(name, _)| new_rooms.contains(name));
@@ -75,7 +75,7 @@ pub async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
     } else {
         recognised(node, seen, guesses(own.as_str()))
     };
-    rooms.truncate(SUGGESTED);
+    rooms.truncate(MAX_SUGGESTIONS);
     rooms
 }
 
@@ -141,7 +141,8 @@ pub fn describe(rooms: &[(RoomName, usize)]) -> Option<String> {
 
 /// Returns the common names, and those that differ from `own` by one character or by a swap of two.
 fn guesses(own: &str) -> impl Iterator<Item = RoomName> {
-    let mut names: Vec<String> = COMMON.split(' ').flat_map(|name| [name.to_owned(), format!("#{name}")]).collect();
+    let mut names: Vec<String> =
+        COMMON_NAMES.split(' ').flat_map(|name| [name.to_owned(), format!("#{name}")]).collect();
     for at in (0..=own.len()).filter(|at| own.is_char_boundary(*at)) {
         let (before, from) = own.split_at(at);
         let mut rest = from.chars();

@@ -26,7 +26,7 @@ const WINDOW: usize = 1024;
 /// How many texts that wait together are posted in one request.
 const BATCH: usize = 256;
 /// A longer text is posted alone. So a batch is within the limits of the room and of the socket, even if it is all escapes.
-const SHORT: usize = 512;
+const MAX_BATCHED_TEXT_BYTES: usize = 512;
 
 /// A post or command that is done.
 #[derive(Debug)]
@@ -139,7 +139,7 @@ impl Outbox {
     /// Waits until the oldest post or command is done. Returns `None` if there is none. Cancel safe.
     pub async fn next(&mut self) -> Option<Finished> {
         if self.finished.is_empty() {
-            // Only now, so that the caller could react to the last result first.
+            // Jobs start here and no earlier, so that the caller can react to the last result first.
             self.start_due();
             self.finished = tokio::select! {
                 biased;
@@ -252,7 +252,7 @@ impl Outbox {
 }
 
 fn is_short_text(post: &Post) -> bool {
-    matches!(post, Post::Text { text } if (1..=SHORT).contains(&text.len()))
+    matches!(post, Post::Text { text } if (1..=MAX_BATCHED_TEXT_BYTES).contains(&text.len()))
 }
 
 async fn post_with_name(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {

@@ -8,12 +8,12 @@ use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 
 /// Among how many members, and how many of the newest lines, a name is looked up.
-const MEMBERS: usize = 1_000;
-const LINES: usize = 200;
+const SEARCHED_MEMBERS: usize = 1_000;
+const SEARCHED_LINES: usize = 200;
 /// How many digits of a key a user must give at least.
 const MIN_KEY_DIGITS: usize = 4;
 
-/// Turns the signs of typing on or off, and says how they are.
+/// Turns typing indicators on or off, and reports the setting.
 pub async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Problem> {
     if let Some(on) = on {
         node.change_state(StateChange::Typing(on)).await?;
@@ -83,8 +83,8 @@ pub async fn take_login_name(room: &Room) -> Result<(), Problem> {
         return Ok(());
     }
     // The room's summary may lag behind, so this asks its task.
-    let is_nameless = room.members(1).await?.iter().any(|member| member.own && is_nameless(member));
-    if is_nameless && node.profile_state().await?.nick.is_none() {
+    let lacks_name = room.members(1).await?.iter().any(|member| member.own && is_nameless(member));
+    if lacks_name && node.profile_state().await?.nick.is_none() {
         node.change_state(StateChange::Nick(login)).await?;
     }
     Ok(())
@@ -116,7 +116,7 @@ pub(crate) async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) 
 /// Mutes or unmutes somebody in a room. Without `who`, lists those who are muted.
 pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report, Problem> {
     let node = room.client();
-    let members = room.members(MEMBERS).await?;
+    let members = room.members(SEARCHED_MEMBERS).await?;
     let state = node.profile_state().await?;
     let Some(who) = who else {
         let nick = |author| members.iter().find(|member| member.author == author).map_or("", |member| &member.nick);
@@ -127,7 +127,7 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
     let mut found = called(&members, who);
     if found.is_empty() {
         // They may have changed their name since.
-        let recent = room.lines(Page::Newest(LINES)).await?;
+        let recent = room.lines(Page::Newest(SEARCHED_LINES)).await?;
         found.extend(recent.iter().filter(|line| line.nick == who).map(|line| line.author));
     }
     let authors: Vec<AuthorId> = found.into_iter().collect();

@@ -9,14 +9,15 @@ use super::rpc::{Client, Problem, Room};
 use super::units::Moment;
 
 /// How many messages are found at once.
-const FOUND: usize = 200;
+const HITS_PER_PAGE: usize = 200;
+const MIN_KEY_DIGITS: usize = 4;
 /// The quotation marks around a filter's value. Phones turn straight ones into curly ones.
 const QUOTES: [char; 4] = ['"', '“', '”', '„'];
 /// Among how many members of a room a name is looked up, and in how many rooms.
-const MEMBERS: usize = 1_000;
-const ROOMS: usize = 64;
+const SEARCHED_MEMBERS: usize = 1_000;
+const SEARCHED_ROOMS: usize = 64;
 /// The filters of other chats. Any other word with a colon may be a part of a text.
-const FOREIGN: [&str; 9] = ["has", "is", "to", "with", "on", "during", "before", "after", "mentions"];
+const FOREIGN_FILTERS: [&str; 9] = ["has", "is", "to", "with", "on", "during", "before", "after", "mentions"];
 
 /// A page of hits.
 #[derive(Debug)]
@@ -69,7 +70,7 @@ pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<K
         None => vec![None],
         Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(me.to_string())],
         // The node would also take the names that people have in other rooms.
-        Some(who) => called(&room.members(MEMBERS).await?, who),
+        Some(who) => called(&room.members(SEARCHED_MEMBERS).await?, who),
     };
     let results = by_authors(room.client(), &query, authors).await?;
     match foreign_filter(text, &results) {
@@ -148,9 +149,9 @@ async fn authors(node: &Client, who: &str) -> Result<Vec<Option<String>>, Proble
     }
 
     let mut members = Vec::new();
-    for room in node.rooms().iter().filter_map(|info| node.room(&info.name)).take(ROOMS) {
+    for room in node.rooms().iter().filter_map(|info| node.room(&info.name)).take(SEARCHED_ROOMS) {
         // A room that cannot answer now must not stop a search in the others.
-        members.extend(room.members(MEMBERS).await.unwrap_or_default());
+        members.extend(room.members(SEARCHED_MEMBERS).await.unwrap_or_default());
     }
     Ok(called(&members, who))
 }
@@ -170,16 +171,16 @@ async fn by_authors(node: &Client, query: &Query, authors: Vec<Option<String>>) 
     let mut query = query.clone();
     for author in authors {
         query.author = author;
-        let Found { hits, indexing } = node.find(query.clone(), FOUND + 1).await?;
+        let Found { hits, indexing } = node.find(query.clone(), HITS_PER_PAGE + 1).await?;
         // A node of an older release ignores `before`.
         found.hits.extend(hits.into_iter().filter(|hit| query.before.is_none_or(|before| hit.message.key < before)));
         found.hits.sort_by_key(|hit| std::cmp::Reverse(hit.message.key));
         found.hits.dedup_by_key(|hit| hit.message.key);
-        found.hits.truncate(FOUND + 1);
+        found.hits.truncate(HITS_PER_PAGE + 1);
         found.indexing = indexing;
     }
-    let more = found.hits.len() > FOUND;
-    found.hits.truncate(FOUND);
+    let more = found.hits.len() > HITS_PER_PAGE;
+    found.hits.truncate(HITS_PER_PAGE);
     Ok(Results { found, more })
 }
 
@@ -189,7 +190,8 @@ fn foreign_filter(text: &str, results: &Results) -> Option<String> {
         return None;
     }
     let mut pairs = text.split_whitespace().filter_map(|word| word.split_once(':'));
-    let (name, _) = pairs.find(|(name, value)| !value.is_empty() && FOREIGN.contains(&&*name.to_lowercase()))?;
+    let (name, _) =
+        pairs.find(|(name, value)| !value.is_empty() && FOREIGN_FILTERS.contains(&&*name.to_lowercase()))?;
     Some(format!("{name}: is an unknown filter; there are in:, from:, since: and until:"))
 }
 
@@ -197,7 +199,7 @@ fn foreign_filter(text: &str, results: &Results) -> Option<String> {
 fn is_called(member: &Member, who: &str) -> bool {
     let who = who.to_lowercase();
     member.nick.trim_end_matches(GUEST_MARK).to_lowercase() == who.trim_end_matches(GUEST_MARK)
-        || (who.len() >= 4 && member.author.to_string().starts_with(&who))
+        || (who.len() >= MIN_KEY_DIGITS && member.author.to_string().starts_with(&who))
 }
 
 fn query(text: &str) -> Result<Query, String> {

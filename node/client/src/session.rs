@@ -12,12 +12,12 @@ use super::rpc::Client;
 use super::{private, profile};
 
 /// How often to check whether the messages have reached somebody.
-const DELIVERY: Duration = Duration::from_millis(50);
+const DELIVERY_POLL: Duration = Duration::from_millis(50);
 /// How many rooms are asked about their messages at once.
 const ASKED_AT_ONCE: usize = 64;
 
 /// How long a direct message may take to reach its addressee before it is sealed at the end.
-const DIRECT: Duration = Duration::from_millis(1500);
+const DIRECT_DELIVERY_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The options that all chats have.
 #[derive(Clone, Debug)]
@@ -95,7 +95,7 @@ pub enum Keeper {
 pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
     let delivered = async {
         while !is_kept(&node, keeper).await {
-            tokio::time::sleep(DELIVERY).await;
+            tokio::time::sleep(DELIVERY_POLL).await;
         }
     };
     // Either way, the messages are on disk, and are sent when this profile runs again.
@@ -106,7 +106,7 @@ pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
 /// delivered soon are sealed meanwhile, early enough for others to fetch the envelopes.
 pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl Future<Output = T>) -> T {
     let hand_over = async {
-        tokio::time::sleep(DIRECT.min(time / 2)).await;
+        tokio::time::sleep(DIRECT_DELIVERY_TIMEOUT.min(time / 2)).await;
         if node.attached_to().is_none()
             && let Err(problem) = node.hand_over().await
         {

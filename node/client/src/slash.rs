@@ -40,7 +40,7 @@ const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash 
 /// All commands, for parsing, help and completion.
 pub const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
-        let text = arg.given("the name of a room")?;
+        let text = arg.required("the name of a room")?;
         let is_invitation =
             via::invitation::names_relay(text) || via::invitation::to_team(text) != Ok(None) || room(text)?.is_secret();
         if is_invitation {
@@ -52,10 +52,10 @@ pub const COMMANDS: &[Slash] = &[
         arg.optional().map(room).transpose().map(Command::Leave)
     }),
     slash("/me ACTION", "say what you do: `/me waves` shows `* ana waves`", |arg| {
-        Ok(Command::Post(Post::Action { text: arg.given("an action")?.into() }))
+        Ok(Command::Post(Post::Action { text: arg.required("an action")?.into() }))
     }),
     slash("/reply TEXT", "reply to the selected message, or the latest by others", |arg| {
-        Ok(Command::Post(Post::Reply { to: TARGET, text: arg.given("a text")?.into() }))
+        Ok(Command::Post(Post::Reply { to: TARGET, text: arg.required("a text")?.into() }))
     }),
     slash("/react EMOJI", "react to a message; without EMOJI, undo the reaction", |arg| {
         Ok(Command::Post(Post::Reaction { to: TARGET, emoji: emoji::expand(arg.text) }))
@@ -92,13 +92,13 @@ pub const COMMANDS: &[Slash] = &[
         }))
     }),
     slash("/msg WHO [TEXT]", "write to one person, by name or key; or to `me`", |arg| {
-        let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
+        let (who, text) = arg.required("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
         let to = RoomName::direct(who).map_err(|error| error.to_string())?;
         let text = text.trim_start().to_owned();
         Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(PrivateAction::Message { to, text }) })
     }),
     slash("/share PATH", "share files or a folder; a caption may follow", |arg| {
-        Ok(Command::File(files::FileAction::Share(arg.given("a path")?.into())))
+        Ok(Command::File(files::FileAction::Share(arg.required("a path")?.into())))
     }),
     slash("/get [NAME]", "save files: these, --all, the selected or newest", |arg| {
         Ok(Command::File(files::FileAction::Get(arg.optional().map(Into::into))))
@@ -113,20 +113,20 @@ pub const COMMANDS: &[Slash] = &[
         text => Ok(Command::Post(Post::Topic { text: text.into() })),
     }),
     slash("/search WORDS", "find messages; narrow by in: from: since: until:", |arg| {
-        Ok(Command::Search(arg.given("words")?.into()))
+        Ok(Command::Search(arg.required("words")?.into()))
     }),
     slash("/who", "list the members of the room, online or not", |arg| arg.none(Command::Who)),
     slash("/mute [WHO]", "mute a member, by name or key; or list who is muted", |arg| {
         Ok(Command::Mute(arg.optional().map(Into::into)))
     }),
     slash("/unmute WHO", "show a muted member's messages again", |arg| {
-        Ok(Command::Unmute(arg.given("a name or a key")?.into()))
+        Ok(Command::Unmute(arg.required("a name or a key")?.into()))
     }),
     slash("/team [COMMAND]", "list teams; or create, room, invite, remove, members", |arg| {
         super::team::TeamAction::parse(arg.text).map(|action| Command::Team(action.into()))
     }),
     slash("/private LABEL", "make a private room; add --keep 7d, --via ADDRESS", |arg| {
-        let (rest, relay) = without_relay(arg.given("a label")?)?;
+        let (rest, relay) = without_relay(arg.required("a label")?)?;
         let (label, lifetime) = label_and_lifetime(&rest)?;
         Ok(Command::Private(PrivateAction::Create(room(label)?, lifetime, relay)))
     }),
@@ -140,7 +140,7 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Private(PrivateAction::Decline(arg.optional().map(|text| text.to_owned().into()))))
     }),
     slash("/remove WHO", "remove somebody: shows who stays; add `yes` to do it", |arg| {
-        let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
+        let mut who: Vec<String> = arg.required("a name or a key")?.split_whitespace().map(Into::into).collect();
         let confirmed = who.len() > 1 && who.last().is_some_and(|last| last == "yes");
         if confirmed {
             who.pop();
@@ -148,7 +148,7 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Private(PrivateAction::Remove { who, confirmed }))
     }),
     slash("/move LABEL", "move to a new private room; add with or without WHO", |arg| {
-        Moving::parse(arg.given("a label")?).map(|moving| Command::Private(PrivateAction::Move(moving)))
+        Moving::parse(arg.required("a label")?).map(|moving| Command::Private(PrivateAction::Move(moving)))
     }),
     slash("/via [ADDRESS]", "show or set this private room's relay; or yes, no, off", |arg| {
         let (first, rest) = arg.text.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
@@ -165,13 +165,13 @@ pub const COMMANDS: &[Slash] = &[
         homes::HomeAction::parse(arg.text).map(Command::Home)
     }),
     slash("/admit WHO", "let in somebody who is waiting for your approval", |arg| {
-        Ok(Command::Home(homes::HomeAction::Admit(arg.given("a name or a key")?.into())))
+        Ok(Command::Home(homes::HomeAction::Admit(arg.required("a name or a key")?.into())))
     }),
     slash("/contacts", "list your contacts, requests and invitations", |arg| {
         arg.none(Command::Private(PrivateAction::Contacts))
     }),
     slash("/verify WHO", "show a code to compare in person; then add yes or no", |arg| {
-        let (who, trust) = match arg.given("a name or a key")?.rsplit_once(' ') {
+        let (who, trust) = match arg.required("a name or a key")?.rsplit_once(' ') {
             Some((who, "yes")) => (who, Some(Trust::Verified)),
             Some((who, "no")) => (who, Some(Trust::Mismatch)),
             _ => (arg.text, None),
@@ -179,14 +179,14 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Private(PrivateAction::Verify(who.into(), trust)))
     }),
     slash("/rebind NAME KEY", "use the new key of somebody who reinstalled", |arg| {
-        let (name, key) = arg.given("a name")?.rsplit_once(char::is_whitespace).ok_or("the new key is missing")?;
+        let (name, key) = arg.required("a name")?.rsplit_once(char::is_whitespace).ok_or("the new key is missing")?;
         Ok(Command::Private(PrivateAction::Rebind { name: name.trim().into(), key: key.into() }))
     }),
     slash("/block WHO", "refuse somebody's direct messages", |arg| {
-        Ok(Command::Private(PrivateAction::Block(arg.given("a name or a key")?.into())))
+        Ok(Command::Private(PrivateAction::Block(arg.required("a name or a key")?.into())))
     }),
     slash("/unblock WHO", "allow somebody's direct messages again", |arg| {
-        Ok(Command::Private(PrivateAction::Unblock(arg.given("a name or a key")?.into())))
+        Ok(Command::Private(PrivateAction::Unblock(arg.required("a name or a key")?.into())))
     }),
     slash("/devices", "list your devices, and copies of this profile", |arg| {
         devices::DeviceAction::parse(arg.text).map(Command::Device)
@@ -203,11 +203,11 @@ pub const COMMANDS: &[Slash] = &[
     slash("/peers", "list the connected computers", |arg| arg.none(Command::Peers(None))),
     slash("/counters", "show network counters: received, dropped, refused", |arg| arg.none(Command::Counters)),
     slash("/connect ADDR", "connect to HOST or HOST:PORT, and remember it", |arg| {
-        address::remote(arg.given("an address")?).map(Command::Connect)
+        address::remote(arg.required("an address")?).map(Command::Connect)
     }),
     slash("/addresses", "list the remembered addresses", |arg| arg.none(Command::Addresses)),
     slash("/forget ADDR", "forget an address, and stop connecting to it", |arg| {
-        let text = arg.given("an address")?;
+        let text = arg.required("an address")?;
         if text.starts_with("p/") || text.starts_with("dm/") || text.contains("--from") {
             return Err(
                 "/forget takes an address; `distchat forget ROOM` in a shell deletes a room's messages".to_owned()
@@ -222,7 +222,7 @@ pub const COMMANDS: &[Slash] = &[
     }),
     slash("/fingerprint", "show a code that matches if histories are the same", |arg| arg.none(Command::Fingerprint)),
     slash("/nick NAME", "change the name shown beside your messages", |arg| {
-        Ok(Command::Nick(arg.given("a name")?.into()))
+        Ok(Command::Nick(arg.required("a name")?.into()))
     }),
     slash("/typing [on|off]", "show or hide who is typing, including you", |arg| {
         match &*arg.text.to_ascii_lowercase() {
@@ -289,7 +289,7 @@ impl<'a> Argument<'a> {
         Some(self.text).filter(|text| !text.is_empty())
     }
 
-    fn given(&self, what: &str) -> Result<&'a str, String> {
+    fn required(&self, what: &str) -> Result<&'a str, String> {
         self.optional().ok_or_else(|| format!("{} needs {what}", self.name))
     }
 
@@ -342,7 +342,9 @@ fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
     let (label, time) = match &words[..] {
         [label, keep, time @ ..] if is_keep(keep) => (*label, time),
         [keep, time @ .., label] if is_keep(keep) && !time.is_empty() => (*label, time),
-        [keep, ..] if is_keep(keep) && keep.len() > 4 => return Err("--keep needs a time, and a label".to_owned()),
+        [keep, ..] if is_keep(keep) && keep.len() > "keep".len() => {
+            return Err("--keep needs a time, and a label".to_owned());
+        }
         _ => return Ok((text, None)),
     };
     Ok((label, Some(super::units::lifetime(&time.join(" "))?)))

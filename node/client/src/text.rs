@@ -26,7 +26,9 @@ use super::slash::COMMANDS;
 use crate::escape::visible;
 
 /// How many authors' nicks are remembered for the notices.
-const NICKS: usize = 4096;
+const MAX_NICKS: usize = 4096;
+const MAX_NICK_CHARS: usize = 64;
+const RECENT_MS: u64 = 60_000;
 
 /// Formats reports as lines, and remembers what it needs for later ones.
 pub struct TextView {
@@ -260,8 +262,8 @@ impl TextView {
         let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
         let verdict = self.wording.pick(plain, &released);
         let room = visible(judged.room.as_str());
-        let print = judged.fingerprint.grouped();
-        lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {print}")));
+        let fingerprint = judged.fingerprint.grouped();
+        lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {fingerprint}")));
         lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
         if judged.untold > 0 {
             lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
@@ -436,7 +438,7 @@ impl TextView {
 
     /// Formats a line with its date, for readers who have no other context.
     pub fn dated(&self, line: &Line) -> String {
-        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), who_what(line, self.wording))
+        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), author_and_text(line, self.wording))
     }
 
     fn timed(&self, room: &RoomName, line: &Line) -> OutputLine {
@@ -446,17 +448,17 @@ impl TextView {
         } else {
             String::new()
         };
-        OutputLine::Data([&room, "[", &time, "] ", &who_what(line, self.wording)].concat())
+        OutputLine::Data([&room, "[", &time, "] ", &author_and_text(line, self.wording)].concat())
     }
 
     fn remember(&mut self, author: AuthorId, nick: &str) {
         if self.nicks.get(&author).is_some_and(|known| known == nick) {
             return;
         }
-        if self.nicks.len() >= NICKS {
+        if self.nicks.len() >= MAX_NICKS {
             self.nicks.clear();
         }
-        self.nicks.insert(author, nick.chars().take(64).collect());
+        self.nicks.insert(author, nick.chars().take(MAX_NICK_CHARS).collect());
     }
 
     fn who(&self, author: AuthorId) -> String {
@@ -480,10 +482,10 @@ impl TextView {
 
 /// Whether a message was written in the last minute. A history that arrives has many changes that are no news.
 fn is_recent(key: Key) -> bool {
-    key.time.millis().abs_diff(clock::now_millis()) < 60_000
+    key.time.millis().abs_diff(clock::now_millis()) < RECENT_MS
 }
 
-fn who_what(line: &Line, wording: Wording) -> String {
+fn author_and_text(line: &Line, wording: Wording) -> String {
     let mut nick = without_brackets(&line.nick);
     if line.nick_shared {
         nick = format!("{nick} {}", line.author.short());
@@ -525,7 +527,7 @@ pub fn marks(line: &Line, wording: Wording) -> String {
         (line.exposed, " (removed members can read this)"),
     ]
     .into_iter()
-    .filter_map(|(is, mark)| is.then_some(mark))
+    .filter_map(|(applies, mark)| applies.then_some(mark))
     .collect()
 }
 

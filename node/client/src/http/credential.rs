@@ -22,7 +22,7 @@ impl Credential {
         self.0.expose()
     }
 
-    /// Takes the same time wherever the two differ.
+    /// Compares in constant time, so that the timing does not reveal how much of a guess is right.
     pub fn is(&self, given: &str) -> bool {
         let own = self.expose();
         if own.len() != given.len() {

@@ -1,6 +1,6 @@
 //! An HTTP listener with a limit on its connections.
 //!
-//! A browser keeps six idle connections for minutes, beside its WebSocket. So these end after a while, and at once when another
+//! A browser keeps six idle connections for minutes, beside its WebSocket. So idle connections end after a while, and at once when another
 //! connection waits for a place. The browser opens a new one when it needs it.
 
 use std::io;
@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 /// How many connections the system keeps waiting.
 const BACKLOG: u32 = 2048;
 /// After how long without a whole request a connection ends.
-const IDLE: Duration = Duration::from_secs(20);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a connection keeps its place in any case, after it was opened or used. Its next request may be on the way.
 const GRACE: Duration = Duration::from_secs(1);
 /// How long the requests that are under way may take at the end.
@@ -55,26 +55,31 @@ impl Listener {
     pub(crate) async fn serve_until(self, router: Router, places: usize, stop: CancellationToken) {
         let mut connections = JoinSet::new();
         stop.run_until_cancelled(self.accept(router, places, &mut connections, &stop)).await;
-        let parting = async { while connections.join_next().await.is_some() {} };
-        if tokio::time::timeout(SHUTDOWN_TIMEOUT, parting).await.is_err() {
+        let all_closed = async { while connections.join_next().await.is_some() {} };
+        if tokio::time::timeout(SHUTDOWN_TIMEOUT, all_closed).await.is_err() {
             tracing::debug!("an unfinished HTTP request gets no answer");
         }
     }
 
     async fn accept(mut self, router: Router, places: usize, connections: &mut JoinSet<()>, stop: &CancellationToken) {
         let places = Arc::new(Semaphore::new(places));
-        let scarce = Arc::new(Notify::new());
+        let place_wanted = Arc::new(Notify::new());
         loop {
             let (stream, _) = axum::serve::Listener::accept(&mut self.tcp).await;
             let place = loop {
                 if let Ok(place) = places.clone().try_acquire_owned() {
                     break place;
                 }
-                scarce.notify_waiters();
+                place_wanted.notify_waiters();
                 // A connection that was used within `GRACE` stays open, so the notification is repeated.
                 drop(tokio::time::timeout(GRACE / 4, places.acquire()).await);
             };
-            connections.spawn(answer(HttpConnection::new(stream, place), router.clone(), scarce.clone(), stop.clone()));
+            connections.spawn(answer(
+                HttpConnection::new(stream, place),
+                router.clone(),
+                place_wanted.clone(),
+                stop.clone(),
+            ));
             while let Some(ended) = connections.try_join_next() {
                 if let Err(error) = ended {
                     tracing::error!(%error, "an HTTP request has crashed");
@@ -85,25 +90,25 @@ impl Listener {
 }
 
 /// Answers the requests of a connection, until it ends or becomes a WebSocket.
-async fn answer(connection: HttpConnection, router: Router, scarce: Arc<Notify>, stop: CancellationToken) {
+async fn answer(connection: HttpConnection, router: Router, place_wanted: Arc<Notify>, stop: CancellationToken) {
     let Ok(local) = connection.stream.local_addr() else { return };
     let routes = TowerToHyperService::new(router);
-    let used = Mutex::new(Instant::now());
-    let used = || used.lock().unwrap_or_else(PoisonError::into_inner);
+    let last_request = Mutex::new(Instant::now());
+    let lock_last_request = || last_request.lock().unwrap_or_else(PoisonError::into_inner);
     let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
-        *used() = Instant::now();
+        *lock_last_request() = Instant::now();
         request.extensions_mut().insert(ConnectInfo(Local(local)));
         routes.call(request)
     });
     let mut http = http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(IDLE);
+    http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
     let mut served = pin!(http.serve_connection(TokioIo::new(connection), service).with_upgrades());
     let ended = loop {
         tokio::select! {
             biased;
             ended = &mut served => break ended,
             () = stop.cancelled() => {}
-            () = scarce.notified() => if used().elapsed() < GRACE {
+            () = place_wanted.notified() => if lock_last_request().elapsed() < GRACE {
                 continue;
             }
         }
@@ -120,7 +125,7 @@ async fn answer(connection: HttpConnection, router: Router, scarce: Arc<Notify>,
 #[derive(Clone, Copy, Debug)]
 pub struct Local(pub SocketAddr);
 
-/// Keeps its place also as a WebSocket.
+/// A stream that owns its semaphore permit, so that it still counts after an upgrade to a WebSocket.
 struct HttpConnection {
     stream: TcpStream,
     _place: OwnedSemaphorePermit,

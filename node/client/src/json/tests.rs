@@ -72,7 +72,7 @@ fn events_have_the_documented_fields() {
         (Event::Forked { room, author: author(7) }, "forked"),
         (Event::Lagged { missed: 7 }, "lagged"),
     ] {
-        let Some(OutputLine::Data(text)) = of_event(&event) else { panic!("{event:?}") };
+        let Some(OutputLine::Data(text)) = render_event(&event) else { panic!("{event:?}") };
         assert!(text.starts_with(&format!("{{\"event\":\"error\",\"code\":\"{code}\",\"message\":\"")), "{text}");
     }
 }

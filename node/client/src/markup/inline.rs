@@ -16,7 +16,7 @@ const MARKERS: [(&str, &[SpanStyle]); 6] = [
     ("~", &[SpanStyle::Strike]),
     ("~~", &[SpanStyle::Strike]),
 ];
-const SIGNS: [char; 3] = ['*', '_', '~'];
+const MARKER_CHARS: [char; 3] = ['*', '_', '~'];
 
 enum Token<'a> {
     /// Text, which may be code or a link.
@@ -87,11 +87,11 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
         && let Some(first) = rest.chars().next()
     {
         while links.next_if(|link| link.start < at).is_some() {}
-        let start = |length: usize| rest.get(..length).unwrap_or(rest);
-        let run = || start(rest.len() - rest.trim_start_matches(first).len());
+        let prefix = |length: usize| rest.get(..length).unwrap_or(rest);
+        let run = || prefix(rest.len() - rest.trim_start_matches(first).len());
         let (token, length) = if let Some(link) = links.next_if(|link| link.start == at) {
-            (Token::Text(start(link.len()), Some(SpanStyle::Link)), link.len())
-        } else if SIGNS.contains(&first) {
+            (Token::Text(prefix(link.len()), Some(SpanStyle::Link)), link.len())
+        } else if MARKER_CHARS.contains(&first) {
             (Token::Run(run()), run().len())
         } else if first == '`' {
             let ticks = run();
@@ -110,9 +110,9 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
                 None => (Token::Text(ticks, None), ticks.len()),
             }
         } else {
-            let text = start(links.peek().map_or(rest.len(), |link| link.start - at));
-            let length = text.find(|c| c == '`' || SIGNS.contains(&c)).unwrap_or(text.len());
-            (Token::Text(start(length), None), length)
+            let text = prefix(links.peek().map_or(rest.len(), |link| link.start - at));
+            let length = text.find(|c| c == '`' || MARKER_CHARS.contains(&c)).unwrap_or(text.len());
+            (Token::Text(prefix(length), None), length)
         };
         tokens.push(token);
         at += length;
@@ -140,17 +140,17 @@ fn pair(tokens: &mut [Token<'_>]) {
     // The places of the runs that may open a pair: at most one of each marker.
     let mut open: Vec<(usize, &str)> = Vec::new();
     // The places of the last tokens with a word and with a blank.
-    let mut word = 0;
-    let mut blank = 0;
+    let mut last_word_at = 0;
+    let mut last_blank_at = 0;
     for at in 0..tokens.len() {
         let run = match tokens[at] {
             Token::Run(run) => run,
             Token::Text(text, style) => {
                 if style.is_some() || text.contains(is_content) {
-                    word = at;
+                    last_word_at = at;
                 }
                 if text.contains(char::is_whitespace) {
-                    blank = at;
+                    last_blank_at = at;
                 }
                 continue;
             }
@@ -158,9 +158,9 @@ fn pair(tokens: &mut [Token<'_>]) {
         };
         let styles = MARKERS.iter().find(|(marker, _)| *marker == run).map(|(_, styles)| *styles);
         let around = Neighbours::new(tokens, at);
-        let partner = open.iter().position(|(start, marker)| *marker == run && *start < word);
-        // `_ana_: hi` is for somebody of that name.
-        let is_address = run == "_" && at == 2 && blank == 0 && ":,".contains(around.after);
+        let partner = open.iter().position(|(start, marker)| *marker == run && *start < last_word_at);
+        // `_ana_: hi` addresses somebody called `_ana_`. The second underscore is then the line's third token.
+        let is_address = run == "_" && at == 2 && last_blank_at == 0 && ":,".contains(around.after);
         match (styles, partner) {
             (Some(styles), Some(partner)) if !is_address && around.closes() => {
                 let (start, _marker) = open[partner];
@@ -173,7 +173,7 @@ fn pair(tokens: &mut [Token<'_>]) {
                 open.push((at, run));
             }
             // The same sign again within the word, as in `_private_name_`.
-            _ => open.retain(|(start, marker)| *start < blank || marker.get(..1) != run.get(..1)),
+            _ => open.retain(|(start, marker)| *start < last_blank_at || marker.get(..1) != run.get(..1)),
         }
     }
 }
@@ -192,7 +192,7 @@ impl Neighbours {
         // Returns the nearest text. A row of more runs than there are signs is decoration, and counts as `/`, beside which
         // no marker opens or closes.
         fn nearest<'a, 't: 'a>(mut tokens: impl Iterator<Item = &'a Token<'t>>) -> &'t str {
-            for _ in SIGNS {
+            for _ in MARKER_CHARS {
                 match tokens.next() {
                     None => return " ",
                     Some(Token::Text(text, None)) => return text,

@@ -12,6 +12,7 @@ use serde::Serialize;
 /// A text with more blocks and spans than this stays as it was typed.
 pub const MAX_PARTS: usize = 1000;
 const MAX_DEPTH: usize = 3;
+const MAX_LANGUAGE_LEN: usize = 16;
 const FENCE: &str = "```";
 
 /// A part of a text that begins on a new row.
@@ -105,8 +106,9 @@ fn fenced(text: &str) -> Option<(&str, &str, &str)> {
 }
 
 fn code_block(code: &str) -> Block {
-    let is_language =
-        |word: &str| word.len() <= 16 && word.chars().all(|c| c.is_ascii_alphanumeric() || "+-#".contains(c));
+    let is_language = |word: &str| {
+        word.len() <= MAX_LANGUAGE_LEN && word.chars().all(|c| c.is_ascii_alphanumeric() || "+-#".contains(c))
+    };
     // The first line names a language only if the closing fence has a line of its own. Otherwise it is code.
     let (label, code) = match code.split_once('\n') {
         Some((first, rest)) if first.is_empty() || is_language(first) && rest.ends_with('\n') => (first, rest),

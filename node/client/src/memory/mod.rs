@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 pub const MOST_TYPED: usize = 500;
 const FILE: &str = "chat.cbor";
 /// The lock file. A chat holds its lock while it changes the memory.
-const LOCK: &str = "chat.lock";
+const LOCK_FILE: &str = "chat.lock";
 /// The maximum size of the file in bytes. A larger one was not written by this program.
 const MAX_FILE_BYTES: u64 = 16 << 20;
 
@@ -85,7 +85,7 @@ pub struct RoomMemory {
     pub draft: String,
     /// The selected message, which the text may answer.
     pub selected: Option<Key>,
-    /// The state as released chats keep it. It stays, for them and for the node, which takes it over.
+    /// Fields that earlier releases write. They are preserved for those releases, and for the node, which imports them.
     #[serde(flatten)]
     released: BTreeMap<String, ciborium::Value>,
 }
@@ -133,10 +133,10 @@ impl Memory {
     }
 
     fn merge_into_file(&self, before: &Self, directory: &Path) -> std::io::Result<()> {
-        let lock = create_private(&directory.join(LOCK))?;
+        let lock = create_private(&directory.join(LOCK_FILE))?;
         lock.lock()?;
         let memory = match Self::read(directory) {
-            Ok(kept) => self.changed_since(before, kept),
+            Ok(kept) => self.apply_changes_since(before, kept),
             // If the file cannot be read, the user was told when the chat began. Everything known here replaces it.
             Err(_) => self.clone(),
         };
@@ -158,7 +158,7 @@ impl Memory {
     }
 
     /// Returns `kept`, with the changes made here since `before`.
-    fn changed_since(&self, before: &Self, mut kept: Self) -> Self {
+    fn apply_changes_since(&self, before: &Self, mut kept: Self) -> Self {
         let (staying, erased): (Vec<_>, Vec<_>) =
             before.typed.iter().cloned().partition(|line| self.typed.contains(line));
         kept.typed.retain(|line| !erased.contains(line));

@@ -11,7 +11,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The exit code of a shell that cannot find the program.
 const NOT_FOUND: i32 = 127;
 
-/// The error continues a sentence about the command.
+/// Runs a command line with `input` on its stdin. The error lacks its subject, as in "could not be started".
 pub(super) async fn run(line: String, input: String) -> Result<(), String> {
     match tokio::task::spawn_blocking(move || wait(&line, &input)).await.unwrap_or_else(|error| Err(error.into())) {
         Ok(Some(status)) if status.success() => Ok(()),

@@ -19,7 +19,7 @@ pub enum Notify {
 }
 
 /// How many notifications may be on their way. This is more than one author causes; further ones would tell the user nothing.
-const AT_ONCE: usize = 5;
+const MAX_PENDING: usize = 5;
 
 /// Shows desktop notifications.
 #[derive(Clone, Debug)]
@@ -29,7 +29,7 @@ pub struct Desktop {
 
 impl Default for Desktop {
     fn default() -> Self {
-        Self { places: Arc::new(Semaphore::new(AT_ONCE)) }
+        Self { places: Arc::new(Semaphore::new(MAX_PENDING)) }
     }
 }
 
@@ -53,7 +53,7 @@ impl Desktop {
 }
 
 /// Stands for the text where that would be on a command line, which every user of the machine can read.
-const BODY: &str = "Open the chat to read it.";
+const PLACEHOLDER_BODY: &str = "Open the chat to read it.";
 
 const APPLESCRIPT: [&str; 3] =
     ["on run argv", "display notification (item 2 of argv) with title (item 1 of argv)", "end run"];
@@ -79,8 +79,10 @@ fn command(system: System, title: &str, text: &str) -> Command {
         System::Windows => "powershell.exe",
     });
     match system {
-        System::Linux => command.args(["--app-name=distchat", "--", title, BODY]),
-        System::MacOs => command.args(APPLESCRIPT.into_iter().flat_map(|line| ["-e", line])).args(["--", title, BODY]),
+        System::Linux => command.args(["--app-name=distchat", "--", title, PLACEHOLDER_BODY]),
+        System::MacOs => {
+            command.args(APPLESCRIPT.into_iter().flat_map(|line| ["-e", line])).args(["--", title, PLACEHOLDER_BODY])
+        }
         // PowerShell appends further arguments to its script.
         System::Windows => command
             .args(["-NoProfile", "-NonInteractive", "-Command", POWERSHELL])
@@ -110,7 +112,7 @@ mod tests {
 
     #[test]
     fn command_line_has_the_title_as_an_operand_and_no_text() {
-        assert_eq!([System::Linux, System::MacOs].map(operands), [[TITLE, BODY]; 2]);
+        assert_eq!([System::Linux, System::MacOs].map(operands), [[TITLE, PLACEHOLDER_BODY]; 2]);
     }
 
     #[test]

@@ -9,6 +9,7 @@ use crate::text::with_bot;
 
 /// How many characters of a text a command gets. So the event fits into a pipe that nobody reads.
 const MAX_TEXT: usize = 1000;
+const EXCERPT_CHARS: usize = 200;
 
 #[derive(Debug)]
 pub(super) struct NotifyEvent {
@@ -17,7 +18,7 @@ pub(super) struct NotifyEvent {
     pub(super) time: u64,
     pub(super) author: AuthorId,
     pub(super) bot: Option<BotName>,
-    /// Otherwise it is an invitation.
+    /// Whether the event is about a message. Otherwise it is about an invitation.
     pub(super) is_line: bool,
     /// Who and where, in one escaped line.
     pub(super) title: String,
@@ -79,7 +80,7 @@ impl NotifyEvent {
     }
 
     pub(super) fn excerpt(&self) -> String {
-        visible_start(&secret::hide(&self.text), 200)
+        visible_start(&secret::hide(&self.text), EXCERPT_CHARS)
     }
 
     /// Returns one line of JSON.

@@ -18,9 +18,9 @@ use super::clock::now_millis;
 use super::rpc::{Client, Events, Notification};
 
 /// How long an open window has to show a message first.
-const FOR_WINDOWS: Duration = Duration::from_secs(1);
+const OPEN_WINDOW_DELAY: Duration = Duration::from_secs(1);
 /// A message older than `OLD_MS` waits this long: another device may yet say that it was read there.
-const FOR_DEVICES: Duration = Duration::from_secs(5);
+const OTHER_DEVICE_DELAY: Duration = Duration::from_secs(5);
 const OLD_MS: u64 = 30_000;
 /// How many notifications may wait, and how many commands run at once.
 const MAX_WAITING: usize = 256;
@@ -95,15 +95,15 @@ impl Notifier {
 
     async fn notify(&self, event: NotifyEvent) {
         let is_old = event.time + OLD_MS < now_millis();
-        let delay = if is_old { FOR_DEVICES } else { FOR_WINDOWS };
+        let delay = if is_old { OTHER_DEVICE_DELAY } else { OPEN_WINDOW_DELAY };
         tokio::time::sleep(delay).await;
-        if !self.is_settled(&event).await {
+        if !self.is_obsolete(&event).await {
             tokio::join!(self.on_desktop(&event), self.by_command(&event));
         }
     }
 
     /// Whether the message has been read, deleted or silenced meanwhile. If the node cannot tell, it has not.
-    async fn is_settled(&self, NotifyEvent { room, key, is_line, .. }: &NotifyEvent) -> bool {
+    async fn is_obsolete(&self, NotifyEvent { room, key, is_line, .. }: &NotifyEvent) -> bool {
         if !is_line {
             return false;
         }

@@ -69,7 +69,7 @@ pub(crate) async fn is_any_meant(node: &Client, current: Option<&RoomName>, whic
     selected.is_ok_and(|(invitations, _requests)| !invitations.is_empty())
 }
 
-/// Accepts the oldest first. It leaves the invitations of strangers and of unconfirmed new keys, and those between which the user has
+/// Accepts invitations, the oldest first. Skips those of strangers and of unconfirmed new keys, and those between which the user has
 /// to choose.
 async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {
     let contacts = node.contacts().await?;
@@ -85,14 +85,14 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
         let Some(invitation) = invitations.iter().find(|invitation| invitation.key == key) else { continue };
         let mut moves = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
         let is_disputed = moves.any(|moved| match moved.invitation {
-            Some(own) if own == key => moved.is_rival,
+            Some(of_move) if of_move == key => moved.is_rival,
             _ => !moved.is_rival && moved.left_out.contains(&invitation.from),
         });
         let is_known =
             contacts.iter().any(|contact| contact.room == invitation.via && contact.standing == Standing::Accepted);
-        let is_offered =
+        let is_new_key =
             node.retirements().await?.iter().any(|retirement| retirement.offered.contains(&invitation.from.author));
-        let is_trusted = is_known || (invitation.replaces.is_some() && !is_offered);
+        let is_trusted = is_known || (invitation.replaces.is_some() && !is_new_key);
         if is_trusted && !is_disputed {
             match node.accept_invitation(key).await {
                 Ok(room) if joined.contains(&room) => {}

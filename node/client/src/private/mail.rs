@@ -75,7 +75,7 @@ fn escaped_char(text: &str) -> Option<(char, usize)> {
 
 fn escaped_byte(text: &str) -> Option<(u8, &str)> {
     let text = text.strip_prefix('%')?;
-    // A link inside a link is encoded twice.
+    // A link inside a link is encoded twice, which turns `%7e` into `%257e`.
     text.strip_prefix("25").into_iter().chain([text]).find_map(|text| {
         let (hex, rest) =
             text.split_at_checked(2).filter(|(hex, _)| hex.bytes().all(|byte| byte.is_ascii_hexdigit()))?;

@@ -26,7 +26,7 @@ pub const ALL: &str = "--all";
 /// How many digits of a key or an invitation's id a user must give at least.
 pub(crate) const MIN_KEY_DIGITS: usize = 8;
 /// For how long a chat that starts reminds its user of an invitation.
-const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+const REMINDER_PERIOD_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PrivateAction {
@@ -159,7 +159,7 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], run:
 
 /// Whether an invitation is to a successor, or is recent.
 fn needs_reminder(invitation: &Invitation) -> bool {
-    invitation.replaces.is_some() || invitation.key.time.millis() + REMINDED_MS > clock::now_millis()
+    invitation.replaces.is_some() || invitation.key.time.millis() + REMINDER_PERIOD_MS > clock::now_millis()
 }
 
 /// Says so if a room that was joined has not got its label's alias, so that writing there goes elsewhere.
@@ -214,7 +214,7 @@ pub(crate) async fn own_retirement(node: &Client) -> Option<String> {
     Some(format!("your key was replaced by {}: you can no longer write from this profile", offered.join(" or ")))
 }
 
-/// Returns the requests. One under the name of another contact has that as its namesake.
+/// Returns the requests. Each lists the other contacts who go by the same name as its `namesakes`.
 pub async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
     let contacts = node.contacts().await?;
     let mut requests: Vec<Contact> =

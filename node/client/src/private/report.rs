@@ -13,7 +13,7 @@ use crate::text::Wording;
 use crate::text::fold::name;
 
 /// How many invited members a notice names.
-const NAMED: usize = 30;
+const MAX_NAMED: usize = 30;
 
 #[derive(Clone, Debug)]
 pub enum PrivateReport {
@@ -148,12 +148,12 @@ impl PrivateReport {
             }
             Self::Joined(room) => format!("you are in the private room {room}; `{run}invite` lets others in"),
             Self::Invitation { room, lifetime, .. } => {
-                let keeps = keeps(*lifetime, Wording::Plain);
+                let keeps = lifetime_clause(*lifetime, Wording::Plain);
                 format!("whoever has this can read all of {room}{keeps}, for good; they join with `{run}accept`")
             }
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
-                let which = format!("{} {}", word(&invitation.via), invitation.label);
+                let which = format!("{} {}", partner_name(&invitation.via), invitation.label);
                 let which = if secret::is_meant(&which) { invitation.key.id.short() } else { which };
                 format!(
                     "{}; `{run}accept {which}` joins, `{run}decline {which}` declines",
@@ -164,7 +164,7 @@ impl PrivateReport {
                 format!("the invitation to {} is declined; {} is not told", invitation.label, person(&invitation.from))
             }
             Self::Request(contact) => {
-                let word = word(&contact.room);
+                let word = partner_name(&contact.room);
                 let doubt = namesakes(contact);
                 let hint = if doubt.is_empty() {
                     String::new()
@@ -183,7 +183,7 @@ impl PrivateReport {
                 format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
             }
             Self::Rebound { contact, old, .. } => {
-                let name = word(&contact.room);
+                let name = partner_name(&contact.room);
                 let key = contact.author.short();
                 let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
                 format!(
@@ -192,7 +192,7 @@ impl PrivateReport {
                 )
             }
             Self::Code { contact, .. } => {
-                let verify = format!("{run}verify {}", word(&contact.room));
+                let verify = format!("{run}verify {}", partner_name(&contact.room));
                 format!("compare this in person with their screen; then `{verify} yes`, or `{verify} no`")
             }
             Self::Contacts { contacts, invitations } if contacts.is_empty() && invitations.is_empty() => {
@@ -338,7 +338,7 @@ fn with_lifetime(mut object: Value, lifetime: Option<Lifetime>) -> Value {
 }
 
 /// What users type for the other author of a conversation.
-fn word(conversation: &RoomName) -> &str {
+fn partner_name(conversation: &RoomName) -> &str {
     conversation.label()
 }
 
@@ -408,7 +408,7 @@ pub fn moved_on(moved: &Move) -> String {
     let by = person(&moved.by);
     let room = &moved.room;
     let removed = list(moved.left_out.iter().map(person));
-    let via = through(moved.relay.as_deref());
+    let via = relay_clause(moved.relay.as_deref());
     let without = match (moved.is_rival, moved.left_out.is_empty()) {
         (false, true) => return format!("{by} moved {room} to a new room{via}"),
         (false, false) => {
@@ -435,12 +435,12 @@ pub fn moved_on(moved: &Move) -> String {
     )
 }
 
-fn keeps(lifetime: Option<Lifetime>, wording: Wording) -> String {
+fn lifetime_clause(lifetime: Option<Lifetime>, wording: Wording) -> String {
     let Some(time) = lifetime else { return String::new() };
     wording.pick(format!(" (messages disappear after {time})"), format!(", which keeps lines for {time}"))
 }
 
-fn through(relay: Option<&str>) -> String {
+fn relay_clause(relay: Option<&str>) -> String {
     relay.map(|relay| format!(", through the relay {relay}, which sees your IP address")).unwrap_or_default()
 }
 
@@ -457,8 +457,8 @@ pub fn after_move(moved: &Move, run: &str) -> String {
 }
 
 fn list(names: impl ExactSizeIterator<Item = String>) -> String {
-    let more = names.len().saturating_sub(NAMED);
-    let mut names: Vec<String> = names.take(NAMED).collect();
+    let more = names.len().saturating_sub(MAX_NAMED);
+    let mut names: Vec<String> = names.take(MAX_NAMED).collect();
     if more > 0 {
         names.push(format!("{more} more"));
     }
@@ -492,13 +492,13 @@ fn namesakes(contact: &Contact) -> String {
 fn invited(invitation: &Invitation, wording: Wording) -> String {
     let from = person(&invitation.from);
     let with = list(invitation.invited.iter().map(person));
-    let via = through(invitation.relay.as_deref());
+    let via = relay_clause(invitation.relay.as_deref());
     let what = match &invitation.replaces {
         Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
         None if invitation.is_team => format!("{from} invites you to the team {}", invitation.label),
         None => {
-            let keeps = keeps(invitation.lifetime, wording);
+            let keeps = lifetime_clause(invitation.lifetime, wording);
             format!("{from} invites you to the private room {}{keeps}", invitation.label)
         }
     };

@@ -12,10 +12,10 @@ use crate::rpc::{Client, Problem};
 /// How many characters follow the `~`, and how many a label has at most.
 const DIGITS: usize = 32;
 pub(super) const LABEL: usize = 31;
-/// How many follow `~team~`.
+/// How many characters follow `~team~`.
 pub(super) const TEAM_DIGITS: usize = 80;
 /// How many characters an encoding or a quotation may make of one.
-const GROWTH: usize = 16;
+const MAX_ENCODED_CHARS: usize = 16;
 
 /// An invitation in a text.
 #[derive(Debug, PartialEq, Eq)]
@@ -59,7 +59,7 @@ fn around_separator(text: &str, separator: char, at: Range<usize>) -> Option<Inv
     let before = text.get(..at.start)?;
     let after = text.get(at.end..)?;
     if is_tilde(separator)
-        && let Some(length) = team_digits(before, after)
+        && let Some(length) = team_digits_len(before, after)
         && whole(before, after, DIGITS).is_none()
     {
         return Some(InvitationMatch { room: None, digits: at.end..at.end + length });
@@ -76,7 +76,7 @@ fn around_separator(text: &str, separator: char, at: Range<usize>) -> Option<Inv
 }
 
 /// Returns the length of the digits behind `~team~`, if there are more of them than a room's invitation has.
-fn team_digits(before: &str, after: &str) -> Option<usize> {
+fn team_digits_len(before: &str, after: &str) -> Option<usize> {
     const MARK: &str = "~team";
     let end = before.get(before.len().saturating_sub(MARK.len())..)?;
     if !end.eq_ignore_ascii_case(MARK) {
@@ -94,7 +94,7 @@ fn without_tilde(text: &str) -> Vec<InvitationMatch> {
     let mut found = Vec::new();
     let mut length = 0;
     for (end, c) in text.char_indices().chain([(text.len(), ' ')]) {
-        if is_digit(c) {
+        if is_base32_digit(c) {
             length += 1;
             continue;
         }
@@ -116,7 +116,7 @@ pub(crate) fn has_digits(text: &str) -> bool {
     let is_random = |word: &str| has_numeral(word) && !word.bytes().all(|byte| byte.is_ascii_hexdigit());
     let words = text.split_whitespace().filter(|word| word.len() >= DIGITS);
     let mut words = words.map(|word| word.trim_matches(|c: char| !c.is_alphanumeric()).replace(is_invisible, ""));
-    words.any(|word| word.len() == DIGITS && word.chars().all(is_digit) && is_random(&word))
+    words.any(|word| word.len() == DIGITS && word.chars().all(is_base32_digit) && is_random(&word))
 }
 
 /// Returns a text without the secrets in it.
@@ -154,7 +154,7 @@ pub async fn check_room(node: &Client, name: &RoomName) -> Result<(), Problem> {
 }
 
 /// Whether this is a digit of base 32, in which secrets are written.
-fn is_digit(c: char) -> bool {
+fn is_base32_digit(c: char) -> bool {
     c.is_ascii_alphabetic() || ('2'..='7').contains(&c)
 }
 
@@ -162,27 +162,27 @@ fn has_numeral(word: &str) -> bool {
     word.contains(|c: char| c.is_ascii_digit())
 }
 
-/// Reads an invitation whose checksum holds, with at most `gaps` gaps between its digits. Returns their length, too.
+/// Reads an invitation whose checksum holds, with at most `gaps` gaps between its digits. Also returns how many bytes they span.
 fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)> {
     let mut digits = String::new();
     let mut length = 0;
     let mut is_in_gap = false;
-    for (c, at) in mail::decoded(after).take(GROWTH * DIGITS) {
-        if digits.len() == DIGITS || is_tilde(c) || c.is_alphanumeric() && !is_digit(c) {
+    for (c, at) in mail::decoded(after).take(MAX_ENCODED_CHARS * DIGITS) {
+        if digits.len() == DIGITS || is_tilde(c) || c.is_alphanumeric() && !is_base32_digit(c) {
             break;
         }
-        if is_digit(c) {
+        if is_base32_digit(c) {
             digits.push(c);
             length = at.end;
         } else if !is_in_gap {
             gaps = gaps.checked_sub(1)?;
         }
-        is_in_gap = !is_digit(c);
+        is_in_gap = !is_base32_digit(c);
     }
     if digits.len() < DIGITS {
         return None;
     }
-    let start = before.char_indices().rev().nth(GROWTH * LABEL).map_or(0, |(at, _)| at);
+    let start = before.char_indices().rev().nth(MAX_ENCODED_CHARS * LABEL).map_or(0, |(at, _)| at);
     for original in mail::originals(before.get(start..)?) {
         let mut name = format!("~{digits}");
         // Only the checksum tells where the label begins. An accent may be a character of its own.
@@ -207,19 +207,19 @@ fn mangled(after: &str) -> Option<usize> {
     };
     let (text, ends): (String, Vec<usize>) =
         mail::decoded(after).take(2 * DIGITS).map(|(c, at)| (ascii(c), at.end)).unzip();
-    ends.get(mangled_ascii(&text)?.checked_sub(1)?).copied()
+    ends.get(mangled_ascii_len(&text)?.checked_sub(1)?).copied()
 }
 
-fn mangled_ascii(after: &str) -> Option<usize> {
-    let word = |text: &str| text.bytes().take_while(u8::is_ascii_alphanumeric).count();
-    let first = word(after);
+fn mangled_ascii_len(after: &str) -> Option<usize> {
+    let word_len = |text: &str| text.bytes().take_while(u8::is_ascii_alphanumeric).count();
+    let first = word_len(after);
     let gap = after.bytes().skip(first).take(8).take_while(|byte| b" \t\r\n.,;-_=>|".contains(byte)).count();
-    let both = first + gap + word(after.get(first + gap..)?);
+    let both = first + gap + word_len(after.get(first + gap..)?);
     let fits = |length: usize, digits: Range<usize>, typos: usize| {
         let text = after.get(..length).unwrap_or_default();
         let all = text.chars().filter(char::is_ascii_alphanumeric);
         digits.contains(&all.clone().count())
-            && all.filter(|c| !is_digit(*c)).count() <= typos
+            && all.filter(|c| !is_base32_digit(*c)).count() <= typos
             && (first >= DIGITS - 2 || has_numeral(text))
     };
     if fits(first, DIGITS - 2..DIGITS + 8, 2) {

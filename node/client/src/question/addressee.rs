@@ -13,10 +13,11 @@ use crate::private::report::person;
 use crate::rpc::Client;
 
 /// In how many rooms names are looked for. There may be thousands, and each has to be loaded for that.
-const ROOMS: usize = 32;
-const MEMBERS: usize = 1_000;
-/// A name has at most 32 characters.
-const WORDS: usize = 16;
+const SEARCHED_ROOMS: usize = 32;
+const PREVIEW_CHARS: usize = 40;
+const SEARCHED_MEMBERS: usize = 1_000;
+/// A name has at most 32 characters, and so at most this many words.
+const MAX_NAME_WORDS: usize = 16;
 
 /// Returns the question who is meant, if a name goes on into the text of a direct message.
 pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, text: &str) -> Option<Question> {
@@ -26,21 +27,21 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
     let mut meanings = Vec::new();
     let mut name = first.to_owned();
     let mut rest = text;
-    let mut is_longer = false;
-    for _ in 0..WORDS {
+    let mut has_longer_name = false;
+    for _ in 0..MAX_NAME_WORDS {
         for (author, shown) in people.get(&name).into_iter().flatten() {
             let to = RoomName::direct(&author.to_string()).ok()?;
             let who = format!("{shown} ({})", author.short());
             question = match rest {
                 "" => question.answer(format!("open your direct messages with {who}"), Command::Join(to)),
                 text => {
-                    let start: String = text.chars().take(40).collect();
+                    let start: String = text.chars().take(PREVIEW_CHARS).collect();
                     let message = PrivateAction::Message { to, text: text.to_owned() };
                     question.answer(format!("to {who}: {start}"), Command::Private(message))
                 }
             };
             meanings.push(who);
-            is_longer |= name != first;
+            has_longer_name |= name != first;
         }
         let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
         if word.is_empty() {
@@ -51,7 +52,7 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
     }
     question.text =
         format!("This may be meant for {}. A key in place of the name leaves no doubt.", meanings.join(" or "));
-    is_longer.then(|| question.holding(format!("/msg {first} {text}")))
+    has_longer_name.then(|| question.holding(format!("/msg {first} {text}")))
 }
 
 /// Returns the question whether the words after `/invite` are several people, if that is in doubt.
@@ -73,8 +74,9 @@ pub async fn people(node: &Client, current: Option<&RoomName>) -> BTreeMap<Strin
     rooms.retain(|info| !info.name.is_conversation());
     rooms.sort_by_key(|info| Reverse((Some(&info.name) == current, info.peers)));
     let mut people = BTreeMap::<_, BTreeMap<_, _>>::new();
-    for room in rooms.iter().take(ROOMS).filter_map(|info| node.room(&info.name)) {
-        for member in room.members(MEMBERS).await.unwrap_or_default().into_iter().filter(|member| !member.own) {
+    for room in rooms.iter().take(SEARCHED_ROOMS).filter_map(|info| node.room(&info.name)) {
+        for member in room.members(SEARCHED_MEMBERS).await.unwrap_or_default().into_iter().filter(|member| !member.own)
+        {
             let name = member.nick.split_whitespace().collect::<Vec<_>>().join("-").to_lowercase();
             people.entry(name).or_default().insert(member.author, member.nick);
         }

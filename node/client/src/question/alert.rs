@@ -21,7 +21,7 @@ use crate::rpc::{Client, Problem};
 use crate::slash::{self, ParsedLine};
 
 /// How many held peers or moves a question names.
-const NAMED: usize = 3;
+const MAX_NAMED: usize = 3;
 /// The titles of the questions that appear by themselves.
 pub const HOME: &str = "trusted network";
 pub const HELD: &str = "somebody new";
@@ -48,7 +48,7 @@ pub struct Alert {
 }
 
 impl Alert {
-    /// Returns one that leaves nothing to decide.
+    /// Returns an alert that leaves nothing to decide.
     pub fn notice(title: &'static str, room: &RoomName, summary: String, text: String) -> Self {
         Self { title, room: Some(room.clone()), summary, text, hint: "", answers: Vec::new(), is_new: false }
     }
@@ -98,7 +98,7 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
         alerts.push(link(&name, &host));
     }
     let devices = node.devices().await.unwrap_or_default();
-    alerts.extend(devices.iter().find(|device| device.kind == DeviceKind::Clone && device.online).map(clone));
+    alerts.extend(devices.iter().find(|device| device.kind == DeviceKind::Clone && device.online).map(of_clone));
     alerts.extend(private::retired(node).await.iter().map(|(contact, offered)| retirement(contact, offered)));
     alerts
 }
@@ -127,25 +127,25 @@ pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result
     if !held.is_empty() {
         return Ok(Some(before_admitting(room, &held)));
     }
-    let text = format!("This network is {}.\n{}", networks(&homes.here), merging(room));
-    let question = offering_home(Question::new("trust this network?", text), room);
+    let text = format!("This network is {}.\n{}", networks(&homes.here), merge_warning(room));
+    let question = with_trust_answer(Question::new("trust this network?", text), room);
     Ok((!is_home).then_some(question))
 }
 
 fn before_admitting(room: &RoomName, peers: &[HeldPeer]) -> Question {
-    let mut names: Vec<String> = peers.iter().take(NAMED).map(who).collect();
-    if peers.len() > NAMED {
-        names.push(format!("{} more", peers.len() - NAMED));
+    let mut names: Vec<String> = peers.iter().take(MAX_NAMED).map(who).collect();
+    if peers.len() > MAX_NAMED {
+        names.push(format!("{} more", peers.len() - MAX_NAMED));
     }
-    let text = format!("Waiting for your approval: {}.\n{}", names.join(", "), merging(room));
+    let text = format!("Waiting for your approval: {}.\n{}", names.join(", "), merge_warning(room));
     let mut question = Question::new("let them in?", text).about(room);
-    for peer in peers.iter().take(NAMED) {
+    for peer in peers.iter().take(MAX_NAMED) {
         let author = peer.person.author;
         let label = format!("let in {} only (/admit {})", person(&peer.person), author.short());
         question = question.answer(label, Command::Home(homes::HomeAction::Admit(author.to_string())));
     }
     if is_any_here(peers) {
-        question = offering_home(question, room).answer(NEW_ROOM, Command::NewRoomHere);
+        question = with_trust_answer(question, room).answer(NEW_ROOM, Command::NewRoomHere);
     }
     question
 }
@@ -155,12 +155,12 @@ fn is_any_here(peers: &[HeldPeer]) -> bool {
     peers.iter().any(|peer| peer.network.is_some())
 }
 
-fn offering_home(question: Question, room: &RoomName) -> Question {
+fn with_trust_answer(question: Question, room: &RoomName) -> Question {
     let label = format!("trust everybody on this network in {room} (/here yes)");
     question.answer(label, Command::Home(homes::HomeAction::Add { confirmed: true }))
 }
 
-fn merging(room: &RoomName) -> String {
+fn merge_warning(room: &RoomName) -> String {
     format!(
         "Whoever you let in gets all messages and files of your {room}, and so does everybody in their room. Their \
          messages reach all your members. This cannot be undone."
@@ -184,7 +184,7 @@ fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
 }
 
 fn moved(room: RoomName, moves: &[Move]) -> Alert {
-    let named = || moves.iter().take(NAMED);
+    let named = || moves.iter().take(MAX_NAMED);
     let mut lines: Vec<String> = named().map(|moved| format!("{}.", moved_on(moved))).collect();
     if moves.iter().filter(|moved| !moved.is_rival).count() > 1 {
         lines
@@ -232,7 +232,7 @@ fn link(name: &str, host: &str) -> Alert {
     Alert { title: LINK, room: None, summary, text, hint: "/link yes or no", answers, is_new: true }
 }
 
-fn clone(clone: &Device) -> Alert {
+fn of_clone(clone: &Device) -> Alert {
     let accept = |id| ("it is mine: share everything with it".to_owned(), format!("/devices accept {id}"));
     Alert {
         title: "a copy of your profile",

@@ -64,7 +64,7 @@ pub(crate) async fn removal(node: &Client, room: &RoomName, who: &[String], roll
     }
 }
 
-/// A person's menu gives their key. If the members cannot be read, the question shows that.
+/// Lists people by name. A person's menu passes their key, which is shown as it is if no member is found for it.
 async fn names(node: &Client, room: &RoomName, who: &[String]) -> String {
     let members: Vec<Member> = node.members(room.clone(), MEMBERS).await.unwrap_or_default();
     let mut names = Vec::new();

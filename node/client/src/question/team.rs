@@ -20,15 +20,15 @@ struct Warning {
 /// The action then names people by their keys, so that nobody who takes a name meanwhile is meant.
 pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Option<Question>, Problem> {
     let warning = match action {
-        TeamAction::Create { from: Some(source), .. } => Some(bringing(node, source, None).await?),
+        TeamAction::Create { from: Some(source), .. } => Some(history_warning(node, source, None).await?),
         TeamAction::Room { target, from: Some(source), .. } => {
             let team = node.team(team_of(target)?).await?;
-            Some(bringing(node, source, Some(&team)).await?)
+            Some(history_warning(node, source, Some(&team)).await?)
         }
-        TeamAction::Remove { team, who, .. } => Some(removing(node, team, who).await?),
-        TeamAction::Owner { team, who, .. } => Some(handing_over(node, team, who).await?),
-        TeamAction::Admin { team, who, off: true, .. } => demoting(node, team, who).await?,
-        TeamAction::Leave { team, .. } => leaving(node, team).await?,
+        TeamAction::Remove { team, who, .. } => Some(removal_warning(node, team, who).await?),
+        TeamAction::Owner { team, who, .. } => Some(new_owner_warning(node, team, who).await?),
+        TeamAction::Admin { team, who, off: true, .. } => demotion_warning(node, team, who).await?,
+        TeamAction::Leave { team, .. } => leave_warning(node, team).await?,
         _ => None,
     };
     let Some(Warning { text, change }) = warning else { return Ok(None) };
@@ -38,7 +38,7 @@ pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Opt
     Ok(Some(question.answer(change, Command::Agreed(Agreed::Team(action.clone().into())))))
 }
 
-async fn removing(node: &Client, team: &str, who: &mut Vec<String>) -> Result<Warning, Problem> {
+async fn removal_warning(node: &Client, team: &str, who: &mut Vec<String>) -> Result<Warning, Problem> {
     let known = node.team(team.to_owned()).await?;
     let mut removed: Vec<Person> = Vec::new();
     for typed in std::mem::take(who) {
@@ -64,13 +64,13 @@ async fn removing(node: &Client, team: &str, who: &mut Vec<String>) -> Result<Wa
     if !open.is_empty() {
         text += &format!(" These invitations are still open, so cancel any that they may have: {}.", open.join(", "));
     }
-    if let Some(undoing) = undoing(&known, &removed) {
+    if let Some(undoing) = out_of_sync_warning(&known, &removed) {
         text += &format!(" {undoing}");
     }
     Ok(Warning { text, change: format!("remove {people}") })
 }
 
-async fn handing_over(node: &Client, team: &str, who: &mut String) -> Result<Warning, Problem> {
+async fn new_owner_warning(node: &Client, team: &str, who: &mut String) -> Result<Warning, Problem> {
     let person = node.team_member(team.to_owned(), who.clone()).await?;
     node.check_team_change(team.to_owned(), TeamChange::Role(person.author, Role::Owner)).await?;
     *who = person.author.to_string();
@@ -79,16 +79,16 @@ async fn handing_over(node: &Client, team: &str, who: &mut String) -> Result<War
     Ok(Warning { text, change: format!("make {heir} the owner") })
 }
 
-async fn demoting(node: &Client, team: &str, who: &mut String) -> Result<Option<Warning>, Problem> {
+async fn demotion_warning(node: &Client, team: &str, who: &mut String) -> Result<Option<Warning>, Problem> {
     let person = node.team_member(team.to_owned(), who.clone()).await?;
     node.check_team_change(team.to_owned(), TeamChange::Role(person.author, Role::Member)).await?;
     let known = node.team(team.to_owned()).await?;
-    let Some(text) = undoing(&known, std::slice::from_ref(&person)) else { return Ok(None) };
+    let Some(text) = out_of_sync_warning(&known, std::slice::from_ref(&person)) else { return Ok(None) };
     *who = person.author.to_string();
     Ok(Some(Warning { text, change: format!("make {} an ordinary member", name(&person)) }))
 }
 
-async fn leaving(node: &Client, team: &str) -> Result<Option<Warning>, Problem> {
+async fn leave_warning(node: &Client, team: &str) -> Result<Option<Warning>, Problem> {
     let known = node.team(team.to_owned()).await?;
     let text = if known.members.len() == 1 {
         "You are its only member, so the team ends on this computer. Its rooms stay readable; once you `forget` them, it \
@@ -104,7 +104,7 @@ async fn leaving(node: &Client, team: &str) -> Result<Option<Warning>, Problem> 
 }
 
 /// Warns if admins lose their role while this node may not know what they have done.
-fn undoing(team: &Team, people: &[Person]) -> Option<String> {
+fn out_of_sync_warning(team: &Team, people: &[Person]) -> Option<String> {
     let admins = team.members.iter().filter(|member| member.role == Role::Admin && people.contains(&member.person));
     let admins = names(admins.map(|member| &member.person));
     if team.is_in_sync || admins.is_empty() {
@@ -116,7 +116,7 @@ fn undoing(team: &Team, people: &[Person]) -> Option<String> {
     ))
 }
 
-async fn bringing(node: &Client, source: &mut RoomName, team: Option<&Team>) -> Result<Warning, Problem> {
+async fn history_warning(node: &Client, source: &mut RoomName, team: Option<&Team>) -> Result<Warning, Problem> {
     if source.is_conversation() || source.is_secret() {
         return Err(TeamError::Source(source.clone()).into());
     }

@@ -39,7 +39,7 @@ struct ClientState {
     /// Warnings in addition to those that a node in this process returns itself.
     warnings: Vec<String>,
     /// The process that runs the node, if it is another one.
-    host: Option<u32>,
+    host_pid: Option<u32>,
     location: watch::Sender<NodeLocation>,
     server: Mutex<Option<RpcServer>>,
     /// The task that maintains the connection to another process's node.
@@ -65,7 +65,7 @@ impl Client {
     pub async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
         let config = config.into();
         Ok(match holder::attach_or_start(&config).await? {
-            FoundNode::Here(node) => Self::host(node, front_end, false),
+            FoundNode::Here(node) => Self::host(node, front_end, /* is_stand_in */ false),
             FoundNode::There(greeted) => Self::attached(*greeted, None, config, front_end),
         })
     }
@@ -75,7 +75,7 @@ impl Client {
         let mut server = None;
         let greeted = loop {
             let host = match holder::attach_or_start(&config).await? {
-                FoundNode::Here(node) => Self::host(node, front_end, true),
+                FoundNode::Here(node) => Self::host(node, front_end, /* is_stand_in */ true),
                 FoundNode::There(greeted) => break greeted,
             };
             server = lock(&host.0.server).take();
@@ -90,7 +90,7 @@ impl Client {
 
     /// Starts the node in this process and lets other programs use it. Never uses another process's node.
     pub async fn start(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
-        Ok(Self::host(holder::start(config.into()).await?, front_end, false))
+        Ok(Self::host(holder::start(config.into()).await?, front_end, /* is_stand_in */ false))
     }
 
     fn host(node: Node, front_end: FrontEnd, is_stand_in: bool) -> Self {
@@ -105,7 +105,7 @@ impl Client {
             profile: node.profile().to_owned(),
             directory: node.directory().map(Path::to_owned),
             warnings,
-            host: None,
+            host_pid: None,
             location: watch::Sender::new(NodeLocation::Here(Arc::new(ClientSession::new(node, shared)))),
             server: Mutex::new(server),
             keeper: Mutex::new(None),
@@ -124,7 +124,7 @@ impl Client {
             profile: hello.profile.clone(),
             directory: Some(attached.directory.clone()),
             warnings: hello.warnings.clone(),
-            host: server.is_none().then_some(hello.pid),
+            host_pid: server.is_none().then_some(hello.pid),
             location: watch::Sender::new(NodeLocation::There(remote)),
             server: Mutex::new(server),
             keeper: Mutex::new(None),
@@ -144,7 +144,7 @@ impl Client {
 
     /// Returns the process that ran the node when this client began, if it is another one.
     pub fn attached_to(&self) -> Option<u32> {
-        self.0.host
+        self.0.host_pid
     }
 
     /// Whether another process runs the node, and is a chat in a terminal.

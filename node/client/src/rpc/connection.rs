@@ -31,15 +31,15 @@ const MAX_IN_FLIGHT: usize = 256;
 /// How often to check whether the state has changed, for programs that watch it.
 const STATE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The minimum time between two state updates in which only times have changed. It grows by the same amount for every
-/// [`FEW_ROOMS`] rooms, because each update lists them all.
+/// [`ROOMS_PER_INTERVAL`] rooms, because each update lists them all.
 const TIME_UPDATE_INTERVAL: Duration = Duration::from_secs(1);
-const FEW_ROOMS: usize = 256;
+const ROOMS_PER_INTERVAL: usize = 256;
 /// How long, at shutdown, requests in progress may take. Some wait for other nodes' disks.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// How many events are written before anything else gets its turn.
 const BATCH: usize = 256;
 /// A longer answer is written before the next one is encoded.
-const SHORT: usize = 4096;
+const MAX_BATCHED_ANSWER_BYTES: usize = 4096;
 /// How many bytes of a batch go into one write.
 const WRITE_BUFFER: usize = 64 * 1024;
 
@@ -121,7 +121,7 @@ struct RpcConnection<'a> {
     /// Whether the node has ever had a team. Events may follow after the last one is forgotten.
     has_teams: bool,
     known: NodeSummary,
-    state_sent: Instant,
+    state_sent_at: Instant,
     /// The number of the last request that was taken up.
     last: Option<u64>,
 }
@@ -141,7 +141,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
         knows_teams: false,
         has_teams: false,
         known: NodeSummary::default(),
-        state_sent: Instant::now(),
+        state_sent_at: Instant::now(),
         last: None,
     };
     // A disconnect is no error: the program may leave at any time.
@@ -215,7 +215,7 @@ impl RpcConnection<'_> {
     fn answer_all(&mut self, first: Answered) {
         self.answer(first);
         while self.out.len() < BATCH
-            && self.out.back().is_none_or(|line| line.len() < SHORT)
+            && self.out.back().is_none_or(|line| line.len() < MAX_BATCHED_ANSWER_BYTES)
             && let Some(next) = tokio::task::unconstrained(self.open.next()).now_or_never()
         {
             self.answer(next);
@@ -280,10 +280,11 @@ impl RpcConnection<'_> {
             return;
         }
         let state = state(&self.host.node);
-        let pause = TIME_UPDATE_INTERVAL * u32::try_from(1 + state.rooms.len() / FEW_ROOMS).unwrap_or(u32::MAX);
-        let recent = self.state_sent.elapsed() < pause;
+        let pause =
+            TIME_UPDATE_INTERVAL * u32::try_from(1 + state.rooms.len() / ROOMS_PER_INTERVAL).unwrap_or(u32::MAX);
+        let recent = self.state_sent_at.elapsed() < pause;
         if state != self.known && !(recent && state.timeless() == self.known.timeless()) {
-            self.state_sent = Instant::now();
+            self.state_sent_at = Instant::now();
             self.known = state.clone();
             self.send(&FromNode::State { state });
         }
@@ -359,7 +360,7 @@ impl RpcConnection<'_> {
     }
 }
 
-/// Refuses a line of more than `max` bytes. Over that, the other side would disconnect and ask again.
+/// Refuses a line of more than `max` bytes. Such a line would make the client disconnect and ask again.
 fn limited(line: String, max: usize) -> Result<String, Problem> {
     if line.len() <= max {
         return Ok(line);

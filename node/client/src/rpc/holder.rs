@@ -20,13 +20,13 @@ use super::wire::{FrontEnd, GIVE_WAY, Hello, RpcRequest};
 /// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a daemon waits for a command to end, or for a stand-in to stop its node.
-const DAEMON_WAITS: Duration = Duration::from_secs(15);
+const DAEMON_START_TIMEOUT: Duration = Duration::from_secs(15);
 /// The pause between two attempts to get a node.
 const RETRY_PAUSE: Duration = Duration::from_millis(25);
 /// How long a node may take to answer a single request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The library's exit code for a profile that is in use.
-const IN_USE: u8 = 3;
+const EXIT_IN_USE: u8 = 3;
 
 /// Why no node can be used.
 #[derive(Debug, thiserror::Error)]
@@ -60,7 +60,7 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenE
         match config.clone().backlog(true).start().await {
             Ok(node) => return Ok(FoundNode::Here(node)),
             // Another process has just begun to start the node, or has not quite stopped it.
-            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => {
+            Err(error) if error.exit_code() == EXIT_IN_USE && Instant::now() < until => {
                 tokio::time::sleep(RETRY_PAUSE).await
             }
             Err(error) => return Err(error.into()),
@@ -71,10 +71,10 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenE
 
 /// Starts the node in this process. Has a stand-in give way, and waits for a command to end.
 pub(super) async fn start(config: Builder) -> Result<Node, StartError> {
-    let until = Instant::now() + DAEMON_WAITS;
+    let until = Instant::now() + DAEMON_START_TIMEOUT;
     loop {
         let in_use = match config.clone().backlog(true).start().await {
-            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => error,
+            Err(error) if error.exit_code() == EXIT_IN_USE && Instant::now() < until => error,
             started => return started,
         };
         match ask_once(config.config(), GIVE_WAY).await {

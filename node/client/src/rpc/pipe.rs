@@ -16,8 +16,8 @@ use winsafe::{HPROCESS, TokenInfo, co};
 /// A connection.
 pub(super) type Stream = interprocess::local_socket::tokio::Stream;
 
-const NAME: &str = "socket";
-const PREFIX: &str = r"\\.\pipe\distchat-";
+const FILE_NAME: &str = "socket";
+const PIPE_PREFIX: &str = r"\\.\pipe\distchat-";
 
 /// A listening pipe. Dropping it removes the file with its name.
 #[derive(Debug)]
@@ -29,14 +29,14 @@ pub(super) struct Socket {
 impl Socket {
     /// Listens for this user's programs on this machine. Blocks briefly; needs a tokio runtime.
     pub(super) fn listen(directory: &Path) -> io::Result<Self> {
-        let pipe = format!("{PREFIX}{:032x}", rand::random::<u128>());
-        // The default access list lets everybody read.
+        let pipe = format!("{PIPE_PREFIX}{:032x}", rand::random::<u128>());
+        // The default access list lets everybody read. This one, in SDDL, gives access to the user alone.
         let access = U16CString::from_str_truncate(format!("D:P(A;;GA;;;{})", user_of(std::process::id())?));
         let listener = ListenerOptions::new()
             .name(pipe.as_str().to_fs_name::<GenericFilePath>()?)
             .security_descriptor(SecurityDescriptor::deserialize(&access)?)
             .create_tokio()?;
-        let path = directory.join(NAME);
+        let path = directory.join(FILE_NAME);
         fs::write(&path, pipe)?;
         Ok(Self { listener, path })
     }
@@ -56,7 +56,7 @@ impl Drop for Socket {
 
 /// Connects to the node that uses `directory`. Returns `None` if there is none.
 pub(super) async fn connect(directory: &Path) -> io::Result<Option<Stream>> {
-    let stream = match open(directory.join(NAME)).await {
+    let stream = match open(directory.join(FILE_NAME)).await {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         other => other?,
     };
@@ -72,7 +72,7 @@ pub(super) async fn connect(directory: &Path) -> io::Result<Option<Stream>> {
 async fn open(file: PathBuf) -> io::Result<Stream> {
     let pipe = tokio::task::spawn_blocking(move || fs::read_to_string(file)).await??;
     // The file is empty for a moment while a node starts.
-    if !pipe.starts_with(PREFIX) {
+    if !pipe.starts_with(PIPE_PREFIX) {
         return Err(io::ErrorKind::NotFound.into());
     }
     Stream::connect(pipe.to_fs_name::<GenericFilePath>()?).await
@@ -100,8 +100,8 @@ mod tests {
         let temporary = tempfile::tempdir().unwrap();
         let directory = temporary.path();
         assert!(connect(directory).await.unwrap().is_none());
-        for stale in [String::new(), format!("{PREFIX}0")] {
-            fs::write(directory.join(NAME), stale).unwrap();
+        for stale in [String::new(), format!("{PIPE_PREFIX}0")] {
+            fs::write(directory.join(FILE_NAME), stale).unwrap();
             assert!(connect(directory).await.unwrap().is_none());
         }
         let socket = Socket::listen(directory).unwrap();

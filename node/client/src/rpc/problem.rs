@@ -25,7 +25,7 @@ impl Problem {
         Self { code: code.into(), message: message.into() }
     }
 
-    /// Returns one without a text, which only sets a shell's exit code: a report has told the user.
+    /// Returns a problem without a text, which only sets a shell's exit code: a report has told the user.
     pub(crate) fn already_told(code: &'static str) -> Self {
         Self::new(code, "")
     }

@@ -22,7 +22,7 @@ use super::wire::{
 };
 
 /// How many requests may wait to be sent. Callers with further ones wait.
-const QUEUE: usize = 256;
+const MAX_QUEUED_REQUESTS: usize = 256;
 /// How many events a reader may be behind before it misses some and is told so.
 const EVENT_BUFFER: usize = 4096;
 /// The same for a program that starts the node, and so sees all of its catching up.
@@ -30,9 +30,9 @@ const OWN_EVENT_BUFFER: usize = 32 * 1024;
 /// How long the node may take to send its first line.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for a service to come back: it is restarted within seconds. Other programs are not restarted.
-const GRACE: Duration = Duration::from_secs(5);
+const RESTART_GRACE: Duration = Duration::from_secs(5);
 /// The pause between two attempts to reach the node.
-const PAUSE: Duration = Duration::from_millis(50);
+const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 /// A request, and where its result goes.
 #[derive(Debug)]
@@ -90,7 +90,7 @@ impl Greeted {
     pub(super) fn attach(self, is_own: bool) -> (Remote, Attached) {
         let Self { directory, lines, hello, from_start } = self;
         let level = watch::Sender::new(hello.level);
-        let (orders, order_receiver) = mpsc::channel(QUEUE);
+        let (orders, order_receiver) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let (state, state_receiver) = watch::channel(hello.state.clone());
         let notifications = broadcast::Sender::new(if is_own { OWN_EVENT_BUFFER } else { EVENT_BUFFER });
         let remote = Remote {
@@ -244,8 +244,8 @@ impl Attached {
             }
             self.fail_uncertain_requests(bye);
             // Requests that were held back for the lost node go to the next one.
-            for open in self.takeover.take().into_iter().flat_map(|takeover| takeover.held) {
-                self.unanswered.insert(self.next_id, open);
+            for pending in self.takeover.take().into_iter().flat_map(|takeover| takeover.held) {
+                self.unanswered.insert(self.next_id, pending);
                 self.next_id += 1;
             }
         }
@@ -253,10 +253,10 @@ impl Attached {
 
     /// Waits for the node to come back.
     async fn reconnect(&self) -> Option<Greeted> {
-        let grace = if self.front_end == FrontEnd::Daemon { GRACE } else { Duration::ZERO };
+        let grace = if self.front_end == FrontEnd::Daemon { RESTART_GRACE } else { Duration::ZERO };
         let until = Instant::now() + grace;
         loop {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RECONNECT_PAUSE).await;
             let greeted = greet(&self.directory).await.ok().flatten();
             if greeted.is_some() || Instant::now() >= until {
                 return greeted;
@@ -308,14 +308,14 @@ impl Attached {
     }
 
     /// Queues a request to be written, and keeps it until it is answered.
-    fn ask(&mut self, open: PendingRequest) {
-        match self.enqueue(&open.request) {
+    fn ask(&mut self, pending: PendingRequest) {
+        match self.enqueue(&pending.request) {
             Ok(id) => {
-                self.unanswered.insert(id, open);
+                self.unanswered.insert(id, pending);
             }
             // The caller may have given up.
             Err(problem) => {
-                let _ = open.reply.send(Err(problem));
+                let _ = pending.reply.send(Err(problem));
             }
         }
     }
@@ -353,7 +353,7 @@ impl Attached {
         loop {
             let waiting = !self.unwritten.is_empty();
             tokio::select! {
-                order = self.orders.recv(), if self.takeover.is_none() && self.unwritten.len() < QUEUE => {
+                order = self.orders.recv(), if self.takeover.is_none() && self.unwritten.len() < MAX_QUEUED_REQUESTS => {
                     let Some(order) = order else { return Ended::Unwanted };
                     self.remember_for_next_node(&order.request);
                     self.ask(order);
@@ -460,21 +460,21 @@ impl Attached {
             }
             return self.finish_takeover_if_ready();
         }
-        if let Some(open) = self.unanswered.remove(&id) {
-            match (&*open.request.verb, &result) {
-                // Not earlier: requests made before this one may still have to be repeated on another node, which needs
+        if let Some(pending) = self.unanswered.remove(&id) {
+            match (&*pending.request.verb, &result) {
+                // The room is forgotten only now: earlier requests may have to be repeated on another node, which needs
                 // the room open.
                 ("leave", Ok(_)) => {
-                    if let Some(room) = open.request.room() {
+                    if let Some(room) = pending.request.room() {
                         self.left_room(&room);
                     }
                 }
-                // Once more, because the room may have been left between the request and its turn.
-                (_, Ok(_)) => self.remember_for_next_node(&open.request),
+                // An `open` is noted again, because the room may have been left while the request waited.
+                (_, Ok(_)) => self.remember_for_next_node(&pending.request),
                 _ => {}
             }
             // The caller may have given up.
-            let _ = open.reply.send(result);
+            let _ = pending.reply.send(result);
         }
     }
 

@@ -68,7 +68,7 @@ impl RunningRequests {
         self.running.len()
     }
 
-    /// Whether any is worth waiting for at the end. A bot always has `arrivals` open, and repeats that on the next node.
+    /// Whether any request is worth waiting for at the end. A bot always has `arrivals` open, and repeats that on the next node.
     pub(super) fn are_due(&self) -> bool {
         self.running.values().any(|request| request.verb != "arrivals")
     }
@@ -87,7 +87,8 @@ impl RunningRequests {
         };
         // What the requests share stays usable when any task panics.
         let performing = AssertUnwindSafe(performing).catch_unwind();
-        let mut performing = performing.map(|done| done.unwrap_or_else(|panic| Err(crashed(text_of(&*panic))))).boxed();
+        let mut performing =
+            performing.map(|done| done.unwrap_or_else(|panic| Err(crashed(panic_message(&*panic))))).boxed();
         // The first poll decides the request's place in the order, so it happens here. It is exempt from tokio's
         // cooperative budget: with the budget used up, the poll could return before the room has seen the request, and
         // a later request would overtake it.
@@ -138,7 +139,7 @@ fn crashed(what: &str) -> Problem {
 }
 
 /// Returns the message of a panic.
-fn text_of(panic: &(dyn Any + Send)) -> &str {
+fn panic_message(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied().or(panic.downcast_ref::<String>().map(String::as_str));
     text.unwrap_or("no reason given")
 }

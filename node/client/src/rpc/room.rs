@@ -62,7 +62,7 @@ impl Room {
         self.store_texts(texts, self.token()).await
     }
 
-    /// Only another process's node can end between a post and its answer.
+    /// Returns a token that makes a post repeatable, if the node is in another process and so may end before it answers.
     fn token(&self) -> Option<PostToken> {
         self.client.local_session().is_none().then(PostToken::random)
     }

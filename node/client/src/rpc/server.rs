@@ -20,12 +20,12 @@ const MAX_ATTACHED: usize = 64;
 const MAX_WAITING: usize = 64;
 /// How long a program waits for a place before it is told that all are taken. Shorter than its own timeout for the
 /// first line.
-const WAIT: Duration = Duration::from_secs(5);
+const ADMISSION_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long attached programs may take, at shutdown, to read their last answers, and their requests to complete. A
 /// program knows that a request without an answer by then may not have been carried out.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause after an error in accepting, for example when no file descriptors are left.
-const PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(100);
 
 /// The socket of a running node, and the task that serves it.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ async fn serve(socket: Socket, host: RpcHost) {
     let node = host.node.clone();
     let shared = Arc::clone(&host.shared);
     let stop = host.stop.clone();
-    tokio::join!(host.asking.track_future(shared.hooks.serve(&node, &stop)), accept(socket, host, WAIT));
+    tokio::join!(host.asking.track_future(shared.hooks.serve(&node, &stop)), accept(socket, host, ADMISSION_TIMEOUT));
 }
 
 async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
@@ -78,10 +78,10 @@ async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
                 }
                 Err(error) => {
                     tracing::warn!(%error, "the node's socket cannot accept a connection");
-                    tokio::time::sleep(PAUSE).await;
+                    tokio::time::sleep(ACCEPT_ERROR_PAUSE).await;
                 }
             },
-            Some(ended) = attached.join_next() => log(ended),
+            Some(ended) = attached.join_next() => log_crash(ended),
         }
     }
     // First close the socket: no program may connect while the attached ones finish.
@@ -90,12 +90,12 @@ async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
     let is_answered = tokio::time::timeout(SHUTDOWN_TIMEOUT, host.asking.wait()).await.is_ok();
     // Programs that watch stay connected, since messages arrive until the node has stopped.
     host.node.shutdown().await;
-    let parting = async {
+    let all_closed = async {
         while let Some(ended) = attached.join_next().await {
-            log(ended);
+            log_crash(ended);
         }
     };
-    if tokio::time::timeout(SHUTDOWN_TIMEOUT, parting).await.is_err() || !is_answered {
+    if tokio::time::timeout(SHUTDOWN_TIMEOUT, all_closed).await.is_err() || !is_answered {
         tracing::warn!("a client does not read its answers, or its request takes too long: not waiting for it");
     }
 }
@@ -125,7 +125,7 @@ async fn turn_away(mut stream: Stream) {
     }
 }
 
-fn log(ended: Result<(), tokio::task::JoinError>) {
+fn log_crash(ended: Result<(), tokio::task::JoinError>) {
     if let Err(error) = ended {
         tracing::error!(%error, "a client's task crashed");
     }

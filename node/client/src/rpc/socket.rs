@@ -13,7 +13,8 @@ use tokio::net::UnixListener;
 /// A connection.
 pub(super) type Stream = tokio::net::UnixStream;
 
-const NAME: &str = "socket";
+const FILE_NAME: &str = "socket";
+const ROOT_UID: u32 = 0;
 /// The longest path that is sure to fit into a socket address, which holds 107 bytes on Linux and somewhat fewer
 /// elsewhere.
 const MAX_PATH: usize = 100;
@@ -28,7 +29,7 @@ pub(super) struct Socket {
 impl Socket {
     /// Listens in `directory`, for this user only. Blocks briefly; needs a tokio runtime.
     pub(super) fn listen(directory: &Path) -> io::Result<Self> {
-        let path = directory.join(NAME);
+        let path = directory.join(FILE_NAME);
         match fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
@@ -44,7 +45,7 @@ impl Socket {
         loop {
             let (stream, _) = self.listener.accept().await?;
             let own = rustix::process::geteuid().as_raw();
-            if stream.peer_cred().is_ok_and(|peer| peer.uid() == own || peer.uid() == 0) {
+            if stream.peer_cred().is_ok_and(|peer| peer.uid() == own || peer.uid() == ROOT_UID) {
                 return Ok(stream);
             }
             tracing::warn!("refused a connection from another user's program");
@@ -65,7 +66,7 @@ fn is_trusted(stream: &Stream, directory: &Path) -> bool {
     let own = rustix::process::geteuid();
     let owner = fs::metadata(directory).map(|metadata| metadata.uid());
     let Ok(node) = stream.peer_cred().map(|peer| peer.uid()) else { return false };
-    node == own.as_raw() || node == 0 || (own.is_root() && owner.is_ok_and(|owner| owner == node))
+    node == own.as_raw() || node == ROOT_UID || (own.is_root() && owner.is_ok_and(|owner| owner == node))
 }
 
 /// Connects to the node that uses `directory`. Returns `None` if there is none.
@@ -90,7 +91,7 @@ pub(super) async fn connect(directory: &Path) -> io::Result<Option<Stream>> {
 
 /// Calls `with` with the socket's path, or with a shorter path to it if that one is too long.
 fn with_socket_path<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
-    let path = directory.join(NAME);
+    let path = directory.join(FILE_NAME);
     if path.as_os_str().len() <= MAX_PATH {
         return with(&path);
     }
@@ -100,7 +101,7 @@ fn with_socket_path<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<
     // Must stay open until the call is done.
     let held = File::open(directory)?;
     let number = std::os::fd::AsRawFd::as_raw_fd(&held);
-    with(&Path::new("/proc/self/fd").join(number.to_string()).join(NAME))
+    with(&Path::new("/proc/self/fd").join(number.to_string()).join(FILE_NAME))
 }
 
 /// Calls `with` with a short path that leads to the socket through a temporary link, for systems without `/proc`.
@@ -110,7 +111,7 @@ fn through_link<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<T>) 
     let private = PathBuf::from(format!("/tmp/distchat-{:016x}", rand::random::<u64>()));
     fs::DirBuilder::new().mode(0o700).create(&private)?;
     let link = private.join("profile");
-    let result = symlink(target, &link).and_then(|()| with(&link.join(NAME)));
+    let result = symlink(target, &link).and_then(|()| with(&link.join(FILE_NAME)));
     // If this fails, the system's cleanup of `/tmp` removes them.
     let _ = fs::remove_file(&link);
     let _ = fs::remove_dir(&private);
@@ -132,7 +133,7 @@ mod tests {
         let (listener, short_path) =
             through_link(&directory, |short_path| Ok((UnixListener::bind(short_path)?, short_path.to_owned())))
                 .unwrap();
-        assert!(directory.join(NAME).exists());
+        assert!(directory.join(FILE_NAME).exists());
         assert!(!short_path.ancestors().nth(2).unwrap().exists());
         assert!(connect().is_ok() && listener.accept().is_ok());
     }

@@ -16,7 +16,7 @@ use futures::future::join_all;
 #[derive(Debug, Default)]
 pub(super) struct Visits {
     rooms: Mutex<BTreeMap<RoomName, RoomUsers>>,
-    visitors: AtomicU64,
+    next_visitor: AtomicU64,
 }
 
 /// A program that can visit rooms.
@@ -27,14 +27,14 @@ pub(super) struct RoomVisitor(u64);
 #[derive(Debug, Default)]
 struct RoomUsers {
     /// Whether the room stays open until somebody leaves it.
-    for_good: bool,
+    stays_open: bool,
     visitors: BTreeSet<RoomVisitor>,
 }
 
 impl Visits {
     /// Returns a new visitor.
     pub(super) fn visitor(&self) -> RoomVisitor {
-        RoomVisitor(self.visitors.fetch_add(1, Ordering::Relaxed))
+        RoomVisitor(self.next_visitor.fetch_add(1, Ordering::Relaxed))
     }
 
     /// Notes that a room is about to be opened: for a visit, or else for good.
@@ -45,7 +45,7 @@ impl Visits {
             Some(visitor) => {
                 needed.visitors.insert(visitor);
             }
-            None => needed.for_good = true,
+            None => needed.stays_open = true,
         }
     }
 
@@ -57,7 +57,7 @@ impl Visits {
     /// Notes that somebody does more in a room than read, so that it stays open.
     pub(super) fn keep(&self, room: &RoomName) {
         if let Some(needed) = self.rooms().get_mut(room) {
-            needed.for_good = true;
+            needed.stays_open = true;
         }
     }
 
@@ -73,7 +73,7 @@ impl Visits {
             let mut rooms = self.rooms();
             let unneeded = rooms.extract_if(.., |_, needed| {
                 let was_visiting = needed.visitors.remove(&visitor);
-                was_visiting && needed.visitors.is_empty() && !needed.for_good
+                was_visiting && needed.visitors.is_empty() && !needed.stays_open
             });
             let mut leaving = Box::pin(join_all(unneeded.map(|(room, _)| leave(room))));
             // The node opens and leaves rooms in the order of the first polls. This one happens under the lock, so that

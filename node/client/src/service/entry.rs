@@ -104,10 +104,10 @@ WantedBy=default.target
 
 /// Returns a command line of Windows. There, backslashes are special only before a quote.
 pub(super) fn windows_line(program: &str, arguments: &[String]) -> String {
-    let before_quote = |part: &str| format!("{part}{}", &part[part.trim_end_matches('\\').len()..]);
+    let double_trailing_backslashes = |part: &str| format!("{part}{}", &part[part.trim_end_matches('\\').len()..]);
     let mut line = format!("\"{program}\"");
     for argument in arguments {
-        let parts: Vec<_> = argument.split('"').map(before_quote).collect();
+        let parts: Vec<_> = argument.split('"').map(double_trailing_backslashes).collect();
         line += &format!(" \"{}\"", parts.join("\\\""));
     }
     line

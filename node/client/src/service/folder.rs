@@ -16,16 +16,16 @@ use crate::rpc::Problem;
 use crate::system::owner_only;
 
 /// Held by the background program until its node has stopped.
-const RUNNING: &str = "running.lock";
+const RUNNING_LOCK: &str = "running.lock";
 /// Held by the command that starts, stops or installs it.
-const TURN: &str = "turn.lock";
+const TURN_LOCK: &str = "turn.lock";
 /// Holds the background program's process id. The program ends when this file is deleted, because Windows has no signal for
 /// a program without a window.
-const PROCESS: &str = "process";
-const OUTCOME: &str = "outcome.json";
-const INSTALLED: &str = "installed.json";
+const PID_FILE: &str = "process";
+const OUTCOME_FILE: &str = "outcome.json";
+const INSTALLED_FILE: &str = "installed.json";
 /// How often a lock is tried, which others take for a moment to look at it.
-const ATTEMPTS: usize = 25;
+const LOCK_ATTEMPTS: usize = 25;
 
 /// A program and its options.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -95,25 +95,25 @@ impl Folder {
         self.path.join("log")
     }
 
-    /// Waits until no other command changes anything, for as long as the result is kept.
+    /// Waits until no other command changes anything, and locks the others out until the result is dropped.
     pub(super) fn turn(&self) -> Result<File, Problem> {
-        let file = self.lock_file(TURN).map_err(unusable(&self.path))?;
+        let file = self.lock_file(TURN_LOCK).map_err(unusable(&self.path))?;
         file.lock().map_err(unusable(&self.path))?;
         Ok(file)
     }
 
     pub(super) fn is_awaited(&self) -> bool {
-        is_held(&self.path.join(TURN))
+        is_held(&self.path.join(TURN_LOCK))
     }
 
     /// Makes this process the background program, for as long as the result is kept. `None` if another one is.
     pub(super) fn occupy(&self) -> Result<Option<File>, Problem> {
-        let file = self.lock_file(RUNNING).map_err(unusable(&self.path))?;
-        for _ in 0..ATTEMPTS {
+        let file = self.lock_file(RUNNING_LOCK).map_err(unusable(&self.path))?;
+        for _ in 0..LOCK_ATTEMPTS {
             match file.try_lock() {
                 Ok(()) => {
                     let cleared = self.clear_outcome();
-                    let written = self.write(PROCESS, &std::process::id());
+                    let written = self.write(PID_FILE, &std::process::id());
                     cleared?;
                     written?;
                     return Ok(Some(file));
@@ -126,7 +126,7 @@ impl Folder {
     }
 
     pub(super) fn state(&self) -> RunState {
-        match (is_held(&self.path.join(RUNNING)), self.outcome()) {
+        match (is_held(&self.path.join(RUNNING_LOCK)), self.outcome()) {
             (false, _) => RunState::Stopped,
             (true, Some(RunOutcome::Serving(launch))) if !self.is_to_quit() => RunState::Serving(launch),
             (true, _) => RunState::Changing,
@@ -138,46 +138,46 @@ impl Folder {
     }
 
     pub(super) fn process(&self) -> Option<u32> {
-        self.read(PROCESS).ok()
+        self.read(PID_FILE).ok()
     }
 
     pub(super) fn ask_to_quit(&self) -> Result<(), Problem> {
-        delete(&self.path.join(PROCESS))
+        delete(&self.path.join(PID_FILE))
     }
 
     pub(super) fn is_to_quit(&self) -> bool {
-        matches!(self.path.join(PROCESS).try_exists(), Ok(false))
+        matches!(self.path.join(PID_FILE).try_exists(), Ok(false))
     }
 
     pub(super) fn outcome(&self) -> Option<RunOutcome> {
-        self.read(OUTCOME).ok()
+        self.read(OUTCOME_FILE).ok()
     }
 
     pub(super) fn report(&self, outcome: &RunOutcome) -> Result<(), Problem> {
-        self.write(OUTCOME, outcome)
+        self.write(OUTCOME_FILE, outcome)
     }
 
     pub(super) fn clear_outcome(&self) -> Result<(), Problem> {
-        delete(&self.path.join(OUTCOME))
+        delete(&self.path.join(OUTCOME_FILE))
     }
 
     pub(super) fn installed(&self) -> Result<Option<Launch>, Problem> {
-        match self.read(INSTALLED) {
+        match self.read(INSTALLED_FILE) {
             Ok(launch) => Ok(Some(launch)),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             Err(error) => Err(failed(format!(
                 "{} cannot be read ({error}): run `distchat service install` or `distchat service remove`",
-                self.path.join(INSTALLED).display()
+                self.path.join(INSTALLED_FILE).display()
             ))),
         }
     }
 
     pub(super) fn install(&self, launch: &Launch) -> Result<(), Problem> {
-        self.write(INSTALLED, launch)
+        self.write(INSTALLED_FILE, launch)
     }
 
     pub(super) fn uninstall(&self) -> Result<(), Problem> {
-        delete(&self.path.join(INSTALLED))
+        delete(&self.path.join(INSTALLED_FILE))
     }
 
     fn lock_file(&self, name: &str) -> io::Result<File> {

@@ -46,7 +46,7 @@ const QUIT_POLL: Duration = Duration::from_millis(500);
 /// How long a process may take to appear, or to end.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// How long a chat or `tail` that has used the program's node may take to start its own.
-const HANDOVER: Duration = Duration::from_millis(500);
+const HANDOVER_TIMEOUT: Duration = Duration::from_millis(500);
 /// A start may have to migrate or repair a large history.
 const LONGEST_START: Duration = Duration::from_secs(600);
 
@@ -162,7 +162,7 @@ impl Service {
         let state = self.folder.state();
         let place = login::find(&entry)?;
         let installed = self.folder.installed().unwrap_or_default();
-        let broken = match &installed {
+        let login_problem = match &installed {
             _ if place.is_none() => None,
             None => Some("its options are lost".to_owned()),
             Some(launch) if launch.is_missing() => Some(format!("the program is no longer at {}", launch.program)),
@@ -170,7 +170,7 @@ impl Service {
         };
         // Looking for the page could take its lock from a program that is starting.
         let page = if matches!(state, RunState::Changing) { None } else { self.page() };
-        let trouble = match (&state, self.folder.outcome()) {
+        let run_problem = match (&state, self.folder.outcome()) {
             (RunState::Serving(launch), _) if launch.is_replaced() => Some(
                 "the program was updated or moved, and the old one still runs: quit it, and open it again".to_owned(),
             ),
@@ -180,12 +180,14 @@ impl Service {
             _ => None,
         };
         Ok(Status {
-            starts_at_login: place.is_some() && broken.is_none(),
+            starts_at_login: place.is_some() && login_problem.is_none(),
             entry: place,
             options: installed.map(|launch| launch.options).unwrap_or_default(),
             process: if matches!(state, RunState::Stopped) { None } else { self.folder.process() },
             url: page.map(|page| page.url()),
-            problem: broken.map(|why| format!("{why}; to start at login, run `distchat service install`")).or(trouble),
+            problem: login_problem
+                .map(|why| format!("{why}; to start at login, run `distchat service install`"))
+                .or(run_problem),
         })
     }
 
@@ -298,7 +300,7 @@ impl Service {
         let was_running = self.is_running();
         self.end()?;
         let ended = Instant::now();
-        while was_running && ended.elapsed() < HANDOVER && self.other_holder().is_none() {
+        while was_running && ended.elapsed() < HANDOVER_TIMEOUT && self.other_holder().is_none() {
             std::thread::sleep(POLL);
         }
         Ok(())
@@ -314,12 +316,12 @@ impl Service {
 
     fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<ServedPage, Failure> {
         let began = Instant::now();
-        let mut progress = Instant::now();
+        let mut last_progress = Instant::now();
         let mut is_started = false;
-        while began.elapsed() < LONGEST_START && progress.elapsed() < PATIENCE {
+        while began.elapsed() < LONGEST_START && last_progress.elapsed() < PATIENCE {
             let state = self.folder.state();
             if matches!(state, RunState::Changing) {
-                progress = Instant::now();
+                last_progress = Instant::now();
             } else if let Some(page) = self.page() {
                 return Ok(page);
             } else if matches!(state, RunState::Serving(_)) && !self.profile().exists() {
@@ -328,7 +330,7 @@ impl Service {
             } else if matches!(state, RunState::Stopped) && !is_started {
                 self.folder.clear_outcome()?;
                 start()?;
-                progress = Instant::now();
+                last_progress = Instant::now();
                 is_started = true;
             } else if let Some(RunOutcome::Failed { code, message }) = self.folder.outcome() {
                 return Err(Failure { message, code });

@@ -35,7 +35,7 @@ pub(super) fn windowless(program: &str) -> String {
     }
 }
 
-/// The caller's own folder could not be unmounted or deleted while the program runs.
+/// Returns the folder in which the program runs. In the caller's folder, it would block unmounting or deleting that.
 fn working_folder() -> PathBuf {
     std::env::home_dir().filter(|home| home.is_dir()).unwrap_or_else(std::env::temp_dir)
 }

@@ -23,7 +23,7 @@ fn systemctl(arguments: &[&str]) -> Result<(), Problem> {
     unix::run("systemctl", &[&["--user"], arguments].concat()).map(drop)
 }
 
-fn session() -> Result<(), Problem> {
+fn check_session() -> Result<(), Problem> {
     systemctl(&["show", "--property=Version"]).map_err(|why| {
         failed(format!(
             "DistributedChat cannot set itself to start at login here. Add `distchat service start` to your desktop's \
@@ -46,7 +46,7 @@ pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
 /// Fails if it is known that the entry cannot be added. Changes nothing.
 pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
     unix::check_own(&path(entry)?)?;
-    session()
+    check_session()
 }
 
 pub(super) fn add(entry: &LoginEntry) -> Result<(), Problem> {
@@ -61,7 +61,7 @@ pub(super) fn add(entry: &LoginEntry) -> Result<(), Problem> {
 pub(super) fn remove(entry: &LoginEntry) -> Result<(), Problem> {
     let path = path(entry)?;
     unix::check_own(&path)?;
-    let is_known = path.exists() && session().is_ok();
+    let is_known = path.exists() && check_session().is_ok();
     if is_known {
         systemctl(&["disable", &unit(entry)])?;
     }

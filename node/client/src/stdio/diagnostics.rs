@@ -13,11 +13,11 @@ use super::output::Pipe;
 use crate::escape;
 
 /// How many lines may wait to be written. More are dropped and counted: a stuck stderr must not stop the chat.
-const QUEUE: usize = 1024;
+const MAX_QUEUED_LINES: usize = 1024;
 /// The maximum length of a log line, in bytes.
-const LONGEST: usize = 16 * 1024;
+const MAX_LINE_BYTES: usize = 16 * 1024;
 /// How long the program waits for stderr when it ends.
-const PATIENCE: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A channel for everything except data. Cheap to clone.
 #[derive(Clone)]
@@ -45,10 +45,10 @@ impl Diagnostics {
         restore: fn(),
     ) -> std::io::Result<(Self, Option<mpsc::Receiver<String>>)> {
         let (sink, lines) = if terminal && std::io::stderr().is_terminal() {
-            let (sender, lines) = mpsc::channel(QUEUE);
+            let (sender, lines) = mpsc::channel(MAX_QUEUED_LINES);
             (Sink::Chat(sender), Some(lines))
         } else {
-            (Sink::Stderr(Pipe::start("stderr", QUEUE, std::io::stderr())?), None)
+            (Sink::Stderr(Pipe::start("stderr", MAX_QUEUED_LINES, std::io::stderr())?), None)
         };
         let diagnostics = Self(Arc::new(CountingSink { sink, dropped: AtomicU64::new(0) }));
         let log = tracing_subscriber::fmt().with_env_filter(EnvFilter::new(filter)).with_ansi(false);
@@ -86,7 +86,7 @@ impl Diagnostics {
     pub async fn finish(&self) {
         if let Sink::Stderr(pipe) = &self.0.sink {
             // A reader that is too slow misses the rest.
-            let _ = tokio::time::timeout(PATIENCE, pipe.drained()).await;
+            let _ = tokio::time::timeout(FLUSH_TIMEOUT, pipe.drained()).await;
         }
     }
 }
@@ -123,8 +123,8 @@ pub struct LogLine {
 
 impl Write for LogLine {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        let room = LONGEST.saturating_sub(self.bytes.len());
-        self.bytes.extend(bytes.iter().take(room));
+        let space_left = MAX_LINE_BYTES.saturating_sub(self.bytes.len());
+        self.bytes.extend(bytes.iter().take(space_left));
         Ok(bytes.len())
     }
 
@@ -152,8 +152,8 @@ mod tests {
         diagnostics.make_writer().write_all(b"a \x1b[31m peer\r said\nand more\n").unwrap();
         assert_eq!(lines.try_recv().unwrap(), "a ␛[31m peer␍ said\n");
         assert_eq!(lines.try_recv().unwrap(), "and more\n");
-        diagnostics.make_writer().write_all(&vec![b'x'; 2 * LONGEST]).unwrap();
-        assert_eq!(lines.try_recv().unwrap().len(), LONGEST + 1);
+        diagnostics.make_writer().write_all(&vec![b'x'; 2 * MAX_LINE_BYTES]).unwrap();
+        assert_eq!(lines.try_recv().unwrap().len(), MAX_LINE_BYTES + 1);
     }
 
     #[test]

@@ -17,7 +17,7 @@ pub const ENDLESS: usize = 256 << 20;
 /// How many bytes are read at once.
 const CHUNK: usize = 16 * 1024;
 /// How many batches of lines may wait for the session. Then the reading pauses.
-const QUEUE: usize = 2;
+const MAX_QUEUED_BATCHES: usize = 2;
 
 /// Something from stdin.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,14 +36,15 @@ pub enum StdinEvent {
 
 /// Splits a stream of bytes into lines. Keeps nothing of a line that is too long.
 ///
-/// In a text with line feeds, a lone carriage return is content. Without one in the length of a line, it ends lines.
+/// In a text with line feeds, a lone carriage return is content. It ends lines only if no line feed comes
+/// within about the first [`LONGEST`] bytes.
 #[derive(Debug, Default)]
 pub struct Splitter {
     decoder: Decoder,
     line: Vec<u8>,
     /// Length of the line so far, of which `line` holds all or, if it is too long, nothing.
     length: usize,
-    /// Whether [`Input::Replaced`] has been reported.
+    /// Whether [`StdinEvent::Replaced`] has been reported.
     replaced: bool,
     /// The byte that ends lines, once that is known.
     separator: Option<u8>,
@@ -203,7 +204,7 @@ pub struct Stdin {
 impl Stdin {
     /// Starts reading, up to a line of more than `limit` bytes.
     pub fn start(limit: usize) -> std::io::Result<Self> {
-        let (sender, batches) = mpsc::channel(QUEUE);
+        let (sender, batches) = mpsc::channel(MAX_QUEUED_BATCHES);
         std::thread::Builder::new()
             .name("stdin".to_owned())
             .spawn(move || pump(WhileWanted(&sender), limit, &sender))?;

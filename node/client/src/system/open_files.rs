@@ -1,7 +1,7 @@
 //! The limit of open files. Guests' connections and the periods of rooms that forget need many.
 
 /// How many files the process asks to have open. Systems start it with 256 or 1,024.
-const FILES: u64 = 4096;
+const WANTED_LIMIT: u64 = 4096;
 
 /// Returns how many files the process may use afterwards.
 #[cfg(unix)]
@@ -9,10 +9,10 @@ pub fn raise_limit() -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let current = current.unwrap_or(FILES);
-    let wanted = maximum.unwrap_or(FILES).min(FILES);
+    let current = current.unwrap_or(WANTED_LIMIT);
+    let wanted = maximum.unwrap_or(WANTED_LIMIT).min(WANTED_LIMIT);
     if current >= wanted {
-        return current.min(FILES);
+        return current.min(WANTED_LIMIT);
     }
     match setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }) {
         Ok(()) => wanted,
@@ -22,5 +22,5 @@ pub fn raise_limit() -> u64 {
 
 #[cfg(not(unix))]
 pub fn raise_limit() -> u64 {
-    FILES
+    WANTED_LIMIT
 }

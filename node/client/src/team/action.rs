@@ -193,7 +193,7 @@ impl TeamAction {
         }
     }
 
-    /// Whether it takes a right away. That voids what was done with the right and is not known here.
+    /// Whether the action revokes somebody's right. Any use of that right which this node has not yet seen becomes void.
     pub(crate) fn revokes(&self) -> bool {
         matches!(self, Self::Remove { .. } | Self::Leave { .. } | Self::Owner { .. } | Self::Admin { off: true, .. })
     }

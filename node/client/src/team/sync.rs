@@ -10,9 +10,9 @@ use crate::rpc::{Client, Problem};
 
 const POLL: Duration = Duration::from_millis(40);
 /// Peers are found at about the same time, and a later one may know more.
-const SETTLE: Duration = Duration::from_millis(400);
+const LATE_PEER_WAIT: Duration = Duration::from_millis(400);
 
-fn has_company(team: &Team) -> bool {
+fn is_other_member_online(team: &Team) -> bool {
     team.members.iter().any(|member| member.online && !member.own)
 }
 
@@ -39,7 +39,7 @@ pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<b
     }
     let team = wait(node, name, patience).await?;
     if team.is_in_sync && !team.members.iter().all(|member| member.online) {
-        sleep(SETTLE.min(patience)).await;
+        sleep(LATE_PEER_WAIT.min(patience)).await;
         wait(node, name, patience).await?;
     }
     Ok(team.is_in_sync)
@@ -47,19 +47,19 @@ pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<b
 
 /// Waits until the team's rooms have what the connected members have, or nothing has arrived for a while. Returns whether they do.
 pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool, Problem> {
-    let mut held = 0;
-    let mut since = Instant::now();
+    let mut last_count = 0;
+    let mut last_change = Instant::now();
     loop {
         let team = node.team(name.to_owned()).await?;
         let mut rooms = node.rooms();
         rooms.retain(|room| room.name.team() == Some(&team.name));
         let messages: u64 = rooms.iter().map(|room| room.messages).sum();
-        if messages != held {
-            held = messages;
-            since = Instant::now();
+        if messages != last_count {
+            last_count = messages;
+            last_change = Instant::now();
         }
         let is_done = rooms.iter().all(|room| room.sync == SyncState::InSync);
-        if is_done || !has_company(&team) || since.elapsed() >= patience {
+        if is_done || !is_other_member_online(&team) || last_change.elapsed() >= patience {
             return Ok(is_done);
         }
         sleep(POLL).await;
@@ -83,12 +83,12 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
     if team.role.is_none() && !has_just_left {
         return Ok(None);
     }
-    let is_heard = has_company(&team) || team.relay.is_some() || team.role.is_none();
-    let team = wait(node, name, if is_heard { patience } else { Duration::ZERO }).await?;
+    let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || team.role.is_none();
+    let team = wait(node, name, if may_be_heard { patience } else { Duration::ZERO }).await?;
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
     let text = match action {
         TeamAction::Remove { .. } if !unaware.is_empty() => {
-            let how = if team.is_in_sync || has_company(&team) {
+            let how = if team.is_in_sync || is_other_member_online(&team) {
                 "when they are online again"
             } else {
                 "only while distchat runs here, so leave it running"
@@ -101,7 +101,7 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
         TeamAction::Invite { .. } if team.members.len() == 1 || !team.is_in_sync => {
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
         }
-        _ if team.is_in_sync || team.members.len() == 1 || has_company(&team) => return Ok(None),
+        _ if team.is_in_sync || team.members.len() == 1 || is_other_member_online(&team) => return Ok(None),
         _ => {
             "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
              here"

@@ -7,9 +7,10 @@ use distchat_node::{Key, Line, MessageId, RoomName};
 use crate::escape;
 
 /// How many future-dated messages of a room are kept until their time. Further ones are only counted.
-const HELD: usize = 500;
+const MAX_HELD: usize = 500;
+const SHOWN_NICK_CHARS: usize = 32;
 /// How many authors a summary names.
-const NAMED: usize = 4;
+const MAX_NAMED: usize = 4;
 /// How many of the messages that were shown are remembered.
 const REMEMBERED: usize = 1024;
 
@@ -22,7 +23,7 @@ pub(crate) struct FutureLines {
 #[derive(Debug, Default)]
 struct HiddenLines {
     messages: BTreeMap<Key, Line>,
-    /// How many messages were dropped beyond [`HELD`].
+    /// How many messages were dropped beyond [`MAX_HELD`].
     more: u64,
     /// Whether messages were hidden since the last [`FutureLines::news`].
     news: bool,
@@ -34,7 +35,7 @@ impl FutureLines {
         let held = self.rooms.entry(room.clone()).or_default();
         let is_new = held.messages.insert(message.key, message.clone()).is_none();
         held.news |= is_new;
-        if held.messages.len() > HELD {
+        if held.messages.len() > MAX_HELD {
             held.messages.pop_last();
             held.more = held.more.saturating_add(1);
         }
@@ -89,11 +90,11 @@ impl FutureLines {
             by.sort_by_key(|(_, (_, count))| std::cmp::Reverse(*count));
             let mut from: Vec<String> = by
                 .iter()
-                .take(NAMED)
+                .take(MAX_NAMED)
                 .map(|(author, (nick, count))| format!("{count} from {} ({})", name(nick), author.short()))
                 .collect();
-            if by.len() > NAMED {
-                from.push(format!("the rest from {} others", by.len() - NAMED));
+            if by.len() > MAX_NAMED {
+                from.push(format!("the rest from {} others", by.len() - MAX_NAMED));
             }
             if held.more > 0 {
                 from.push(format!("{} more", held.more));
@@ -111,7 +112,7 @@ impl FutureLines {
 
 /// Returns a nick as it is shown. It is cut, because a body of 16 KiB may claim to be a nick.
 pub(crate) fn name(nick: &str) -> String {
-    escape::visible_start(nick, 32)
+    escape::visible_start(nick, SHOWN_NICK_CHARS)
 }
 
 /// The messages shown last. A message may be shown before its event arrives: in a history that the user asked for, or
@@ -180,15 +181,15 @@ mod tests {
     fn future_dated_messages_are_bounded() {
         let room = room_name("general");
         let mut future = FutureLines::default();
-        for n in 0..HELD as u64 + 10 {
+        for n in 0..MAX_HELD as u64 + 10 {
             let mut message = line(1, "ann", "x");
             message.key.time = distchat_node::Timestamp::from_millis(NOON + n);
             future.hold(&room, &message);
         }
-        assert_eq!(future.rooms[&room].messages.len(), HELD);
+        assert_eq!(future.rooms[&room].messages.len(), MAX_HELD);
         let news = future.news();
         assert!(news[0].starts_with("510 messages") && news[0].ends_with("10 more"), "{news:?}");
-        assert_eq!(future.due(u64::MAX).len(), HELD);
+        assert_eq!(future.due(u64::MAX).len(), MAX_HELD);
         assert!(future.is_empty());
     }
 

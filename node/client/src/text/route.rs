@@ -7,7 +7,7 @@ pub fn name(peer: &PeerInfo, far: &[FarPeer]) -> &'static str {
     if far.iter().any(|far| far.peer_id == peer.peer_id && far.is_relayed) { "relayed" } else { "direct" }
 }
 
-/// Says it in words, for a peer that was met through a relay.
+/// Describes the route in words, for a peer that was met through a relay.
 pub fn describe(peer: &PeerInfo, far: &[FarPeer]) -> Option<String> {
     let far = far.iter().find(|far| far.peer_id == peer.peer_id)?;
     Some(match (far.is_relayed, far.punch_failure) {

@@ -45,6 +45,7 @@ fn date(day: &str, month: &str, year: Option<&str>, today: Date) -> Option<Date>
     let month = month.parse().ok().or_else(named)?;
     match year {
         Some(year) => Date::new(year.parse().ok()?, month, day).ok(),
+        // The last 29 February may be four years ago.
         None => (0..=4).filter_map(|ago| Date::new(today.year() - ago, month, day).ok()).find(|date| *date <= today),
     }
 }

@@ -28,7 +28,9 @@ impl Number {
                 ));
             }
             [whole, fraction] => (whole.to_owned(), fraction),
-            [first, ref groups @ ..] if groups.iter().all(|group| group.len() == 3) && !is_mixed(&number) => {
+            [first, ref groups @ ..]
+                if groups.iter().all(|group| group.len() == 3) && !has_mixed_separators(&number) =>
+            {
                 (first.to_owned() + &groups.concat(), "")
             }
             _ => return Err(ParseError::Malformed),
@@ -50,6 +52,6 @@ impl Number {
     }
 }
 
-fn is_mixed(number: &str) -> bool {
+fn has_mixed_separators(number: &str) -> bool {
     number.contains('.') && number.contains(',')
 }

@@ -12,9 +12,9 @@ use tokio::time::Instant;
 use crate::rpc::Client;
 
 /// How many rooms are counted in one round.
-const ROUND: usize = 16;
+const ROOMS_PER_ROUND: usize = 16;
 /// How long changes gather once all rooms are counted.
-const GATHER: Duration = Duration::from_millis(200);
+const GATHER_PAUSE: Duration = Duration::from_millis(200);
 /// A round that takes longer than this is followed by a pause, so that the rooms keep most of their time.
 const SLOW_ROUND: Duration = Duration::from_millis(5);
 /// How many times longer the pause is than the time by which a round was too slow.
@@ -101,7 +101,7 @@ impl Counts {
         if self.next_round > Instant::now() {
             tokio::time::sleep_until(self.next_round).await;
         }
-        for room in self.queue.drain(..ROUND.min(self.queue.len())) {
+        for room in self.queue.drain(..ROOMS_PER_ROUND.min(self.queue.len())) {
             self.queued.remove(&room);
             self.round.push(count(self.node.clone(), room).boxed());
         }
@@ -111,7 +111,7 @@ impl Counts {
 
     fn end_round(&mut self) {
         let excess = self.round_began.elapsed().saturating_sub(SLOW_ROUND);
-        let shortest = if self.has_backlog { Duration::ZERO } else { GATHER };
+        let shortest = if self.has_backlog { Duration::ZERO } else { GATHER_PAUSE };
         self.next_round = Instant::now() + (PAUSE_FACTOR * excess).clamp(shortest, LONGEST_PAUSE);
     }
 }

@@ -54,10 +54,10 @@ impl<T: Clone + PartialEq> Watched<T> {
             }
             let Some(reading) = &mut self.reading else { return std::future::pending().await };
             let result = reading.result.as_mut().await;
-            let is_expected = reading.reason == ReadReason::Invalidated;
+            let must_report = reading.reason == ReadReason::Invalidated;
             self.reading = None;
             if let Some(value) = result
-                && (is_expected || self.last.as_ref() != Some(&value))
+                && (must_report || self.last.as_ref() != Some(&value))
             {
                 self.last = Some(value.clone());
                 return value;

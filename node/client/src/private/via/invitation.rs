@@ -10,21 +10,21 @@ use crate::private::{mail, secret};
 use crate::rpc::{Client, Problem};
 
 /// How many characters end a relay's address.
-const CODE: usize = 80;
+const RELAY_CODE_LEN: usize = 80;
 /// How many characters behind the room's secret are searched.
-const REACH: usize = 2_000;
-const TEAM: &str = "~team~";
+const SEARCHED_CHARS: usize = 2_000;
+const TEAM_MARK: &str = "~team~";
 
 /// Joins the room whose invitation is in this text.
 pub(crate) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomName, Problem> {
     if let Some(invitation) = to_team(text.expose())? {
-        // A node of an older release would blame the invitation.
+        // On an older node, this call fails with the real reason. `accept` would call the invitation invalid.
         node.teams().await?;
         return node.accept(invitation.expose().into()).await;
     }
     let Some(room) = secret::find(text.expose()).and_then(|found| found.room) else { return node.accept(text).await };
     let Some(relay) = relay(text.expose(), &room)? else { return node.accept(room.as_str().to_owned().into()).await };
-    // A node of an older release would blame the invitation.
+    // On an older node, this call fails with the real reason. `accept` would call the invitation invalid.
     node.relays().await?;
     node.accept(format!("{}@{}", room.as_str(), relay.expose()).into()).await
 }
@@ -53,23 +53,24 @@ pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
 }
 
 fn find_team_invitation(text: &str) -> Option<Invitation> {
-    text.to_ascii_lowercase().match_indices(TEAM).find_map(|(at, _)| {
-        let end = at + TEAM.len() + secret::TEAM_DIGITS;
+    text.to_ascii_lowercase().match_indices(TEAM_MARK).find_map(|(at, _)| {
+        let end = at + TEAM_MARK.len() + secret::TEAM_DIGITS;
         // Only the checksum tells where the label begins.
         let mut starts = text.get(..at)?.char_indices().rev().take(2 * secret::LABEL);
         let invitation = starts.find_map(|(start, _)| Invitation::read(text.get(start..end)?))?;
         let rest = text.get(end..)?;
-        let relay = leading(rest);
-        let is_relay_damaged = relay.is_none() && has_trace(rest);
+        let relay = leading_relay(rest);
+        let is_relay_damaged = relay.is_none() && has_trace_of_relay(rest);
         if is_relay_damaged { None } else { Some(Invitation { relay, ..invitation }) }
     })
 }
 
 /// Returns the relay that a text names in the invitation to `room`. A mail may have that several times, some of them cut off.
 pub fn relay(text: &str, room: &RoomName) -> Result<Option<RelayAddress>, Problem> {
-    let rests: Vec<String> = secret::behind(text, room).map(|rest| rest.chars().take(REACH).collect()).collect();
-    let found = rests.iter().flat_map(|rest| mail::originals(rest)).find_map(|rest| leading(&rest));
-    if found.is_none() && rests.iter().any(|rest| has_trace(rest)) {
+    let rests: Vec<String> =
+        secret::behind(text, room).map(|rest| rest.chars().take(SEARCHED_CHARS).collect()).collect();
+    let found = rests.iter().flat_map(|rest| mail::originals(rest)).find_map(|rest| leading_relay(&rest));
+    if found.is_none() && rests.iter().any(|rest| has_trace_of_relay(rest)) {
         let why = "no room was joined: the relay's address, behind the invitation's `@`, is cut off or has a typo; copy \
                    all of the invitation again";
         return Err(Problem::new("bad-invitation", why));
@@ -83,17 +84,17 @@ pub(crate) fn names_relay(text: &str) -> bool {
 }
 
 /// Reads `@ADDRESS` at the start of a text without spaces, where only its length tells the end.
-fn leading(text: &str) -> Option<RelayAddress> {
+fn leading_relay(text: &str) -> Option<RelayAddress> {
     let text = text.strip_prefix('@')?;
     text.match_indices(':').find_map(|(colon, _)| {
-        let word = text.get(..=colon + CODE)?;
+        let word = text.get(..=colon + RELAY_CODE_LEN)?;
         // The parser would also take another address that stands further on.
         word.parse().ok().filter(|address: &RelayAddress| address.expose().eq_ignore_ascii_case(word))
     })
 }
 
 /// Whether the text behind an invitation has what may be a part of a relay's address.
-fn has_trace(rest: &str) -> bool {
+fn has_trace_of_relay(rest: &str) -> bool {
     // Behind a space, the `@` begins a mention.
     let has_at = !rest.starts_with(" @") && mail::originals(rest).iter().any(|rest| rest.starts_with('@'));
     has_at || secret::has_token(rest)

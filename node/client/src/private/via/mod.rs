@@ -91,7 +91,7 @@ pub async fn try_new(node: &Client, reports: &[PrivateReport], patience: Duratio
         // The former relay is to get the proposal.
         mailbox::exchange_within(node, patience).await;
     } else {
-        // The state tells how far it came.
+        // After a timeout, the relay's state below tells how far the exchange came.
         let _ = tokio::time::timeout(patience, mailbox::exchange(node, room)).await;
     }
     Some(PrivateReport::Relay(state(node, room.clone()).await))

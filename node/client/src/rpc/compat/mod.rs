@@ -123,8 +123,9 @@ impl Watcher {
         if is_of_inbox && !self.inbox {
             return None;
         }
-        let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
-        if is_later && !self.alerts {
+        let is_alert_or_state =
+            matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
+        if is_alert_or_state && !self.alerts {
             return None;
         }
         Some(FromNode::Update { update })

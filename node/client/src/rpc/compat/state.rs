@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::rpc::{Client, Notification, Problem, Room, encode};
 
 /// How many of a room's newest lines are searched for unread ones.
-const COUNTED: usize = 1_000;
+const SEARCHED_LINES: usize = 1_000;
 
 /// Takes a released node's answer, and does what a later node would have done with the state.
 pub(in crate::rpc) fn complete<'a>(
@@ -20,20 +20,20 @@ pub(in crate::rpc) fn complete<'a>(
 ) -> BoxFuture<'a, Result<String, Problem>> {
     let completing = async move {
         let room = || RoomName::deserialize(&request["room"]).map_err(Problem::invalid_request);
-        let is_unknown = answer.as_ref().is_err_and(|problem| problem.code == "node-too-old");
+        let is_unknown_verb = answer.as_ref().is_err_and(|problem| problem.code == "node-too-old");
         let kept = match super::verb_of(request) {
-            "profile-state" if is_unknown => return encode(&stored(client, None).await?),
-            "change-state" if is_unknown => {
+            "profile-state" if is_unknown_verb => return encode(&stored(client, None).await?),
+            "change-state" if is_unknown_verb => {
                 let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
                 stored(client, Some(change)).await?;
                 return encode(&());
             }
-            "unread" if is_unknown => {
+            "unread" if is_unknown_verb => {
                 let name = room()?;
                 let info = client.room_info(&name).ok_or(RoomError::Left(name))?;
                 let read = stored(client, None).await?.read(&info.name);
                 let room = Room::new(client.clone(), info.name.clone());
-                let lines = room.lines(Page::Before(Key::last_of(info.horizon), COUNTED)).await?;
+                let lines = room.lines(Page::Before(Key::last_of(info.horizon), SEARCHED_LINES)).await?;
                 return encode(&Unread::among(&lines, read, &info));
             }
             "leave" => leave(client, room()?).await,

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::rpc::operation::verb_of;
 
 /// The fields in which answers and updates name rooms.
-const FIELDS: [&str; 7] = ["room", "rooms", "name", "joined", "forgotten", "past", "old"];
+const ROOM_FIELDS: [&str; 7] = ["room", "rooms", "name", "joined", "forgotten", "past", "old"];
 
 fn is_team_room(text: &str) -> bool {
     text.contains('/') && RoomName::parse_local(text).is_ok_and(|name| name.team().is_some())
@@ -26,7 +26,7 @@ pub(in crate::rpc) fn hidden(json: &str) -> Option<String> {
     if is_anything_left { Some(value.to_string()) } else { None }
 }
 
-/// Returns whether anything is left. A text is a name only in one of the [`FIELDS`].
+/// Removes what is about teams, and returns whether anything is left. A text is a room's name only in one of the [`ROOM_FIELDS`].
 fn strip(value: &mut Value, is_name: bool) -> bool {
     match value {
         Value::String(text) => !(is_name && is_team_room(text)),
@@ -40,7 +40,7 @@ fn strip(value: &mut Value, is_name: bool) -> bool {
                 return false;
             }
             for (key, value) in fields {
-                let is_left = strip(value, FIELDS.contains(&key.as_str()));
+                let is_left = strip(value, ROOM_FIELDS.contains(&key.as_str()));
                 if !is_left {
                     return false;
                 }

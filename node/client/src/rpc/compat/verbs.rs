@@ -1,4 +1,4 @@
-//! The released verbs that are projections of today's operations.
+//! The verbs of earlier releases, implemented with today's operations.
 
 use distchat_node::{Found, Message, Post, Query, RoomName, StoredRoom};
 use serde_json::Value;

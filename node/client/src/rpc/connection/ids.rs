@@ -10,7 +10,7 @@ use crate::rpc::{Problem, verb_of};
 
 /// What a key in a request stands for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Meaning {
+enum KeyRole {
     Message,
     /// One of many messages. These are too many to search the whole room for each unknown key.
     Listed,
@@ -19,23 +19,23 @@ enum Meaning {
 }
 
 /// Where requests have a key, or a list of keys.
-const FIELDS: [(&[&str], Meaning); 16] = [
-    (&["key"], Meaning::Message),
-    (&["to"], Meaning::Message),
-    (&["post", "to"], Meaning::Message),
-    (&["of"], Meaning::Listed),
-    (&["keys"], Meaning::Listed),
-    (&["lines"], Meaning::Listed),
-    (&["page", "these"], Meaning::Listed),
-    (&["before"], Meaning::Place),
-    (&["which", "before"], Meaning::Place),
-    (&["which", "after"], Meaning::Place),
-    (&["page", "before"], Meaning::Place),
-    (&["page", "after"], Meaning::Place),
-    (&["query", "before"], Meaning::Place),
-    (&["change", "read", "up_to"], Meaning::Place),
-    (&["change", "inbox_read", "up_to"], Meaning::Place),
-    (&["change", "unread", "from"], Meaning::Place),
+const KEY_FIELDS: [(&[&str], KeyRole); 16] = [
+    (&["key"], KeyRole::Message),
+    (&["to"], KeyRole::Message),
+    (&["post", "to"], KeyRole::Message),
+    (&["of"], KeyRole::Listed),
+    (&["keys"], KeyRole::Listed),
+    (&["lines"], KeyRole::Listed),
+    (&["page", "these"], KeyRole::Listed),
+    (&["before"], KeyRole::Place),
+    (&["which", "before"], KeyRole::Place),
+    (&["which", "after"], KeyRole::Place),
+    (&["page", "before"], KeyRole::Place),
+    (&["page", "after"], KeyRole::Place),
+    (&["query", "before"], KeyRole::Place),
+    (&["change", "read", "up_to"], KeyRole::Place),
+    (&["change", "inbox_read", "up_to"], KeyRole::Place),
+    (&["change", "unread", "from"], KeyRole::Place),
 ];
 
 /// Replaces the ids in a request by keys, and checks its keys.
@@ -43,7 +43,7 @@ pub(super) async fn resolve(node: &Node, request: &mut Value) -> Result<(), Prob
     if request["exact"] == true {
         return Ok(());
     }
-    for (path, meaning) in FIELDS {
+    for (path, role) in KEY_FIELDS {
         if path.iter().fold(&*request, |value, name| &value[name]).is_null() {
             continue;
         }
@@ -51,12 +51,12 @@ pub(super) async fn resolve(node: &Node, request: &mut Value) -> Result<(), Prob
         match path.iter().fold(&mut *request, |value, name| &mut value[name]) {
             // A key is an array, too, and begins with its time.
             Value::Array(items) if !items.first().is_some_and(Value::is_number) => {
-                let meaning = if meaning == Meaning::Message { Meaning::Listed } else { meaning };
+                let role = if role == KeyRole::Message { KeyRole::Listed } else { role };
                 for item in items {
-                    scope.resolve(node, item, meaning).await?;
+                    scope.resolve(node, item, role).await?;
                 }
             }
-            value => scope.resolve(node, value, meaning).await?,
+            value => scope.resolve(node, value, role).await?,
         }
     }
     Ok(())
@@ -80,19 +80,19 @@ impl Scope {
     }
 
     /// Leaves what is neither an id nor a key to the request's parser.
-    async fn resolve(&self, node: &Node, value: &mut Value, meaning: Meaning) -> Result<(), Problem> {
+    async fn resolve(&self, node: &Node, value: &mut Value, role: KeyRole) -> Result<(), Problem> {
         if let Ok(id) = MessageId::deserialize(&*value) {
             let key = self.find(node, id, None).await?.ok_or_else(|| self.unknown(id))?;
             *value = json!(key);
         } else if let Ok(Key { time, id }) = Key::deserialize(&*value) {
             let found = match self.find(node, id, Some(time)).await {
-                Ok(None) if meaning == Meaning::Message => self.find(node, id, None).await,
+                Ok(None) if role == KeyRole::Message => self.find(node, id, None).await,
                 found => found,
             };
             // An unknown message may still arrive. An operation that needs to read the room reports its error itself.
             if let Ok(Some(key)) = found
                 && key.time != time
-                && (meaning != Meaning::Place || is_rounded(key.time, time))
+                && (role != KeyRole::Place || is_rounded(key.time, time))
             {
                 let message = format!(
                     "this message has the time {}, not {}, perhaps because a JSON parser has rounded it: \
