@@ -55,7 +55,8 @@ pub struct Now {
     /// Time since some fixed moment, from a monotonic clock that also counts the time the computer was asleep.
     ///
     /// On Linux and macOS, [`Instant`](std::time::Instant) does not count that. `CLOCK_BOOTTIME` does on Linux, and
-    /// `CLOCK_MONOTONIC` on macOS. Otherwise the peers' clocks are slow after sleep, until they are heard again.
+    /// `CLOCK_MONOTONIC` on macOS. The peers' clocks are kept as offsets from this one. If it stood still during
+    /// sleep, they would seem slow until they are heard again.
     pub mono: Duration,
     /// The system's clock: milliseconds since 1970, right or wrong.
     pub wall_ms: u64,
@@ -136,16 +137,16 @@ impl Clocks {
     /// with this node.
     pub fn left_out(&self, now: Now) -> impl Iterator<Item = &Peer> {
         let is_wrong = self.is_wrong(now);
-        self.of_peers(now).filter(move |(_, clock)| is_wrong(*clock)).map(|(peer, _)| peer)
+        self.peer_clocks(now).filter(move |(_, clock)| is_wrong(*clock)).map(|(peer, _)| peer)
     }
 
     fn is_wrong(&self, now: Now) -> impl Fn(u64) -> bool {
-        let set = || self.of_peers(now).map(|(_, clock)| clock).filter(|clock| *clock >= EARLIEST_MS);
-        let is_outvoted = set().count() == 2 && set().any(|clock| agree(clock, now.wall_ms));
+        let set_clocks = || self.peer_clocks(now).map(|(_, clock)| clock).filter(|clock| *clock >= EARLIEST_MS);
+        let is_outvoted = set_clocks().count() == 2 && set_clocks().any(|clock| agree(clock, now.wall_ms));
         move |clock| clock < EARLIEST_MS || (is_outvoted && !agree(clock, now.wall_ms))
     }
 
-    fn of_peers(&self, now: Now) -> impl Iterator<Item = (&Peer, u64)> {
+    fn peer_clocks(&self, now: Now) -> impl Iterator<Item = (&Peer, u64)> {
         let clock = move |offset: i64| u64::try_from(offset.saturating_add(mono_ms(now))).unwrap_or(0);
         self.offsets_ms.iter().map(move |(peer, offset)| (peer, clock(*offset)))
     }
@@ -154,7 +155,7 @@ impl Clocks {
     fn estimate(&self, now: Now, newest_own: impl Fn(Timestamp) -> Option<u64>) -> Clock {
         let system = now.wall_ms.min(Timestamp::MAX.millis());
         let is_wrong = self.is_wrong(now);
-        let mut clocks: Vec<u64> = self.of_peers(now).map(|(_, clock)| clock).collect();
+        let mut clocks: Vec<u64> = self.peer_clocks(now).map(|(_, clock)| clock).collect();
         clocks.sort_unstable();
         let counted: Vec<u64> = clocks.iter().copied().filter(|clock| !is_wrong(*clock)).collect();
         // A system clock that was never set is replaced by the peers' time, or else by that of the newest own message.

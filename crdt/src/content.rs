@@ -85,7 +85,7 @@ pub enum Content<'a> {
 impl<'a> Content<'a> {
     /// Parses a body. Returns `None` if this enum has no variant for the kind, or the body does not have the kind's form.
     pub fn read(kind: u32, body: &'a [u8]) -> Option<Self> {
-        let about = || {
+        let key_and_text = || {
             let (key, text) = body.split_first_chunk::<KEY_LEN>()?;
             Some((Key::from_bytes(key), std::str::from_utf8(text).ok()?))
         };
@@ -94,8 +94,8 @@ impl<'a> Content<'a> {
             kind::TEXT => text().map(Self::Text),
             kind::NICK => text().map(Self::Nick),
             kind::ACTION => text().map(Self::Action),
-            kind::REPLY => about().map(|(to, text)| Self::Reply { to, text }),
-            kind::REACTION => about().map(|(to, emoji)| Self::Reaction { to, emoji }),
+            kind::REPLY => key_and_text().map(|(to, text)| Self::Reply { to, text }),
+            kind::REACTION => key_and_text().map(|(to, emoji)| Self::Reaction { to, emoji }),
             kind::TOPIC => text().map(Self::Topic),
             _ => None,
         }

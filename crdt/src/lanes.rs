@@ -13,7 +13,7 @@ use crate::id::sha256;
 /// How many strings are hashed side by side.
 const LANES: usize = 8;
 /// With this many strings left or fewer, it is cheaper to hash each by itself than in lanes.
-const FEW: usize = 2;
+const MAX_HASHED_SINGLY: usize = 2;
 /// The size of a block, in bytes.
 const BLOCK: usize = 64;
 
@@ -22,7 +22,7 @@ const INITIAL: [u32; 8] =
     [0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a, 0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19];
 
 /// The fractional parts of the cube roots of the first 64 primes (FIPS 180-4, 4.2.2).
-const ROUND: [u32; 64] = [
+const ROUND_CONSTANTS: [u32; 64] = [
     0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4, 0xab1c5ed5, 0xd807aa98,
     0x12835b01, 0x243185be, 0x550c7dc3, 0x72be5d74, 0x80deb1fe, 0x9bdc06a7, 0xc19bf174, 0xe49b69c1, 0xefbe4786,
     0x0fc19dc6, 0x240ca1cc, 0x2de92c6f, 0x4a7484aa, 0x5cb0a9dc, 0x76f988da, 0x983e5152, 0xa831c66d, 0xb00327c8,
@@ -36,7 +36,7 @@ const ROUND: [u32; 64] = [
 /// Returns the SHA-256 hash of each input.
 pub(crate) fn sha256_all(inputs: &[&[u8]]) -> Vec<[u8; 32]> {
     let level = Level::new();
-    if inputs.len() <= FEW || has_sha_instructions() || level.is_fallback() {
+    if inputs.len() <= MAX_HASHED_SINGLY || has_sha_instructions() || level.is_fallback() {
         return inputs.iter().map(|input| sha256(&[input])).collect();
     }
     in_lanes(level, inputs)
@@ -114,7 +114,7 @@ fn in_lanes(level: Level, inputs: &[&[u8]]) -> Vec<[u8; 32]> {
                 row[n] = word;
             }
         }
-        if lanes.iter().flatten().count() <= FEW {
+        if lanes.iter().flatten().count() <= MAX_HASHED_SINGLY {
             break;
         }
         for (n, job) in lanes.iter_mut().enumerate() {
@@ -160,7 +160,7 @@ fn compress<S: Simd>(simd: S, state: &mut [Row; 8], block: &[Row; 16]) {
             let mut words: [u32x8<S>; 16] = std::array::from_fn(|at| u32x8::from_slice(simd, &block[at]));
             let before: [u32x8<S>; 8] = std::array::from_fn(|at| u32x8::from_slice(simd, &state[at]));
             let [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h] = before;
-            for (round, constants) in ROUND.as_chunks::<16>().0.iter().enumerate() {
+            for (round, constants) in ROUND_CONSTANTS.as_chunks::<16>().0.iter().enumerate() {
                 for (at, constant) in constants.iter().enumerate() {
                     if round > 0 {
                         let early = words[(at + 1) % 16];

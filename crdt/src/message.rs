@@ -19,9 +19,10 @@ use crate::{
 pub const MAX_BODY: usize = 16 * 1024;
 /// How many heads a message can refer to in `seen`, besides its author's previous message.
 pub const MAX_SEEN: usize = 8;
-/// The longest possible message, in bytes: every field at its longest.
+/// The longest possible message, in bytes: every field at its longest. The terms are the array's head, version, room,
+/// author, `seq`, time, `prev`, `seen`, kind, body and signature.
 pub const MAX_MESSAGE: usize =
-    1 + 1 + 34 + 34 + 9 + 9 + REF + (1 + MAX_SEEN * REF) + 5 + (3 + MAX_BODY) + SIGNATURE_ITEM;
+    1 + 1 + 34 + 34 + 9 + 9 + MAX_REF_LEN + (1 + MAX_SEEN * MAX_REF_LEN) + 5 + (3 + MAX_BODY) + SIGNATURE_ITEM;
 /// The shortest possible message, in bytes: every field at its shortest.
 pub const MIN_MESSAGE: usize = 1 + 1 + 34 + 34 + 1 + 1 + 1 + 1 + 1 + 1 + SIGNATURE_ITEM;
 
@@ -31,7 +32,7 @@ pub const SEQ_LIMIT: u64 = (1 << 63) - 1;
 pub const VERSION: u64 = 1;
 
 /// The longest encoded reference, and the signature with its CBOR head, in bytes.
-const REF: usize = 1 + 9 + 34;
+const MAX_REF_LEN: usize = 1 + 9 + 34;
 const SIGNATURE_ITEM: usize = 2 + 64;
 /// The offsets of the room and the author, which are the same in every message.
 const ROOM_AT: usize = 4;
@@ -39,7 +40,7 @@ const AUTHOR_AT: usize = 38;
 
 const FIELDS: u64 = 10;
 /// How many messages are hashed together at most.
-const AT_ONCE: usize = 128;
+const HASH_BATCH: usize = 128;
 const SIGN_TAG: &[u8] = b"distchat/1/message\0";
 
 /// Why bytes are not a well-formed message.
@@ -126,6 +127,7 @@ impl<'a> Parsed<'a> {
         if version != VERSION {
             return Err(DecodeError::Version(version));
         }
+        // Skip the room and the author, which are read on demand from their fixed offsets.
         reader.fixed::<32>()?;
         reader.fixed::<32>()?;
         let seq = reader.uint()?;
@@ -149,6 +151,7 @@ impl<'a> Parsed<'a> {
         let body_at = reader.position();
         let body_len = usize::try_from(body_len).map_err(|_| DecodeError::Limit("body"))?;
         reader.take(body_len)?;
+        // Skip the signature.
         reader.fixed::<64>()?;
         let (bytes, rest) = input.split_at(reader.position());
         Ok((Self { bytes, time, seq, prev, seen, kind, body_at }, rest))
@@ -183,12 +186,12 @@ impl Message {
     /// If any of the messages is not well-formed. Then all are refused, because one peer put them together and answers
     /// for all of them.
     pub fn decode_all(mut bytes: &[u8]) -> Result<Vec<Self>, DecodeError> {
-        // Hashing is most of the cost of decoding, and cheaper for many messages at once. But more than `AT_ONCE` would
+        // Hashing is most of the cost of decoding, and cheaper for many messages at once. But more than `HASH_BATCH` would
         // no longer fit in the processor's cache.
         let mut messages = Vec::with_capacity(bytes.len() / 256);
-        let mut parsed = Vec::with_capacity(AT_ONCE);
+        let mut parsed = Vec::with_capacity(HASH_BATCH);
         while !bytes.is_empty() {
-            while !bytes.is_empty() && parsed.len() < AT_ONCE {
+            while !bytes.is_empty() && parsed.len() < HASH_BATCH {
                 let (first, rest) = Parsed::first(bytes)?;
                 parsed.push(first);
                 bytes = rest;
@@ -203,7 +206,7 @@ impl Message {
     /// Decodes separate messages, each like [`Message::decode`], and returns the results in the same order.
     pub fn decode_each<B: AsRef<[u8]>>(items: &[B]) -> Vec<Result<Self, DecodeError>> {
         let mut decoded = Vec::with_capacity(items.len());
-        for group in items.chunks(AT_ONCE) {
+        for group in items.chunks(HASH_BATCH) {
             let parsed: Vec<_> = group.iter().map(|item| Parsed::whole(item.as_ref())).collect();
             let inputs: Vec<&[u8]> = parsed.iter().flatten().map(|message| message.bytes).collect();
             let mut ids = sha256_all(&inputs).into_iter();
@@ -398,7 +401,7 @@ impl Draft {
     /// If the draft breaks a rule of the format. So nobody can sign a message that others would refuse.
     pub fn sign(&self, signer: &dyn Signer) -> Result<Message, DecodeError> {
         let mut writer =
-            CborWriter(Vec::with_capacity(MIN_MESSAGE + self.body.len() + (self.seen.len() + 1) * REF + 16));
+            CborWriter(Vec::with_capacity(MIN_MESSAGE + self.body.len() + (self.seen.len() + 1) * MAX_REF_LEN + 16));
         writer.array(FIELDS as usize);
         writer.uint(VERSION);
         writer.bytes(&self.room.0);

@@ -82,7 +82,7 @@ impl Bug {
 
     pub(crate) fn is_planted(self) -> bool {
         let planted = match PLANTED.load(Ordering::Relaxed) {
-            0 => from_outside(),
+            0 => plant_from_environment(),
             planted => planted,
         };
         planted == self as u8
@@ -93,7 +93,7 @@ impl Bug {
 const NONE: u8 = u8::MAX;
 
 #[cfg(planted)]
-fn from_outside() -> u8 {
+fn plant_from_environment() -> u8 {
     let named = std::env::var("DISTCHAT_PLANTED").unwrap_or_default();
     let bug = Bug::ALL.into_iter().find(|bug| format!("{bug:?}") == named);
     let planted = bug.map_or(NONE, |bug| bug as u8);

@@ -63,8 +63,8 @@ impl Ranges {
 
     /// Removes the range after this position if it begins at `low`. Returns where that range ends.
     fn take_next_if(&mut self, page: usize, at: usize, low: u64) -> Option<u64> {
-        let here = self.pages.get(page)?.len();
-        let (page, at) = if at + 1 < here { (page, at + 1) } else { (page + 1, 0) };
+        let page_len = self.pages.get(page)?.len();
+        let (page, at) = if at + 1 < page_len { (page, at + 1) } else { (page + 1, 0) };
         let (start, end) = *self.pages.get(page)?.get(at)?;
         if start != low {
             return None;

@@ -48,10 +48,10 @@ const VERSION: u8 = 1;
 /// Marks the beginning of a frame. It is not valid text, and programs that treat the file as text damage it.
 const MARK: [u8; 8] = *b"\x89dchat\r\n";
 /// The length of a frame's head: mark, version, kind, and the lengths of name and content.
-const HEAD: usize = 16;
-const CHECKSUM: usize = 32;
+const HEAD_LEN: usize = 16;
+const CHECKSUM_LEN: usize = 32;
 /// The maximum length of a frame, in bytes.
-const MAX_FRAME: usize = HEAD + MAX_NAME + MAX_BUNDLE_CONTENT + CHECKSUM;
+const MAX_FRAME: usize = HEAD_LEN + MAX_NAME + MAX_BUNDLE_CONTENT + CHECKSUM_LEN;
 const TAG: &[u8] = b"distchat/1/bundle\0";
 
 /// The kinds of frames.
@@ -74,7 +74,7 @@ struct Head {
 impl Head {
     /// Reads the head at the front. Returns `None` if there is none, or if its lengths are beyond the limits.
     fn parse(bytes: &[u8]) -> Option<Self> {
-        let head: &[u8; HEAD] = bytes.first_chunk()?;
+        let head: &[u8; HEAD_LEN] = bytes.first_chunk()?;
         let [.., version, kind, n1, n0, c3, c2, c1, c0] = *head;
         let name = usize::from(u16::from_be_bytes([n1, n0]));
         let content = usize::try_from(u32::from_be_bytes([c3, c2, c1, c0])).ok()?;
@@ -84,12 +84,12 @@ impl Head {
 
     /// Returns the length of the whole frame.
     fn frame(&self) -> usize {
-        HEAD + self.name + self.content + CHECKSUM
+        HEAD_LEN + self.name + self.content + CHECKSUM_LEN
     }
 }
 
 /// Computes the checksum of a frame from all bytes before it.
-fn checksum(frame: &[u8]) -> [u8; CHECKSUM] {
+fn checksum(frame: &[u8]) -> [u8; CHECKSUM_LEN] {
     sha256(&[TAG, frame])
 }
 

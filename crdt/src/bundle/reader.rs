@@ -14,16 +14,16 @@ use std::{
     io::{self, Read},
 };
 
-use super::{CHECKSUM, HEAD, Head, MARK, MAX_BUNDLE_CONTENT, MAX_FRAME, VERSION, checksum, kind};
+use super::{CHECKSUM_LEN, HEAD_LEN, Head, MARK, MAX_BUNDLE_CONTENT, MAX_FRAME, VERSION, checksum, kind};
 use crate::{Message, RoomId, RoomName};
 
 /// How many bytes are read at once.
 const CHUNK: usize = 64 * 1024;
 /// How many times the bytes read so far may go through a checksum. Beyond that, no more checksums are computed.
 /// Ordinary damage costs a factor of two, but a file crafted with frames within frames could cost thousands.
-const MAX_CHECKED: u64 = 16;
+const MAX_CHECKSUM_FACTOR: u64 = 16;
 /// The first bytes of every message.
-const MESSAGE: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
+const MESSAGE_START: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
 /// How many bytes of messages may wait until their room is known. Further ones are lost.
 const MAX_ORPHANS: usize = 8 * MAX_BUNDLE_CONTENT;
 
@@ -87,7 +87,7 @@ pub struct Reader<R> {
     /// Messages of damaged frames that wait for an intact frame of their room.
     orphans: BTreeMap<RoomId, Vec<Message>>,
     /// How many bytes these messages have.
-    orphaned: usize,
+    orphan_bytes: usize,
     tally: Tally,
     /// How many bytes have been processed, and how many went through a checksum.
     pub(super) done: u64,
@@ -111,7 +111,7 @@ impl<R: Read> Reader<R> {
             ended: false,
             room: None,
             orphans: BTreeMap::new(),
-            orphaned: 0,
+            orphan_bytes: 0,
             tally: Tally::default(),
             done: 0,
             checked: 0,
@@ -131,20 +131,20 @@ impl<R: Read> Reader<R> {
         loop {
             self.fill(MAX_FRAME + MARK.len())?;
             if self.rest().is_empty() {
-                // No frame names the room of these.
+                // No frame names the room of the remaining orphans, so they are lost.
                 self.orphans.clear();
-                self.tally.lost += std::mem::take(&mut self.orphaned) as u64;
+                self.tally.lost += std::mem::take(&mut self.orphan_bytes) as u64;
                 return Ok(None);
             }
-            let part = match self.check() {
+            let part = match self.intact_frame_at_front() {
                 Some(IntactFrame { head, room, content }) => {
                     // The messages that have waited for this room come first. The next call reads the frame again.
                     if let Some(orphans) = self.adopt(&room) {
                         return Ok(Some(orphans));
                     }
-                    self.intact(head, room, &content)
+                    self.read_intact(head, room, &content)
                 }
-                None => self.damaged(),
+                None => self.read_damaged(),
             };
             if part.is_some() {
                 return Ok(part);
@@ -153,22 +153,22 @@ impl<R: Read> Reader<R> {
     }
 
     /// Returns the head, room and content of the frame at the front, if it is intact.
-    fn check(&mut self) -> Option<IntactFrame> {
+    fn intact_frame_at_front(&mut self) -> Option<IntactFrame> {
         let head = Head::parse(self.rest())?;
         let frame = self.buffer.get(self.at..self.at + head.frame())?;
-        if self.checked > MAX_CHECKED * (self.done + MAX_FRAME as u64) {
+        if self.checked > MAX_CHECKSUM_FACTOR * (self.done + MAX_FRAME as u64) {
             return None;
         }
         self.checked += head.frame() as u64;
-        let (body, sum) = frame.split_last_chunk::<CHECKSUM>()?;
+        let (body, sum) = frame.split_last_chunk::<CHECKSUM_LEN>()?;
         if *sum != checksum(body) {
             return None;
         }
-        let (name, content) = body.get(HEAD..)?.split_at_checked(head.name)?;
+        let (name, content) = body.get(HEAD_LEN..)?.split_at_checked(head.name)?;
         Some(IntactFrame { head, room: room_name(name)?, content: content.to_vec() })
     }
 
-    fn intact(&mut self, head: Head, room: RoomName, content: &[u8]) -> Option<Part> {
+    fn read_intact(&mut self, head: Head, room: RoomName, content: &[u8]) -> Option<Part> {
         self.skip(head.frame());
         if head.version != VERSION {
             self.tally.newer += 1;
@@ -180,7 +180,7 @@ impl<R: Read> Reader<R> {
             kind::MESSAGES => {
                 let (messages, rest) = split(content);
                 self.tally.lost += rest as u64;
-                Some(self.give(room, messages))
+                Some(self.counted_part(room, messages))
             }
             kind::END => {
                 let messages = u64::from_be_bytes(*content.first_chunk()?);
@@ -193,7 +193,7 @@ impl<R: Read> Reader<R> {
     }
 
     /// Extracts the messages of a damaged frame, or of bytes outside of frames, up to the next mark.
-    fn damaged(&mut self) -> Option<Part> {
+    fn read_damaged(&mut self) -> Option<Part> {
         let rest = self.rest();
         let at_most = Head::parse(rest).map_or(MAX_FRAME, |head| head.frame()).min(rest.len());
         let mut inside = rest.windows(MARK.len()).take(at_most).skip(1);
@@ -204,12 +204,12 @@ impl<R: Read> Reader<R> {
             let id = RoomId::of(room);
             messages.iter().any(|message| message.room() == id)
         };
-        let room = [named(piece), self.room.clone()].into_iter().flatten().find(bears_id);
+        let room = [room_of_frame(piece), self.room.clone()].into_iter().flatten().find(bears_id);
 
         let marked = piece.starts_with(&MARK);
         let bytes = size(&messages);
         let used = bytes + 2 * messages.len();
-        let framing = if marked { HEAD + CHECKSUM } else { 0 };
+        let framing = if marked { HEAD_LEN + CHECKSUM_LEN } else { 0 };
         if marked || !messages.is_empty() {
             self.tally.damaged += 1;
         }
@@ -219,9 +219,9 @@ impl<R: Read> Reader<R> {
             return None;
         }
         match room {
-            Some(room) => Some(self.give(room, bytes_of(&messages))),
-            None if self.orphaned + bytes <= MAX_ORPHANS => {
-                self.orphaned += bytes;
+            Some(room) => Some(self.counted_part(room, bytes_of(&messages))),
+            None if self.orphan_bytes + bytes <= MAX_ORPHANS => {
+                self.orphan_bytes += bytes;
                 for message in messages {
                     self.orphans.entry(message.room()).or_default().push(message);
                 }
@@ -240,11 +240,11 @@ impl<R: Read> Reader<R> {
             return None;
         }
         let messages = self.orphans.remove(&RoomId::of(room))?;
-        self.orphaned -= size(&messages);
-        Some(self.give(room.clone(), bytes_of(&messages)))
+        self.orphan_bytes -= size(&messages);
+        Some(self.counted_part(room.clone(), bytes_of(&messages)))
     }
 
-    fn give(&mut self, room: RoomName, messages: Vec<Vec<u8>>) -> Part {
+    fn counted_part(&mut self, room: RoomName, messages: Vec<Vec<u8>>) -> Part {
         self.tally.messages += messages.len() as u64;
         Part::Messages { room, messages }
     }
@@ -289,10 +289,10 @@ fn bytes_of(messages: &[Message]) -> Vec<Vec<u8>> {
 }
 
 /// Returns the room's name in what may be a frame.
-fn named(frame: &[u8]) -> Option<RoomName> {
+fn room_of_frame(frame: &[u8]) -> Option<RoomName> {
     const NAME_LENGTH_AT: usize = 10;
     let length = u16::from_be_bytes(*frame.get(NAME_LENGTH_AT..)?.first_chunk()?);
-    room_name(frame.get(HEAD..HEAD + usize::from(length))?)
+    room_name(frame.get(HEAD_LEN..HEAD_LEN + usize::from(length))?)
 }
 
 /// Parses a room's name. Returns `None` if it is not valid, or not in its normalised form.
@@ -316,7 +316,7 @@ fn split(mut content: &[u8]) -> (Vec<Vec<u8>>, usize) {
 /// Returns everything that is a well-formed message. Signatures are not verified.
 fn salvage(mut bytes: &[u8]) -> Vec<Message> {
     let mut messages = Vec::new();
-    while let Some(at) = bytes.windows(MESSAGE.len()).position(|window| *window == MESSAGE) {
+    while let Some(at) = bytes.windows(MESSAGE_START.len()).position(|window| *window == MESSAGE_START) {
         let begin = bytes.get(at..).unwrap_or_default();
         bytes = match Message::decode_first(begin) {
             Ok((message, rest)) => {

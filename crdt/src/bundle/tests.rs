@@ -178,7 +178,7 @@ fn other_frames_are_passed_over() {
     let written = messages("general", 2, 5);
     let mut newer = frame(kind::MESSAGES, &room("general"), b"something else");
     newer[8] = 2;
-    let end = newer.len() - CHECKSUM;
+    let end = newer.len() - CHECKSUM_LEN;
     let sum = checksum(&newer[..end]);
     newer[end..].copy_from_slice(&sum);
     let later = frame(77, &room("general"), b"a kind of later");
@@ -191,7 +191,7 @@ fn other_frames_are_passed_over() {
 fn crafted_bundle_costs_linear_time() {
     // Every few bytes, another frame of the maximum length begins.
     let mut head = frame(kind::MESSAGES, &room("x"), &[0; MAX_BUNDLE_CONTENT]);
-    head.truncate(HEAD + 1);
+    head.truncate(HEAD_LEN + 1);
     let file = head.repeat(4 << 20 >> 4);
     let mut reader = Reader::new(&file[..]);
     while reader.next_part().unwrap().is_some() {}

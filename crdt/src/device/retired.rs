@@ -18,7 +18,7 @@ impl Retired {
     /// Encodes the body with which `old` retires in a room. The successor countersigns it.
     pub fn body(room: &RoomId, old: AuthorId, successor: &dyn Signer, tips: &[Key]) -> Vec<u8> {
         let tips: Vec<u8> = tips.iter().take(MAX_TIPS).flat_map(Key::to_bytes).collect();
-        let signature = successor.sign(&signed(room, old, successor.author(), &tips));
+        let signature = successor.sign(&signed_bytes(room, old, successor.author(), &tips));
         [successor.author().0.as_slice(), &signature.0, &tips].concat()
     }
 
@@ -28,7 +28,7 @@ impl Retired {
         let (signature, tips) = rest.split_first_chunk()?;
         let (keys, []) = tips.as_chunks() else { return None };
         let successor = AuthorId(*successor);
-        let is_signed = verifier.verify(&successor, &signed(room, old, successor, tips), &Signature(*signature));
+        let is_signed = verifier.verify(&successor, &signed_bytes(room, old, successor, tips), &Signature(*signature));
         if !is_signed || successor == old {
             return None;
         }
@@ -36,7 +36,7 @@ impl Retired {
     }
 }
 
-fn signed(room: &RoomId, old: AuthorId, successor: AuthorId, tips: &[u8]) -> Vec<u8> {
+fn signed_bytes(room: &RoomId, old: AuthorId, successor: AuthorId, tips: &[u8]) -> Vec<u8> {
     [b"distchat/1/successor\0".as_slice(), &room.0, &old.0, &successor.0, tips].concat()
 }
 

@@ -37,11 +37,11 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
                 Ordering::Equal => (node, inner),
             },
         };
-        let at = digit::<BITS>(&upper.to_bytes(), inner.depth());
-        let whole = inner.digits.rank(at);
-        let partial = inner.child(at).map(|child| child.cut(upper));
+        let cut_digit = digit::<BITS>(&upper.to_bytes(), inner.depth());
+        let whole_children = inner.digits.rank(cut_digit);
+        let partial = inner.child(cut_digit).map(|child| child.cut(upper));
         let partial_count = partial.as_ref().map_or(0, |cut| cut.summary_count());
-        let count = inner.children[..whole].iter().map(TreeNode::len).sum::<u64>() + partial_count;
+        let count = inner.children[..whole_children].iter().map(TreeNode::len).sum::<u64>() + partial_count;
 
         // Nothing was cut off. This is the usual case when a replica is asked what it holds up to the present.
         if count == inner.count {
@@ -51,7 +51,7 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
         // is replaced by that child.
         if count <= LEAF as u64 {
             let mut keys = Vec::new();
-            for child in &inner.children[..whole] {
+            for child in &inner.children[..whole_children] {
                 child.collect(&mut keys);
             }
             if let Some(cut) = partial {
@@ -59,7 +59,7 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
             }
             return Cut::Keys(keys);
         }
-        match (&inner.children[..whole], partial) {
+        match (&inner.children[..whole_children], partial) {
             ([], Some(cut)) => cut,
             ([only], _) if partial_count == 0 => Cut::Whole(only),
             (before, partial) => {
@@ -68,7 +68,7 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
                     && partial_count > 0
                 {
                     let (_, hash) = cut.summary();
-                    children.push((at, hash));
+                    children.push((cut_digit, hash));
                 }
                 Cut::Inner { prefix: inner.prefix, count, children }
             }

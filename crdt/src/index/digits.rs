@@ -65,6 +65,7 @@ impl Digits {
         std::iter::from_fn(move || {
             let (at, word) = words.iter_mut().enumerate().find(|(_, word)| **word != 0)?;
             let bit = word.trailing_zeros();
+            // Clear the lowest set bit.
             *word &= *word - 1;
             Some((64 * at) as u8 + bit as u8)
         })

@@ -6,7 +6,7 @@ use crate::{KEY_LEN, Key, id::sha256, lanes::sha256_all};
 const LEAF_TAG: &[u8] = b"distchat/1/leaf\0";
 const INNER_TAG: &[u8] = b"distchat/1/inner\0";
 /// How many nodes are hashed together at most. This limits the buffer for their bytes to some hundred kilobytes.
-const AT_ONCE: usize = 256;
+const HASH_BATCH: usize = 256;
 
 pub(super) fn hash_leaf(keys: &[Key]) -> [u8; 32] {
     let mut bytes = Vec::with_capacity(LEAF_TAG.len() + keys.len() * KEY_LEN);
@@ -30,10 +30,10 @@ fn write_leaf(keys: &[Key], bytes: &mut Vec<u8>) {
 /// Writes what an inner node's hash covers. The bitmap has one bit per digit: digit n is bit n % 8 of byte n / 8.
 fn write_inner<const BITS: usize>(children: impl Iterator<Item = (u8, [u8; 32])>, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(INNER_TAG);
-    let bitmap = bytes.len();
-    bytes.resize(bitmap + (1_usize << BITS).div_ceil(8), 0);
+    let bitmap_at = bytes.len();
+    bytes.resize(bitmap_at + (1_usize << BITS).div_ceil(8), 0);
     for (digit, hash) in children {
-        bytes[bitmap + usize::from(digit) / 8] |= 1 << (digit % 8);
+        bytes[bitmap_at + usize::from(digit) / 8] |= 1 << (digit % 8);
         bytes.extend_from_slice(&hash);
     }
 }
@@ -43,11 +43,11 @@ fn write_inner<const BITS: usize>(children: impl Iterator<Item = (u8, [u8; 32])>
 /// It works from the leaves up, and hashes all nodes of one height together. For a tree that was just built this is
 /// several times as fast as node by node.
 pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &TreeNode<BITS, LEAF>) -> [u8; 32] {
-    let mut heights = Vec::new();
-    gather(node, &mut heights);
+    let mut nodes_by_height = Vec::new();
+    gather(node, &mut nodes_by_height);
     let mut bytes = Vec::new();
     let mut ends = Vec::new();
-    for nodes in heights.iter().flat_map(|nodes| nodes.chunks(AT_ONCE)) {
+    for nodes in nodes_by_height.iter().flat_map(|nodes| nodes.chunks(HASH_BATCH)) {
         bytes.clear();
         ends.clear();
         for node in nodes {
@@ -73,18 +73,20 @@ pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &TreeNode<BIT
 /// Collects the nodes that have no hash, by their height above the deepest such node below them. Returns this node's height.
 fn gather<'a, const BITS: usize, const LEAF: usize>(
     node: &'a TreeNode<BITS, LEAF>,
-    heights: &mut Vec<Vec<&'a TreeNode<BITS, LEAF>>>,
+    nodes_by_height: &mut Vec<Vec<&'a TreeNode<BITS, LEAF>>>,
 ) -> usize {
     if node.hash_cell().get().is_some() {
         return 0;
     }
     let height = match node {
         TreeNode::Leaf { .. } => 0,
-        TreeNode::Inner(inner) => 1 + inner.children.iter().map(|child| gather(child, heights)).max().unwrap_or(0),
+        TreeNode::Inner(inner) => {
+            1 + inner.children.iter().map(|child| gather(child, nodes_by_height)).max().unwrap_or(0)
+        }
     };
-    if heights.len() <= height {
-        heights.resize_with(height + 1, Vec::new);
+    if nodes_by_height.len() <= height {
+        nodes_by_height.resize_with(height + 1, Vec::new);
     }
-    heights[height].push(node);
+    nodes_by_height[height].push(node);
     height
 }

@@ -106,8 +106,8 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
                     keys.reserve_exact(GROWTH);
                 }
                 keys.insert(at, key);
-                let later = Bug::LeafSplitsByInsertion.is_planted() && at == 0 && keys.len() <= 2 * LEAF;
-                if keys.len() > LEAF && !later {
+                let postpones_split = Bug::LeafSplitsByInsertion.is_planted() && at == 0 && keys.len() <= 2 * LEAF;
+                if keys.len() > LEAF && !postpones_split {
                     *self = Self::of(keys);
                 }
                 true
@@ -142,7 +142,7 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
             }
             return new as u64;
         }
-        self.reach(&first.to_bytes(), &last.to_bytes());
+        self.widen_to_cover(&first.to_bytes(), &last.to_bytes());
         let Self::Inner(inner) = self else { return 0 };
         let depth = inner.depth();
         let mut new = 0;
@@ -166,7 +166,7 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
 
     /// Inserts an inner node above this one unless all keys from `first` to `last` begin with this node's prefix. The
     /// new node has only one child until the caller has added the keys.
-    fn reach(&mut self, first: &[u8; KEY_LEN], last: &[u8; KEY_LEN]) {
+    fn widen_to_cover(&mut self, first: &[u8; KEY_LEN], last: &[u8; KEY_LEN]) {
         let Self::Inner(inner) = &*self else { return };
         let old = inner.prefix.first().to_bytes();
         let depth = shared_digits::<BITS>(&old, first).min(shared_digits::<BITS>(&old, last));

@@ -25,9 +25,10 @@ const SECRET_DIGITS: usize = 32;
 /// The label of all conversations.
 pub const CONVERSATION: &str = "dm";
 
-/// The checksums differ, so that a release that cannot forget takes the invitation to such a room for a typo.
-const KEEPS: &[u8] = b"distchat/1/private\0";
-const FORGETS: &[u8] = b"distchat/1/forgets\0";
+/// The domain tags of the checksum. They differ, so that a release without disappearing messages takes the invitation
+/// to a room that forgets for a typo.
+const PERMANENT_DOMAIN: &[u8] = b"distchat/1/private\0";
+const FORGETTING_DOMAIN: &[u8] = b"distchat/1/forgets\0";
 
 /// Returns the name of a private room, or `None` if the label is longer than [`MAX_LABEL`] or an alias.
 pub fn name(label: &RoomName, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
@@ -37,8 +38,8 @@ pub fn name(label: &RoomName, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
 /// Like [`name`], for a room that may forget. The lifetime and a `~` count towards the label's length.
 pub fn name_with(label: &RoomName, lifetime: Option<Lifetime>, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
     let (head, domain) = match lifetime {
-        Some(lifetime) => (format!("{}~{lifetime}", label.as_str()), FORGETS),
-        None => (label.as_str().to_owned(), KEEPS),
+        Some(lifetime) => (format!("{}~{lifetime}", label.as_str()), FORGETTING_DOMAIN),
+        None => (label.as_str().to_owned(), PERMANENT_DOMAIN),
     };
     let digits = BASE32_NOPAD.encode(&[secret.as_slice(), &checksum(domain, &head, secret)].concat());
     RoomName::parse(&format!("{head}~{digits}")).ok()
@@ -69,7 +70,7 @@ impl<'a> PrivateName<'a> {
         }
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
         let (&secret, sum) = bytes.split_first_chunk()?;
-        if sum == checksum(KEEPS, head, &secret) {
+        if sum == checksum(PERMANENT_DOMAIN, head, &secret) {
             return Some(Self { label: head, lifetime: None, secret });
         }
         let (label, written) = head.rsplit_once('~')?;
@@ -77,7 +78,7 @@ impl<'a> PrivateName<'a> {
             return None;
         }
         let lifetime: Lifetime = written.parse().ok()?;
-        if lifetime.to_string() != written || sum != checksum(FORGETS, head, &secret) {
+        if lifetime.to_string() != written || sum != checksum(FORGETTING_DOMAIN, head, &secret) {
             return None;
         }
         Some(Self { label, lifetime: Some(lifetime), secret })

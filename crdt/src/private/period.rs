@@ -11,10 +11,10 @@ use thiserror::Error;
 
 use crate::{Fingerprint, Key, RoomId, RoomName, Timestamp, id::sha256};
 
-const PERIODS: u64 = 4;
+const PERIODS_PER_LIFETIME: u64 = 4;
 const MINUTE_MS: u64 = 60 * 1000;
-const HOUR: u32 = 60;
-const DAY: u32 = 24 * HOUR;
+const HOUR_MINUTES: u32 = 60;
+const DAY_MINUTES: u32 = 24 * HOUR_MINUTES;
 
 /// For how long a room keeps a line: from an hour to ten years, in whole minutes.
 ///
@@ -44,7 +44,7 @@ impl Lifetime {
 
     /// The length of a period in milliseconds.
     pub fn period_ms(self) -> u64 {
-        self.millis() / PERIODS
+        self.millis() / PERIODS_PER_LIFETIME
     }
 
     /// The period in which a time lies.
@@ -55,7 +55,8 @@ impl Lifetime {
     /// The periods that are not over for a lifetime yet, and the next one, the oldest first.
     pub fn periods_at(self, now_ms: u64) -> impl DoubleEndedIterator<Item = Period> {
         let current = self.period_at(now_ms).number;
-        (current.saturating_sub(PERIODS)..=current + 1).map(move |number| Period { number, lifetime: self })
+        (current.saturating_sub(PERIODS_PER_LIFETIME)..=current + 1)
+            .map(move |number| Period { number, lifetime: self })
     }
 }
 
@@ -67,15 +68,15 @@ impl FromStr for Lifetime {
         let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).ok_or(LifetimeError)?);
         let unit = match unit.trim_start() {
             "m" | "min" | "minute" | "minutes" => 1,
-            "h" | "hour" | "hours" => HOUR,
-            "d" | "day" | "days" => DAY,
-            "w" | "week" | "weeks" => 7 * DAY,
-            "y" | "year" | "years" => 365 * DAY,
+            "h" | "hour" | "hours" => HOUR_MINUTES,
+            "d" | "day" | "days" => DAY_MINUTES,
+            "w" | "week" | "weeks" => 7 * DAY_MINUTES,
+            "y" | "year" | "years" => 365 * DAY_MINUTES,
             _ => return Err(LifetimeError),
         };
         let minutes = number.parse::<u32>().ok().and_then(|number| number.checked_mul(unit));
         match minutes {
-            Some(minutes) if (HOUR..=3650 * DAY).contains(&minutes) => Ok(Self { minutes }),
+            Some(minutes) if (HOUR_MINUTES..=3650 * DAY_MINUTES).contains(&minutes) => Ok(Self { minutes }),
             _ => Err(LifetimeError),
         }
     }
@@ -84,8 +85,8 @@ impl FromStr for Lifetime {
 impl fmt::Display for Lifetime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.minutes {
-            minutes if minutes.is_multiple_of(DAY) => write!(f, "{}d", minutes / DAY),
-            minutes if minutes.is_multiple_of(HOUR) => write!(f, "{}h", minutes / HOUR),
+            minutes if minutes.is_multiple_of(DAY_MINUTES) => write!(f, "{}d", minutes / DAY_MINUTES),
+            minutes if minutes.is_multiple_of(HOUR_MINUTES) => write!(f, "{}h", minutes / HOUR_MINUTES),
             minutes => write!(f, "{minutes}m"),
         }
     }
@@ -122,7 +123,8 @@ impl Period {
         self.start_ms() + self.lifetime.period_ms() + self.lifetime.millis()
     }
 
-    /// The place up to which its lines have expired. A line's time counts as clamped to its period, so no date lets it stay.
+    /// The place up to which its lines have expired. A line's time is clamped to its period, so a false date
+    /// cannot keep the line beyond the period's expiry.
     pub fn expired_through(self, now_ms: u64) -> Key {
         if now_ms >= self.expiry_ms() {
             return Key::last_of(Timestamp::MAX);

@@ -42,7 +42,7 @@ pub fn may_follow(from: &RoomName, to: &RoomName) -> bool {
     moves_by_secret(&from, &to) == Some(1)
 }
 
-/// The room of a team never moves.
+/// Parses the name of a private room that can have a successor. The room of a team cannot.
 fn movable(room: &RoomName) -> Option<PrivateName<'_>> {
     if room.team_id().is_some() { None } else { PrivateName::of(room) }
 }

@@ -10,7 +10,7 @@ use super::Token;
 use crate::id::sha256;
 
 /// How many characters the code has, and a host at most.
-const CODE: usize = 80;
+const CODE_LEN: usize = 80;
 const MAX_HOST: usize = 253;
 /// How many places in a text are tried. Each may cost a hash for every length of the host.
 const MAX_TRIES: usize = 16;
@@ -30,7 +30,7 @@ pub struct RelayAddress {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Error)]
 #[error(
     "this is not a relay's address, or it has a typo or is cut off: `distchat relay` prints it as HOST:PORT: and \
-     {CODE} letters and digits"
+     {CODE_LEN} letters and digits"
 )]
 #[non_exhaustive]
 pub struct RelayAddressError;
@@ -104,8 +104,9 @@ impl RelayAddress {
         });
         let plain: String = plain.collect();
         let codes = after_ports(&plain).filter_map(|start| {
-            let code: String = plain.get(start..)?.chars().take(2 * CODE).filter(|c| *c != '-').take(CODE).collect();
-            (code.len() == CODE && code.chars().all(is_base32)).then_some((start, code))
+            let code: String =
+                plain.get(start..)?.chars().take(2 * CODE_LEN).filter(|c| *c != '-').take(CODE_LEN).collect();
+            (code.len() == CODE_LEN && code.chars().all(is_base32)).then_some((start, code))
         });
         codes.take(MAX_TRIES).find_map(|(start, code)| {
             // Only the checksum tells where the host begins.
@@ -122,12 +123,12 @@ impl RelayAddress {
 
 /// Returns the extent of what looks like a code at `start`. It may be wrapped, or have typos.
 fn code_at(text: &str, start: usize) -> Option<Range<usize>> {
-    // Prose has more gaps than a wrapped line.
+    // A wrapped code has few pieces. Text with more of them is prose.
     const MAX_PIECES: usize = 4;
     const MAX_TYPOS: usize = 2;
 
     let is_part = |c: &char| c.is_ascii_alphanumeric() || c.is_whitespace() || ">|=-\u{ad}\u{200b}".contains(*c);
-    let rest: String = text.get(start..)?.chars().take(2 * CODE).take_while(is_part).collect();
+    let rest: String = text.get(start..)?.chars().take(2 * CODE_LEN).take_while(is_part).collect();
 
     let is_gap = |c: char| !c.is_ascii_alphanumeric();
     let mut code = String::new();
@@ -135,7 +136,7 @@ fn code_at(text: &str, start: usize) -> Option<Range<usize>> {
     let mut position = start;
     let mut end = start;
     for piece_and_gap in rest.split_inclusive(is_gap) {
-        if pieces == MAX_PIECES || code.len() >= CODE {
+        if pieces == MAX_PIECES || code.len() >= CODE_LEN {
             break;
         }
         let piece = piece_and_gap.trim_end_matches(is_gap);
@@ -149,7 +150,7 @@ fn code_at(text: &str, start: usize) -> Option<Range<usize>> {
 
     let typos = code.matches(|c| !is_base32(c)).count();
     let is_random = code.contains(|c: char| c.is_ascii_digit()) && typos <= MAX_TYPOS;
-    let is_long_enough = code.len() >= 3 * CODE / 4;
+    let is_long_enough = code.len() >= 3 * CODE_LEN / 4;
     if is_long_enough && is_random { Some(start..end) } else { None }
 }
 
@@ -227,7 +228,7 @@ mod tests {
             for typo in ["", "0", "z"] {
                 let typed = format!("{}{typo}{}", &whole[..place], &whole[place + 1..]);
                 assert_eq!(RelayAddress::find(&typed).is_some(), typed == whole, "{typed}");
-                assert!(place < whole.len() - CODE || RelayAddress::secret_in(&typed).is_some(), "{typed}");
+                assert!(place < whole.len() - CODE_LEN || RelayAddress::secret_in(&typed).is_some(), "{typed}");
             }
         }
     }

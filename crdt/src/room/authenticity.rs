@@ -67,7 +67,7 @@ fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usi
         (0..candidates.len()).rev().filter(|at| possible_vouchers[*at] == 0 && !judged.is_accepted[*at]).collect();
     while !unvouched.is_empty() {
         let mut next = Vec::new();
-        check(candidates, &unvouched, verifier, &mut |at, authentic| {
+        check_signatures(candidates, &unvouched, verifier, &mut |at, authentic| {
             if authentic {
                 judged.accept(at, &vouched);
             } else if let Some(below) = vouched[at] {
@@ -105,19 +105,24 @@ impl AcceptedCandidates {
 /// How many signatures are checked together. If one of them is bad, each message of the group is checked by itself,
 /// which costs four times as much as the batch. Larger groups would make good signatures a tenth cheaper, but one bad
 /// signature would spoil more.
-const GROUP: usize = 256;
+const SIGNATURES_PER_GROUP: usize = 256;
 
 /// Checks signatures in groups, and one by one if a group fails. So no message is checked more than twice, however many
 /// signatures are bad.
-fn check(candidates: &[Message], unvouched: &[usize], verifier: &dyn Verifier, tell: &mut dyn FnMut(usize, bool)) {
-    for group in unvouched.chunks(GROUP) {
+fn check_signatures(
+    candidates: &[Message],
+    unvouched: &[usize],
+    verifier: &dyn Verifier,
+    on_verdict: &mut dyn FnMut(usize, bool),
+) {
+    for group in unvouched.chunks(SIGNATURES_PER_GROUP) {
         let messages: Vec<&Message> = group.iter().map(|at| &candidates[*at]).collect();
         let believed =
             Bug::BatchBelievesFirst.is_planted() && messages.first().is_some_and(|first| verifier.verify_one(first));
-        let all = believed || verifier.verify_all(&messages);
+        let is_group_valid = believed || verifier.verify_all(&messages);
         for (at, message) in group.iter().zip(messages) {
-            let is_authentic = all || (group.len() > 1 && verifier.verify_one(message));
-            tell(*at, is_authentic);
+            let is_authentic = is_group_valid || (group.len() > 1 && verifier.verify_one(message));
+            on_verdict(*at, is_authentic);
         }
     }
 }

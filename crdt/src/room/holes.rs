@@ -21,11 +21,11 @@ pub(super) struct Holes {
     /// stay cheap.
     claims: BTreeSet<PackedClaim>,
     /// How many missing messages there are.
-    keys: usize,
+    hole_count: usize,
     seen_claims: usize,
     forgotten: u64,
     claimants: Vec<Claimant>,
-    numbers: BTreeMap<AuthorId, u32>,
+    claimant_numbers: BTreeMap<AuthorId, u32>,
 }
 
 /// A claim, packed into 56 bytes because there can be one for each message.
@@ -46,19 +46,22 @@ const BY_SEEN: u64 = u64::MAX;
 struct Claimant {
     author: AuthorId,
     /// How many missing messages the author refers to.
-    keys: usize,
+    hole_count: usize,
     /// How many claims by `seen` the author has.
     seen: usize,
 }
 
 impl Holes {
     pub(super) fn len(&self) -> usize {
-        self.keys
+        self.hole_count
     }
 
     /// Returns how many missing messages the author refers to.
     pub(super) fn of(&self, author: &AuthorId) -> usize {
-        self.numbers.get(author).and_then(|number| self.claimant(*number)).map_or(0, |claimant| claimant.keys)
+        self.claimant_numbers
+            .get(author)
+            .and_then(|number| self.claimant(*number))
+            .map_or(0, |claimant| claimant.hole_count)
     }
 
     fn claimant(&self, number: u32) -> Option<&Claimant> {
@@ -69,9 +72,9 @@ impl Holes {
     fn number(&mut self, author: AuthorId) -> u32 {
         // This never overflows: a room has fewer than 2^32 messages.
         let next = u32::try_from(self.claimants.len()).unwrap_or(u32::MAX);
-        let number = *self.numbers.entry(author).or_insert(next);
+        let number = *self.claimant_numbers.entry(author).or_insert(next);
         if number == next {
-            self.claimants.push(Claimant { author, keys: 0, seen: 0 });
+            self.claimants.push(Claimant { author, hole_count: 0, seen: 0 });
         }
         number
     }
@@ -126,7 +129,7 @@ impl Holes {
             self.seen_claims += 1;
         }
         if !self.contains(&claim.key) {
-            self.keys += 1;
+            self.hole_count += 1;
         }
         // Count the message only once if several of the author's messages refer to it.
         let first = PackedClaim { seq: 0, ..entry };
@@ -137,7 +140,7 @@ impl Holes {
                 claimant.seen += 1;
             }
             if is_new_for_author {
-                claimant.keys += 1;
+                claimant.hole_count += 1;
             }
         }
         self.claims.insert(entry)
@@ -149,14 +152,14 @@ impl Holes {
         if filled.is_empty() {
             return false;
         }
-        self.keys -= 1;
+        self.hole_count -= 1;
         // The claims are sorted, so those of one author are adjacent.
         for claims in filled.chunk_by(|a, b| a.claimant == b.claimant) {
             let seen = claims.iter().filter(|claim| claim.seq == BY_SEEN).count();
             self.seen_claims -= seen;
             if let Some(claimant) = claims.first().and_then(|claim| self.claimants.get_mut(claim.claimant as usize)) {
                 claimant.seen -= seen;
-                claimant.keys -= 1;
+                claimant.hole_count -= 1;
             }
         }
         for claim in filled {
@@ -172,7 +175,7 @@ impl Holes {
         if Bug::AnybodyVouches.is_planted() {
             return self.claims_of(&key).any(|claim| claim.seq == seq);
         }
-        let claimant = self.numbers.get(&message.author());
+        let claimant = self.claimant_numbers.get(&message.author());
         claimant.is_some_and(|claimant| self.claims.contains(&PackedClaim { key, claimant: *claimant, seq }))
     }
 }

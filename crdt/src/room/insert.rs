@@ -49,8 +49,8 @@ impl Room {
             }
             for (position, referred) in message.refs().enumerate() {
                 let is_prev = position == 0 && message.prev().is_some();
-                let within = if is_prev { batch.prev_of(at) } else { batch.find(at, &referred) };
-                match within.filter(|at| is_accepted[*at]) {
+                let position_in_batch = if is_prev { batch.prev_of(at) } else { batch.find(at, &referred) };
+                match position_in_batch.filter(|at| is_accepted[*at]) {
                     Some(at) => is_head[at] = false,
                     None => self.record_reference(message, referred, is_prev, &mut commit),
                 }
@@ -60,8 +60,8 @@ impl Room {
                 self.own.insert(key, message.seq());
             }
             // If this message continues an accepted one of the same author in the batch, the author is in the list already.
-            let noted = batch.vouched_by(at).is_some_and(|before| is_accepted[before]);
-            if !noted {
+            let is_author_listed = batch.vouched_by(at).is_some_and(|before| is_accepted[before]);
+            if !is_author_listed {
                 authors.push(author);
             }
         }

@@ -16,7 +16,7 @@ use crate::{
 /// How many messages one page can contain.
 const MAX_PAGE_KEYS: usize = 8 * 1024;
 /// The length of a tail: a screenful. The asker's link may be slow, and every peer that it greets sends the same messages.
-const TAIL: usize = 16 * 1024;
+const TAIL_BYTES: usize = 16 * 1024;
 /// The largest range, in keys, to which a filter is applied. This bounds the cost of a request. Askers filter small
 /// ranges only.
 const MAX_FILTERED: u64 = 4096;
@@ -25,7 +25,7 @@ const MAX_FILTERED: u64 = 4096;
 pub(super) const SUMMARY_LEN: usize = 160;
 
 /// After how many hashed keys a page takes no further range.
-const MAX_EFFORT: u64 = 4 * MAX_FILTERED;
+const MAX_HASHED_KEYS: u64 = 4 * MAX_FILTERED;
 
 /// The request breaks the protocol.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,7 +38,8 @@ pub(super) fn last_key(upper: Timestamp) -> Key {
 
 /// Answers a hello. If a tail belongs to the answer, also returns a plan with the keys to read for it, newest first.
 ///
-/// While the answerer `is_serving`, its link is shared, and the tail is shorter: a late greeting is asked for again.
+/// While the answerer `is_serving`, its link is shared, so the tail is shorter. A long one could arrive so late
+/// that the asker repeats its hello.
 pub(super) fn greet(index: &Index, hello: &RoomHello, is_serving: bool) -> (RoomGreeting, Option<TailPlan>) {
     let last = last_key(hello.upper);
     let (count, root) = index.root_to(&last);
@@ -53,7 +54,7 @@ pub(super) fn greet(index: &Index, hello: &RoomHello, is_serving: bool) -> (Room
     }
 
     let from = index.select(hello.count).unwrap_or(last);
-    let max_bytes = if is_serving { MIN_PAGE } else { TAIL };
+    let max_bytes = if is_serving { MIN_PAGE } else { TAIL_BYTES };
     let keys = index.newest(&from, &last.next(), max_bytes / MIN_MESSAGE);
     let plan = TailPlan { difference: difference.clone(), from, keys, max_bytes };
     (RoomGreeting::Differs(difference), Some(plan))
@@ -114,7 +115,7 @@ fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize, limit: us
 /// Returns what this side holds in the regions where the sets differ, in about `max_bytes`. Answers at least the first
 /// region.
 pub(super) fn summarize(index: &Index, nodes: &Nodes, max_bytes: usize) -> Result<Summaries, Malformed> {
-    let most = MAX_SUMMARIES.min(max_bytes / SUMMARY_LEN).max(16);
+    let max_summaries = MAX_SUMMARIES.min(max_bytes / SUMMARY_LEN).max(16);
     let short = Shortener { nonce: nodes.nonce };
     let last = last_key(nodes.upper);
     let mut summaries = Vec::new();
@@ -124,7 +125,7 @@ pub(super) fn summarize(index: &Index, nodes: &Nodes, max_bytes: usize) -> Resul
         if !item.region.contains(&item.branch.prefix) {
             return Err(Malformed);
         }
-        if summaries.len() + 16 > most {
+        if summaries.len() + 16 > max_summaries {
             break;
         }
         done += 1;
@@ -199,7 +200,7 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
     let short = Shortener { nonce: fetch.nonce };
     let mut plan = PagePlan { items: Vec::new(), limit: fetch.page_limit(), keys: Vec::new() };
     let max_keys = if plan.limit < MAX_PAGE { plan.limit.div_ceil(MIN_MESSAGE) } else { MAX_PAGE_KEYS };
-    let mut effort = MAX_EFFORT;
+    let mut hash_budget = MAX_HASHED_KEYS;
     for wanted in fetch.items.iter() {
         let space = max_keys - plan.keys.len();
         let (keys, item) = match wanted {
@@ -208,7 +209,7 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
                 let item = PlannedItem { keys: keys.len(), whole: true, from: *key, lacks: Vec::new() };
                 (keys, item)
             }
-            Wanted::Range(range) => plan_range(index, short, last_key(fetch.upper), range, space, &mut effort)?,
+            Wanted::Range(range) => plan_range(index, short, last_key(fetch.upper), range, space, &mut hash_budget)?,
         };
         // The store reads a page in one sweep, from the greatest key down. So stop before an item that reaches above
         // the last one.
@@ -221,7 +222,7 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
         let whole = item.whole;
         plan.keys.extend(keys);
         plan.items.push(item);
-        if !whole || plan.keys.len() >= max_keys || effort == 0 {
+        if !whole || plan.keys.len() >= max_keys || hash_budget == 0 {
             break;
         }
     }
@@ -234,7 +235,7 @@ fn plan_range(
     last: Key,
     range: &Range,
     space: usize,
-    effort: &mut u64,
+    hash_budget: &mut u64,
 ) -> Result<(Vec<Key>, PlannedItem), Malformed> {
     let (from, below) = range.bounds(last);
     let (Filter::Except(filter) | Filter::Only(filter)) = &range.filter;
@@ -257,7 +258,7 @@ fn plan_range(
         let keys = index.newest(&from, &below, usize::MAX);
         short.each_key(&keys).into_iter().zip(keys).collect()
     };
-    *effort = effort.saturating_sub(mine.len() as u64);
+    *hash_budget = hash_budget.saturating_sub(mine.len() as u64);
     let listed: BTreeSet<Short> = filter.iter().copied().collect();
     let mut keys: Vec<Key> =
         mine.iter().filter(|(short, _)| listed.contains(short) != except).map(|(_, key)| *key).collect();
@@ -280,10 +281,10 @@ impl PagePlan {
         let mut lacks = Vec::new();
         let mut at = 0;
         for item in self.items {
-            let here: Vec<Vec<u8>> = bodies.by_ref().take(item.keys).collect();
-            let got = here.len();
+            let item_bodies: Vec<Vec<u8>> = bodies.by_ref().take(item.keys).collect();
+            let got = item_bodies.len();
             let wanted = item.keys;
-            for body in here.iter().rev() {
+            for body in item_bodies.iter().rev() {
                 messages.extend_from_slice(body);
             }
             if got < wanted || !item.whole {

@@ -27,14 +27,14 @@ const MAX_HOLDERS: usize = 1 << 14;
 /// How many authors' receipts are kept for each message that is looked up by key.
 const MAX_LOOKED_UP_HOLDERS: usize = 1 << 8;
 /// For how long peers are asked after somebody last wanted to know.
-const WATCH: Duration = Duration::from_secs(10);
+const WATCH_TIME: Duration = Duration::from_secs(10);
 /// How long to wait before asking again those peers that lacked something: at first, and at most. The wait doubles each
 /// time that nobody has confirmed anything new.
-const PATIENCE: Duration = Duration::from_millis(25);
-const MAX_PATIENCE: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_millis(25);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// How many messages said here a peer is asked about at first, and while it lacks them. Long lists, repeated while it catches
 /// up, would fill a slow link.
-const FEW_ASKED: usize = 16;
+const MIN_ASKED_KEYS: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct Receipts {
@@ -52,13 +52,13 @@ pub(super) struct Receipts {
     /// The other messages that somebody wants to know about.
     looked_up: BTreeMap<Key, LookedUp>,
     /// How many of these each author's node has confirmed.
-    looked_up_on: BTreeMap<AuthorId, usize>,
+    confirmed_lookups: BTreeMap<AuthorId, usize>,
     /// How many lookups there have been.
-    wanted: u64,
+    last_lookup: u64,
     watched_until: Duration,
     next: Duration,
     /// How many times in a row peers were asked without confirming anything new.
-    in_vain: u32,
+    fruitless_rounds: u32,
     /// Peers that have been asked and have not answered yet.
     asked: BTreeSet<Peer>,
 }
@@ -67,14 +67,14 @@ pub(super) struct Receipts {
 #[derive(Debug, Default)]
 struct LookedUp {
     /// The number of the lookup that last requested it.
-    wanted: u64,
+    last_lookup: u64,
     /// The authors whose nodes have it on disk.
-    on: BTreeSet<AuthorId>,
+    holders: BTreeSet<AuthorId>,
 }
 
 impl LookedUp {
     fn is_open(&self, author: &AuthorId) -> bool {
-        self.on.len() < MAX_LOOKED_UP_HOLDERS && !self.on.contains(author)
+        self.holders.len() < MAX_LOOKED_UP_HOLDERS && !self.holders.contains(author)
     }
 }
 
@@ -104,8 +104,8 @@ impl Receipts {
     /// Notes that `messages` more of the messages written here are on disk, and on their way to the peers.
     pub(super) fn stored(&mut self, now: Duration, messages: usize) {
         self.stored = (self.stored + messages).min(self.said.len());
-        self.in_vain = 0;
-        self.next = self.next.min(now + PATIENCE);
+        self.fruitless_rounds = 0;
+        self.next = self.next.min(now + RETRY_DELAY);
     }
 
     pub(super) fn delivered(&self, counts: impl Fn(&AuthorId) -> bool) -> bool {
@@ -121,17 +121,17 @@ impl Receipts {
 
     /// Notes that somebody wants to know about the messages written here since the start, and about these others.
     pub(super) fn watch(&mut self, now: Duration, keys: Vec<Key>) {
-        self.watched_until = now + WATCH;
-        self.wanted += 1;
+        self.watched_until = now + WATCH_TIME;
+        self.last_lookup += 1;
         for key in keys {
             let new = !self.looked_up.contains_key(&key);
-            self.looked_up.entry(key).or_default().wanted = self.wanted;
+            self.looked_up.entry(key).or_default().last_lookup = self.last_lookup;
             if new && self.looked_up.len() > MAX_LOOKED_UP {
                 self.drop_oldest_lookup();
             }
             if new {
                 // Peers have not been asked about this message yet, so there is no reason to wait.
-                self.in_vain = 0;
+                self.fruitless_rounds = 0;
                 self.next = Duration::ZERO;
             }
         }
@@ -139,15 +139,15 @@ impl Receipts {
 
     /// Drops the message that was requested longest ago.
     fn drop_oldest_lookup(&mut self) {
-        let oldest = self.looked_up.iter().min_by_key(|(_, looked_up)| looked_up.wanted).map(|(key, _)| *key);
+        let oldest = self.looked_up.iter().min_by_key(|(_, looked_up)| looked_up.last_lookup).map(|(key, _)| *key);
         let Some(oldest) = oldest else { return };
         let forgotten = self.looked_up.remove(&oldest).unwrap_or_default();
-        for author in forgotten.on {
-            if let Some(count) = self.looked_up_on.get_mut(&author) {
+        for author in forgotten.holders {
+            if let Some(count) = self.confirmed_lookups.get_mut(&author) {
                 *count -= 1;
             }
         }
-        self.looked_up_on.retain(|_, count| *count > 0);
+        self.confirmed_lookups.retain(|_, count| *count > 0);
     }
 
     /// Notes that an author's node has these messages on disk, and returns those for which this is new.
@@ -155,13 +155,13 @@ impl Receipts {
         let mut keys = Vec::new();
         for key in confirmed {
             let Some(looked_up) = self.looked_up.get_mut(&key) else { continue };
-            let is_new = looked_up.on.insert(author);
+            let is_new = looked_up.holders.insert(author);
             if is_new {
                 keys.push(key);
             }
         }
         if !keys.is_empty() {
-            *self.looked_up_on.entry(author).or_default() += keys.len();
+            *self.confirmed_lookups.entry(author).or_default() += keys.len();
         }
         keys
     }
@@ -177,13 +177,13 @@ impl Receipts {
         let of_said = at.into_iter().flat_map(|at| {
             self.confirmed.iter().filter(move |(_, confirmed)| **confirmed > at).map(|(author, _)| *author)
         });
-        of_said.chain(self.looked_up.get(&key).into_iter().flat_map(|looked_up| looked_up.on.iter().copied()))
+        of_said.chain(self.looked_up.get(&key).into_iter().flat_map(|looked_up| looked_up.holders.iter().copied()))
     }
 
     /// Whether the author's node could still confirm anything.
     fn is_open(&self, author: &AuthorId) -> bool {
-        let looked_up_on = self.looked_up_on.get(author).copied().unwrap_or_default();
-        self.settled(author) < self.stored || looked_up_on < self.looked_up.len()
+        let confirmed_lookups = self.confirmed_lookups.get(author).copied().unwrap_or_default();
+        self.settled(author) < self.stored || confirmed_lookups < self.looked_up.len()
     }
 
     /// How many messages of `said`, counted from the first, the author's node need not be asked about: those that it
@@ -210,15 +210,15 @@ impl Receipts {
 
     /// Notes that the peers are asked now.
     pub(super) fn start_round(&mut self, now: Duration) {
-        self.next = now + (PATIENCE * (1 << self.in_vain.min(8))).min(MAX_PATIENCE);
-        self.in_vain += 1;
+        self.next = now + (RETRY_DELAY * (1 << self.fruitless_rounds.min(8))).min(MAX_RETRY_DELAY);
+        self.fruitless_rounds += 1;
     }
 
     /// Returns the keys to ask a peer about, if there are any. Its last answer confirmed `confirmed` messages.
     pub(super) fn ask(&mut self, peer: &Peer, author: AuthorId, confirmed: usize) -> Option<(AskedReceipts, Vec<Key>)> {
         let from = self.settled(&author);
         let waiting = self.said.iter().take(self.stored).skip(from);
-        let limit = (4 * confirmed).clamp(FEW_ASKED, MAX_HAVE_KEYS);
+        let limit = (4 * confirmed).clamp(MIN_ASKED_KEYS, MAX_HAVE_KEYS);
         let mut keys: Vec<Key> = waiting.take(limit).copied().collect();
         let count = keys.len();
         let looked_up = self.looked_up.iter().filter(|(_, looked_up)| looked_up.is_open(&author));
@@ -251,14 +251,14 @@ impl Receipts {
             && let Some(key) = self.said.get(through - 1).copied()
         {
             self.confirmed.insert(author, through);
-            self.in_vain = 0;
+            self.fruitless_rounds = 0;
             out.push(Output::Receipt { author, through: key });
         }
         let others = others.iter().enumerate().filter(|(at, _)| bit(bits, count + at)).map(|(_, key)| *key);
         // Answers about messages that have been dropped in the meantime do not count.
         let keys = self.record_holder(author, others);
         if !keys.is_empty() {
-            self.in_vain = 0;
+            self.fruitless_rounds = 0;
             out.push(Output::Holds { author, keys });
         }
         if held == count && count > 0 {

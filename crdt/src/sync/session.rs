@@ -47,13 +47,14 @@ const MAX_SEARCH: usize = 64 * 1024;
 /// How many bytes of tree nodes a peer can have in credit, thanks to new messages.
 const MAX_SEARCH_EARNED: usize = 1024 * 1024;
 const REGIONS_ON_TRUST: usize = 4;
-/// What the summaries in an answer cost: a `keys` besides its list, a branch, and at most all those of one region.
+/// What the summaries in an answer cost: a [`Summary::Keys`] without its list, a [`Summary::Branch`], and the most
+/// for one region, in bytes.
 const KEYS_COST: usize = 48;
 const BRANCH_COST: usize = 192;
 const REGION_COST: usize = 16 * BRANCH_COST;
 /// How many bytes of debt one byte of a new message pays off. Finding one message in a million takes about 1,500 bytes.
 /// A peer that only now and then sends something new among much that is known still reaches the limit.
-const CREDIT: usize = 8;
+const CREDIT_PER_NEW_BYTE: usize = 8;
 /// How long a session may go on without anything new in either direction. A slow peer is worth waiting for, a silent
 /// one is not.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -82,7 +83,7 @@ const MAX_COMPARED: u64 = 256;
 const MAX_ROUNDS: u32 = 4;
 /// Returns a peer's debt after one more answer, which had `bytes` bytes and brought `gain`.
 fn debt_after(before: usize, bytes: usize, gain: Gain) -> usize {
-    (before + bytes + ANSWER_COST).saturating_sub(gain.bytes.saturating_mul(CREDIT))
+    (before + bytes + ANSWER_COST).saturating_sub(gain.bytes.saturating_mul(CREDIT_PER_NEW_BYTE))
 }
 
 pub(super) fn exceeds_debt_limit(owed: usize) -> bool {
@@ -137,9 +138,9 @@ pub(super) struct Session {
     pub(super) meeting: bool,
     /// Pieces to be fetched page by page, from this peer or from others.
     pub(super) pieces: Vec<Piece>,
-    /// The ranges to fetch, by their first key and a serial number, which `wanted` counts.
+    /// The ranges to fetch, by their first key and a serial number, which `want_serial` counts.
     wants: BTreeMap<(Key, u64), Want>,
-    wanted: u64,
+    want_serial: u64,
     pub(super) offers: Offers,
     /// The regions that are known to differ and have yet to be asked about, by their first key.
     regions: BTreeMap<Key, Prefix>,
@@ -159,9 +160,9 @@ pub(super) struct Session {
     /// How many more bytes of tree nodes the peer may send.
     search_budget: usize,
     /// How many regions are in open nodes requests.
-    searching: usize,
+    regions_in_flight: usize,
     /// When anything new last moved in either direction. At first, when the session began.
-    progress: Duration,
+    progress_at: Duration,
 }
 
 impl Session {
@@ -177,7 +178,7 @@ impl Session {
             meeting: false,
             pieces: Vec::new(),
             wants: BTreeMap::new(),
-            wanted: 0,
+            want_serial: 0,
             offers: Offers::default(),
             regions: BTreeMap::new(),
             in_flight: 0,
@@ -188,8 +189,8 @@ impl Session {
             unvouched: 0,
             careful: false,
             search_budget: MAX_SEARCH,
-            searching: 0,
-            progress: now,
+            regions_in_flight: 0,
+            progress_at: now,
         }
     }
 
@@ -227,8 +228,8 @@ impl Session {
         let difference = match greeting {
             RoomGreeting::Equal(later) => {
                 let own_later = room.index().len() - own_count;
-                let beyond = *later > 0 || own_later > 0;
-                return Ok(if beyond && self.upper < Timestamp::MAX {
+                let has_later_messages = *later > 0 || own_later > 0;
+                return Ok(if has_later_messages && self.upper < Timestamp::MAX {
                     AfterGreeting::Again
                 } else {
                     AfterGreeting::Equal
@@ -290,8 +291,8 @@ impl Session {
 
     pub(super) fn want(&mut self, want: Want) {
         let (from, _) = want.range.bounds(last_key(self.upper));
-        self.wanted += 1;
-        self.wants.insert((from, self.wanted), want);
+        self.want_serial += 1;
+        self.wants.insert((from, self.want_serial), want);
     }
 
     /// Where the newest wanted range begins.
@@ -345,11 +346,11 @@ impl Session {
     /// Regions in which this side holds few keys need no question: everything except these keys becomes a range to
     /// fetch.
     pub(super) fn next_nodes(&mut self, room: &Room, limit: usize) -> Option<(SessionRequest, Request)> {
-        let few = if self.regions.len() <= LONE_REGIONS { FEW_KEYS_OF_A_LONE_REGION } else { FEW_KEYS };
+        let max_listed_keys = if self.regions.len() <= LONE_REGIONS { FEW_KEYS_OF_A_LONE_REGION } else { FEW_KEYS };
         let last = last_key(self.upper);
         // The regions on trust, and as many more as the peer has earned.
         let paid = self.search_budget.saturating_sub(MAX_SEARCH) / REGION_COST;
-        let affordable = (REGIONS_ON_TRUST + paid).saturating_sub(self.searching);
+        let affordable = (REGIONS_ON_TRUST + paid).saturating_sub(self.regions_in_flight);
         let fit = (limit / REGION_COST).max(REGIONS_ON_TRUST);
         let max_regions = REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(affordable).min(fit);
 
@@ -358,7 +359,7 @@ impl Session {
             let Some((_, region)) = self.regions.pop_last() else { break };
             let count = room.index().region(&region, &last).map_or(0, |(count, _)| count);
             match room.index().part(&region, &last) {
-                Part::Inner { prefix, children } if count > few => {
+                Part::Inner { prefix, children } if count > max_listed_keys => {
                     items.push(Region { region, branch: answer::branch(self.short, prefix, &children) });
                 }
                 _ => {
@@ -370,7 +371,7 @@ impl Session {
         if items.is_empty() {
             return None;
         }
-        self.searching += items.len();
+        self.regions_in_flight += items.len();
         let asked = SessionRequest::Nodes(items.iter().map(|item| item.region).collect());
         let nodes = Nodes { handle: self.handle, upper: self.upper, nonce: self.nonce(), items: List::cut(items) };
         Some((asked, Request::Nodes(nodes)))
@@ -384,7 +385,7 @@ impl Session {
     /// Handles the answer to a nodes request.
     pub(super) fn summarized(&mut self, room: &Room, asked: Vec<Prefix>, answer: &Summaries) -> Result<(), Abort> {
         let done = usize::try_from(answer.done).unwrap_or(usize::MAX);
-        self.searching = self.searching.saturating_sub(asked.len());
+        self.regions_in_flight = self.regions_in_flight.saturating_sub(asked.len());
         if done == 0 || done > asked.len() {
             return Err(Abort::Offence("an answer to nothing that was asked"));
         }
@@ -402,7 +403,7 @@ impl Session {
             Summary::Keys(_, list) => list.len() + KEYS_COST,
             Summary::Branch(..) => BRANCH_COST,
         });
-        self.searched(bytes.sum())
+        self.charge_for_search(bytes.sum())
     }
 
     fn compare_keys(&mut self, room: &Room, region: &Prefix, list: &[u8]) -> Result<(), Abort> {
@@ -506,7 +507,7 @@ impl Session {
     }
 
     /// Charges the peer for an answer to a nodes request.
-    fn searched(&mut self, bytes: usize) -> Result<(), Abort> {
+    fn charge_for_search(&mut self, bytes: usize) -> Result<(), Abort> {
         self.debt = debt_after(self.debt, bytes, Gain::default());
         let cost = bytes + ANSWER_COST;
         let is_over_budget = cost > self.search_budget;
@@ -522,19 +523,20 @@ impl Session {
 
     /// Whether nothing new has moved in either direction for too long.
     pub(super) fn is_stuck(&self, now: Duration, slack: Duration) -> bool {
-        now > self.progress + PATIENCE + slack
+        now > self.progress_at + PATIENCE + slack
     }
 
     /// Restarts the wait for progress, because the delay so far was not the peer's fault.
     pub(super) fn waited(&mut self, now: Duration) {
-        self.progress = now;
+        self.progress_at = now;
     }
 
     /// Charges the peer for a page of `bytes` bytes, of which `gain` was new.
     pub(super) fn brought(&mut self, now: Duration, bytes: usize, gain: Gain) -> Result<(), Abort> {
         self.debt = debt_after(self.debt, bytes, gain);
         self.unvouched += gain.unvouched;
-        self.earned(gain);
+        self.add_search_budget(gain);
+        // The bytes were credited above, and must not count twice.
         self.gained(now, Gain { bytes: 0, ..gain });
         if exceeds_debt_limit(self.debt) { Err(Abort::Fruitless) } else { Ok(()) }
     }
@@ -559,17 +561,17 @@ impl Session {
     }
 
     /// Lets new messages pay for further tree nodes.
-    fn earned(&mut self, gain: Gain) {
-        self.search_budget = self.search_budget.saturating_add(gain.bytes * CREDIT).min(MAX_SEARCH_EARNED);
+    fn add_search_budget(&mut self, gain: Gain) {
+        self.search_budget = self.search_budget.saturating_add(gain.bytes * CREDIT_PER_NEW_BYTE).min(MAX_SEARCH_EARNED);
     }
 
     /// Notes progress, and lets new messages pay off debt.
     fn moved(&mut self, now: Duration, gain: Gain) {
         if gain.messages > 0 {
-            self.progress = now;
+            self.progress_at = now;
         }
-        self.debt = self.debt.saturating_sub(gain.bytes * CREDIT);
-        self.earned(gain);
+        self.debt = self.debt.saturating_sub(gain.bytes * CREDIT_PER_NEW_BYTE);
+        self.add_search_budget(gain);
     }
 
     /// Whether anything new has moved in either direction since the last hello, or others have delivered wanted

@@ -16,7 +16,7 @@ const LONG_LINK_PAGE: usize = 240 * 1024;
 /// The round trip from which a link counts as long.
 const LONG_LINK: Duration = Duration::from_millis(20);
 /// How many pages a window is divided into, unless they would be too short or too long.
-const PAGES: usize = 4;
+const PAGES_PER_WINDOW: usize = 4;
 /// The largest window, for one peer and for all peers of a transfer together.
 pub(super) const MAX_WINDOW: usize = 6 * MAX_PAGE;
 /// How many requests may be in flight on a long link.
@@ -24,11 +24,11 @@ const MAX_REQUESTS: usize = 24;
 /// How many bytes the window may grow for each byte delivered. A short burst can pass a slow link at full speed.
 const GROWTH: usize = 3;
 /// How long data may queue on the link.
-const QUEUE: Duration = Duration::from_millis(250);
+const MAX_QUEUE_TIME: Duration = Duration::from_millis(250);
 /// The longest round trip that is believed. A longer one was measured behind a queue.
 const MAX_ROUND_TRIP: Duration = Duration::from_millis(500);
 /// The longest time that the peer's disk is believed to take for any page.
-const MAX_DISK: Duration = Duration::from_secs(1);
+const MAX_DISK_TIME: Duration = Duration::from_secs(1);
 /// How much longer than usual a slow link is waited for, at most.
 const MAX_SLACK: Duration = Duration::from_secs(40);
 /// How many unanswered requests are remembered.
@@ -44,8 +44,8 @@ pub(super) struct Window {
     quickest: Option<Sample>,
     /// How long the last answer of some length took.
     latency: Duration,
-    /// The same, but it falls only slowly: on a congested link, quick answers alternate with long stalls.
-    longest: Duration,
+    /// Like `latency`, but it falls only slowly: on a congested link, quick answers alternate with long stalls.
+    peak_latency: Duration,
     /// The length of the last page that was over its limit. Release 0.4 does not know page limits.
     oversize: usize,
     /// How many bytes have been delivered in either direction.
@@ -77,7 +77,7 @@ struct SentRequest {
 impl Window {
     /// The longest page to ask for or to offer now.
     pub(super) fn page(&self) -> usize {
-        let pages = (self.bytes / MIN_PAGE).clamp(1, PAGES);
+        let pages = (self.bytes / MIN_PAGE).clamp(1, PAGES_PER_WINDOW);
         (self.bytes / pages).clamp(MIN_PAGE, if self.is_long() { LONG_LINK_PAGE } else { MAX_PAGE })
     }
 
@@ -90,19 +90,19 @@ impl Window {
     pub(super) fn requests(&self) -> usize {
         // With one request the link idles for a round trip after each page. That matters unless a page takes far longer.
         let pipelines = self.oversize == 0 && self.round_trip() * 20 > self.latency;
-        let most = if self.is_long() { MAX_REQUESTS } else { PAGES };
+        let most = if self.is_long() { MAX_REQUESTS } else { PAGES_PER_WINDOW };
         let least = if pipelines { 2 } else { 1 };
         (self.bytes / self.expected()).clamp(least, most)
     }
 
     /// The part of the window that is under way, rather than queued.
     pub(super) fn under_way(&self) -> usize {
-        scale(self.bytes, self.target() - QUEUE, self.target())
+        scale(self.bytes, self.target() - MAX_QUEUE_TIME, self.target())
     }
 
     /// How much longer than usual to wait for this peer, because its answers have been slow.
     pub(super) fn slack(&self) -> Duration {
-        (self.longest.saturating_sub(self.target()) * 4).min(MAX_SLACK)
+        (self.peak_latency.saturating_sub(self.target()) * 4).min(MAX_SLACK)
     }
 
     /// Notes a request, and numbers it if it is a fetch.
@@ -147,7 +147,7 @@ impl Window {
         let sample = Sample { took, in_flight };
         if bytes >= MIN_PAGE / 2 {
             self.latency = took;
-            self.longest = took.max(self.longest * 7 / 8);
+            self.peak_latency = took.max(self.peak_latency * 7 / 8);
             let is_quickest = self.quickest.is_none_or(|quickest| took < quickest.took);
             if is_quickest && !matches!(response, Response::Nodes(_)) {
                 self.quickest = Some(sample);
@@ -198,8 +198,8 @@ impl Window {
 
     /// How long a request should take.
     fn target(&self) -> Duration {
-        let quickest = self.quickest.map_or(Duration::ZERO, |sample| sample.took.min(MAX_DISK));
-        quickest.max(self.round_trip() * 3 / 2) + QUEUE
+        let quickest = self.quickest.map_or(Duration::ZERO, |sample| sample.took.min(MAX_DISK_TIME));
+        quickest.max(self.round_trip() * 3 / 2) + MAX_QUEUE_TIME
     }
 }
 

@@ -311,12 +311,12 @@ fn unsigned(author: AuthorId, time_ms: u64, parents: &[EntryId], action: &Action
     writer
 }
 
-fn signed(team: Option<TeamId>, unsigned: &[u8]) -> Vec<u8> {
+fn signed_bytes(team: Option<TeamId>, unsigned: &[u8]) -> Vec<u8> {
     [b"distchat/1/roster\0".as_slice(), &team.map_or([0; 32], |team| team.0), unsigned].concat()
 }
 
 pub(super) fn is_signed(author: AuthorId, bytes: &[u8], signature: &Signature) -> bool {
-    // The seed only blinds batches.
+    // A fixed seed is safe here: only batch verification uses it.
     Zip215::new([0; 32]).verify(&author, bytes, signature)
 }
 
@@ -330,7 +330,7 @@ impl Entry {
         action: &Action,
     ) -> Option<Self> {
         let mut writer = unsigned(signer.author(), time_ms, parents, action);
-        let signature = signer.sign(&signed(team, &writer.0));
+        let signature = signer.sign(&signed_bytes(team, &writer.0));
         writer.bytes(&signature.0);
         Self::decode(&writer.0)
     }
@@ -350,16 +350,16 @@ impl Entry {
         let action = fields.action()?;
         let signature = Signature(fields.fixed()?);
 
-        let mut again = unsigned(author, time_ms, &parents, &action);
-        again.bytes(&signature.0);
-        let is_canonical = again.0 == bytes && parents.is_sorted_by(|a, b| a < b);
+        let mut reencoded = unsigned(author, time_ms, &parents, &action);
+        reencoded.bytes(&signature.0);
+        let is_canonical = reencoded.0 == bytes && parents.is_sorted_by(|a, b| a < b);
         let is_first = matches!(action, Action::Found { .. });
         if !is_canonical || parents.is_empty() != is_first {
             return None;
         }
 
         let id = EntryId(sha256(&[b"distchat/1/entry\0", bytes]));
-        let decoded = Decoded { id, author, time_ms, parents, action, signature, bytes: again.0 };
+        let decoded = Decoded { id, author, time_ms, parents, action, signature, bytes: reencoded.0 };
         Some(Self(Arc::new(decoded)))
     }
 
@@ -385,7 +385,7 @@ impl Entry {
         };
         // The team's id derives from the first entry, so that entry cannot sign it.
         let signed_team = if parents.is_empty() { None } else { Some(team) };
-        let bytes = signed(signed_team, &bytes[..bytes.len() - SIGNATURE_ITEM]);
+        let bytes = signed_bytes(signed_team, &bytes[..bytes.len() - SIGNATURE_ITEM]);
         has_proof && is_signed(*author, &bytes, signature)
     }
 

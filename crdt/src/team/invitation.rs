@@ -26,12 +26,12 @@ pub struct Invitation {
 impl Invitation {
     /// Whether a text is meant to be an invitation to a team, even if it has a typo.
     pub fn is_meant(text: &str) -> bool {
-        compact(text).to_ascii_lowercase().contains(INFIX)
+        without_whitespace(text).to_ascii_lowercase().contains(INFIX)
     }
 
     /// Reads an invitation as people pass it on: in any case, and with spaces or line breaks anywhere.
     pub fn read(text: &str) -> Option<Self> {
-        let text = compact(text);
+        let text = without_whitespace(text);
         let (name, relay) = match text.split_once('@') {
             Some((name, relay)) => (name, Some(relay.parse().ok()?)),
             None => (text.as_str(), None),
@@ -73,7 +73,7 @@ impl Invitation {
     /// Uses the invitation for an author.
     pub fn claim(&self, member: AuthorId, nick: String) -> Claim {
         let keypair = self.keypair();
-        let signature = keypair.sign(&signed(self.team, member, &nick));
+        let signature = keypair.sign(&signed_bytes(self.team, member, &nick));
         Claim { invitation: keypair.author(), member, nick, signature }
     }
 }
@@ -84,7 +84,7 @@ impl fmt::Debug for Invitation {
     }
 }
 
-fn compact(text: &str) -> String {
+fn without_whitespace(text: &str) -> String {
     text.split_whitespace().collect()
 }
 
@@ -103,10 +103,10 @@ pub struct Claim {
 impl Claim {
     /// Whether the invitation's key has signed it for this team.
     pub fn is_authentic(&self, team: TeamId) -> bool {
-        is_signed(self.invitation, &signed(team, self.member, &self.nick), &self.signature)
+        is_signed(self.invitation, &signed_bytes(team, self.member, &self.nick), &self.signature)
     }
 }
 
-fn signed(team: TeamId, member: AuthorId, nick: &str) -> Vec<u8> {
+fn signed_bytes(team: TeamId, member: AuthorId, nick: &str) -> Vec<u8> {
     [b"distchat/1/join\0".as_slice(), &team.0, &member.0, nick.as_bytes()].concat()
 }

@@ -12,10 +12,11 @@ use crate::{
 
 /// How many bytes a parcel carries.
 pub const MAX_PARCEL: usize = MAX_ENTRY + 12 * 1024;
-/// A one-time key, sealed for one reader.
-const SLOT: usize = 32 + SEAL_LEN;
-/// For how many readers one item has space. Further readers get another item.
-const READERS: usize = (MAX_GOSSIP - MAX_PARCEL - 32 - 1 - 96) / SLOT;
+/// The length of a slot: a one-time key, sealed for one reader.
+const SLOT_LEN: usize = 32 + SEAL_LEN;
+/// For how many readers one item has space. Further readers get another item. Besides the content and the slots, an
+/// item has the sender's key (32 bytes), the number of slots (1), and the author with a signature (96).
+const READERS_PER_ITEM: usize = (MAX_GOSSIP - MAX_PARCEL - 32 - 1 - 96) / SLOT_LEN;
 
 /// The secret from which the keys of a team's messages in a mailbox derive.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -34,7 +35,7 @@ impl fmt::Debug for MailboxKey {
     }
 }
 
-fn signed(team: TeamId, content: &[u8]) -> Vec<u8> {
+fn signed_bytes(team: TeamId, content: &[u8]) -> Vec<u8> {
     [b"distchat/1/parcel\0".as_slice(), &team.0, content].concat()
 }
 
@@ -49,7 +50,7 @@ pub fn seal_parcel(
     if content.len() > MAX_PARCEL {
         return None;
     }
-    let signature = signer.sign(&signed(team, content));
+    let signature = signer.sign(&signed_bytes(team, content));
     let plain = [&signer.author().0[..], &signature.0, content].concat();
     let key = sha256(&[b"distchat/1/parcel-key\0", &random]);
     let sealed = GossipKey::of(&RoomId(key)).seal(&plain)?;
@@ -59,20 +60,20 @@ pub fn seal_parcel(
     let slot = |reader: &AuthorId| Conversation::between(&random, sender, *reader)?.seal([0; 24], &key);
     let slots: Vec<_> = readers.iter().filter_map(slot).collect();
     let item = |slots: &[Vec<u8>]| [&sender.0[..], &[slots.len() as u8], &slots.concat(), &sealed].concat();
-    Some(slots.chunks(READERS).map(item).collect())
+    Some(slots.chunks(READERS_PER_ITEM).map(item).collect())
 }
 
 /// Returns the author and the content of an item, if it is for the reader with this Ed25519 seed.
 pub fn open_parcel(team: TeamId, seed: &[u8; 32], reader: AuthorId, item: &[u8]) -> Option<(AuthorId, Vec<u8>)> {
     let (sender, [count, rest @ ..]) = item.split_first_chunk()? else { return None };
-    let (slots, sealed) = rest.split_at_checked(usize::from(*count) * SLOT)?;
+    let (slots, sealed) = rest.split_at_checked(usize::from(*count) * SLOT_LEN)?;
     let conversation = Conversation::between(seed, reader, AuthorId(*sender))?;
-    let key = slots.chunks(SLOT).find_map(|slot| conversation.open(slot))?;
+    let key = slots.chunks(SLOT_LEN).find_map(|slot| conversation.open(slot))?;
     let opened = GossipKey::of(&RoomId(key.try_into().ok()?)).open(sealed)?;
     let (author, rest) = opened.split_first_chunk()?;
     let (signature, content) = rest.split_first_chunk()?;
     let author = AuthorId(*author);
-    if !is_signed(author, &signed(team, content), &Signature(*signature)) {
+    if !is_signed(author, &signed_bytes(team, content), &Signature(*signature)) {
         return None;
     }
     Some((author, content.to_vec()))

@@ -86,11 +86,11 @@ pub(super) struct Rights<'a> {
     /// By member: each join with its invitation, and what ends a membership.
     joins: BTreeMap<AuthorId, Vec<Admission<'a>>>,
     exclusions: EntriesByKey<'a>,
-    /// By the key of the invitation.
+    /// These four are keyed by the public key of the invitation.
     invitations: EntriesByKey<'a>,
     cancellations: EntriesByKey<'a>,
     uses: EntriesByKey<'a>,
-    removed_users: EntriesByKey<'a>,
+    removals_by_invitation: EntriesByKey<'a>,
     counting: BTreeSet<EntryId>,
 }
 
@@ -195,7 +195,7 @@ impl<'a> Rights<'a> {
             if let Action::Join(claim) = join.action()
                 && claim.member == member
             {
-                self.removed_users.add(claim.invitation, entry);
+                self.removals_by_invitation.add(claim.invitation, entry);
             }
         }
     }
@@ -234,7 +234,7 @@ impl<'a> Rights<'a> {
         for Admission { join, invitation } in self.joins.get(&who)? {
             let Action::Invite { key, .. } = *invitation.action() else { continue };
             let is_spared =
-                self.exclusions.spares(who, invitation, at) && self.removed_users.spares(key, invitation, at);
+                self.exclusions.spares(who, invitation, at) && self.removals_by_invitation.spares(key, invitation, at);
             if is_before(join, at) && is_spared {
                 return Some(key);
             }
@@ -267,7 +267,7 @@ impl<'a> Rights<'a> {
         if let Some(last) = self.joins.get(&who).and_then(|joins| joins.last()) {
             revocations.retain(|revocation| !revocation.precedes(last.invitation));
             if let Action::Invite { key, .. } = last.invitation.action() {
-                let of_others = self.removed_users.of(*key).filter(|removal| removal.excludes() != Some(who));
+                let of_others = self.removals_by_invitation.of(*key).filter(|removal| removal.excludes() != Some(who));
                 revocations.extend(of_others);
             }
         }

@@ -54,7 +54,7 @@ pub struct Member {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Former {
-    /// Why. It is empty if their join does not count.
+    /// The entries that ended their membership. Empty if their join does not count.
     pub revocations: Vec<Entry>,
 }
 
@@ -112,13 +112,13 @@ pub struct Team {
     pub current_key: Option<MailboxKey>,
     /// The entries that count, parents first.
     pub log: Vec<Entry>,
-    /// Those that do not.
+    /// The entries that do not count.
     pub void: Vec<Entry>,
     /// The revocations, void or not, that precede no other one.
     pub last_revocations: BTreeSet<EntryId>,
     /// Two nodes exchange messages while they agree on this.
     pub epoch: Epoch,
-    /// The same hash of only the entries that exclude somebody.
+    /// Like `epoch`, but a hash of only the entries that exclude somebody.
     pub removals: Epoch,
 }
 

@@ -27,7 +27,7 @@ const ANSWER_TIME: Duration = Duration::from_secs(15);
 const FAR_BEHIND: u64 = 256;
 /// How many times over a peer can credibly take all messages of the room. It may need them again if its disk was
 /// damaged.
-const TAKEN_TWICE: u64 = 2;
+const MAX_TIMES_TAKEN: u64 = 2;
 
 /// Whose turn it is to start a transfer when this replica and a peer hold different sets.
 #[derive(Clone, Copy)]
@@ -63,14 +63,14 @@ pub(super) struct PeerState {
     /// also happens with a correct peer.
     pub(super) careful_until: Duration,
     /// How many offered messages the peer says were new to it.
-    given: u64,
+    offers_taken: u64,
     /// Until then, the peer is not asked to help with transfers, because it was of no help.
     pub(super) no_help_until: Duration,
     /// How many messages the peer says it holds.
     pub(super) count: u64,
     /// The fingerprint of the room when both sides were last found to hold the same.
     pub(super) agreed: Option<Fingerprint>,
-    /// A number that is at least that of the last commit at that time, unless a session has begun since.
+    /// That agreement covers all commits up to this number. `None` once another session has begun.
     pub(super) agreed_through: Option<u64>,
     /// When the peer last requested nodes or ranges for a session of its own.
     pub(super) asking_at: Option<Duration>,
@@ -133,7 +133,7 @@ pub(super) struct Asking {
     pub(super) dirty: bool,
     pub(super) next_round: Duration,
     /// Whether the last turn, while many waited, went to one of the peers that have been here longest.
-    pub(super) longest_had_it: bool,
+    pub(super) last_turn_was_by_seniority: bool,
     /// When gossip last brought something new.
     pub(super) heard_at: Option<Duration>,
     pub(super) hole_asks: VecDeque<HoleAsk>,
@@ -170,7 +170,7 @@ impl Replica {
             InFlight::Enter => self.answered_enter(peer, response),
             InFlight::Claims(asked) => {
                 if let Some(Response::Page(page)) = response {
-                    self.took_claims(peer, &asked, &page);
+                    self.on_claims_page(peer, &asked, &page);
                 }
             }
             InFlight::Have(asked) => {
@@ -193,13 +193,13 @@ impl Replica {
         {
             transfer.add(*piece);
         }
-        let taken = match (asked, response) {
+        let result = match (asked, response) {
             (SessionRequest::Hello, Some(Response::Hello(greeting))) => self.greeted(peer, greeting),
             (SessionRequest::Nodes(regions), Some(Response::Nodes(answer))) => {
                 self.with_session(peer, |session, room| session.summarized(room, regions, &answer))
             }
             (SessionRequest::Fetch(wants), Some(Response::Page(page))) => self.paged(peer, wants, &page),
-            (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.took_piece(peer, piece, &page),
+            (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.on_piece_page(peer, piece, &page),
             (SessionRequest::Offer(offered), Some(Response::Offered(taken))) => {
                 let credible = self.count_taken(peer, taken);
                 self.with_session(peer, |session, _| session.offer_answered(now, offered, taken, credible))
@@ -218,7 +218,7 @@ impl Replica {
             (_, Some(Response::Refused(Refusal::Unknown))) => return self.not_entered(peer),
             (_, Some(_)) => Err(Abort::Offence("an answer of another kind than the question")),
         };
-        match taken {
+        match result {
             Ok(()) => self.pump(),
             Err(abort) => self.abort(peer, abort),
         }
@@ -238,8 +238,8 @@ impl Replica {
     /// Counts the messages that the peer says were new to it, and returns whether the total is credible.
     fn count_taken(&mut self, peer: &Peer, taken: u32) -> bool {
         let Some(state) = self.peers.get_mut(peer) else { return false };
-        state.given = state.given.saturating_add(taken.into());
-        state.given <= TAKEN_TWICE * self.room.index().len()
+        state.offers_taken = state.offers_taken.saturating_add(taken.into());
+        state.offers_taken <= MAX_TIMES_TAKEN * self.room.index().len()
     }
 
     /// Handles a peer's answer to a hello.
@@ -388,19 +388,19 @@ impl Replica {
 
     /// Merges messages that others refer to. This is not part of a session, so bytes that were not requested are
     /// charged at once.
-    fn took_claims(&mut self, peer: &Peer, asked: &[Key], page: &Page) {
+    fn on_claims_page(&mut self, peer: &Peer, asked: &[Key], page: &Page) {
         let Ok(mut messages) = Message::decode_all(&page.messages) else {
             return self.offence(peer, "a page of malformed messages");
         };
         messages.retain(|message| asked.binary_search_by(|key| message.key().cmp(key)).is_ok());
-        let came: BTreeMap<Key, usize> =
+        let received_sizes: BTreeMap<Key, usize> =
             messages.iter().map(|message| (message.key(), message.bytes().len())).collect();
         if self.merge(messages, Origin::Peer(peer.clone())).is_err() {
             return self.offence(peer, "a page of another room's messages");
         }
         // The peer is not to blame if it has none of the messages, if others have delivered them by now, or if the
         // messages that vouch for them have not arrived yet.
-        let wasted = page.messages.len().saturating_sub(came.values().sum());
+        let wasted = page.messages.len().saturating_sub(received_sizes.values().sum());
         let now = self.now.mono;
         if wasted > 0
             && let Some(state) = self.peers.get_mut(peer)

@@ -23,7 +23,7 @@ pub(super) const GRACE: Duration = Duration::from_millis(500);
 /// How many messages may wait for their gossip. With more, it has failed.
 const MAX_UNHEARD: usize = 64;
 /// How long gossip is given to reach a crowd, for each of its peers, before they are asked for receipts.
-const SPREADING: Duration = Duration::from_millis(2);
+const SPREAD_TIME_PER_PEER: Duration = Duration::from_millis(2);
 
 #[derive(Debug, Default)]
 pub(super) struct Crowd {
@@ -33,8 +33,8 @@ pub(super) struct Crowd {
     /// The messages that sync has brought before gossip did: when, and in which commit.
     unheard: BTreeMap<Key, (Duration, u64)>,
     /// The last commit with a message that gossip has not brought, and the last one with an own message.
-    missed: u64,
-    posted: u64,
+    last_missed_commit: u64,
+    last_own_commit: u64,
     /// Until then, distant peers are not asked for receipts. They would answer that they lack what is on its way.
     spreading_until: Duration,
     /// When a peer was last greeted without a reason to think that it holds something else.
@@ -68,15 +68,15 @@ impl Crowd {
 
     /// Notes the messages of a commit.
     pub(super) fn added(&mut self, now: Duration, number: u64, messages: &[Message], origin: &Origin) {
-        let may_come = self.is_large() && self.unheard.len() + messages.len() <= MAX_UNHEARD;
+        let gossip_may_follow = self.is_large() && self.unheard.len() + messages.len() <= MAX_UNHEARD;
         match origin {
             Origin::Gossip(_) => {}
-            Origin::Posted(..) => self.posted = number,
-            Origin::Peer(_) | Origin::Offer(..) if may_come => {
+            Origin::Posted(..) => self.last_own_commit = number,
+            Origin::Peer(_) | Origin::Offer(..) if gossip_may_follow => {
                 self.unheard.extend(messages.iter().map(|message| (message.key(), (now, number))));
             }
             Origin::Peer(_) | Origin::Offer(..) | Origin::Import => {
-                self.missed = number;
+                self.last_missed_commit = number;
                 self.unheard.clear();
             }
         }
@@ -98,19 +98,21 @@ impl Crowd {
     /// Stops waiting for gossip that is overdue.
     pub(super) fn expire(&mut self, now: Duration) {
         for (_, (_, number)) in self.unheard.extract_if(.., |_, (at, _)| *at + GRACE <= now) {
-            self.missed = self.missed.max(number);
+            self.last_missed_commit = self.last_missed_commit.max(number);
         }
     }
 
     /// Whether a peer is presumed to have everything that was added after the commit `agreed`. `has_own` tells whether it has
     /// confirmed all own messages.
     pub(super) fn presumes(&self, peer: &Peer, agreed: u64, has_own: impl FnOnce() -> bool) -> bool {
-        self.distant.contains(peer) && agreed >= self.missed && (agreed >= self.posted || has_own())
+        self.distant.contains(peer)
+            && agreed >= self.last_missed_commit
+            && (agreed >= self.last_own_commit || has_own())
     }
 
     /// Notes that own messages are published now.
     pub(super) fn published(&mut self, now: Duration) {
-        let time = SPREADING * u32::try_from(self.distant.len()).unwrap_or(u32::MAX);
+        let time = SPREAD_TIME_PER_PEER * u32::try_from(self.distant.len()).unwrap_or(u32::MAX);
         // An author who keeps posting must get receipts, too.
         if now >= self.spreading_until + time {
             self.spreading_until = now + time;

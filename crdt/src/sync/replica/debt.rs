@@ -9,16 +9,16 @@ use crate::sync::{
 };
 
 /// How long a peer is left alone after it led nowhere or lied.
-const LATER: Duration = Duration::from_secs(60);
+const PENALTY_TIME: Duration = Duration::from_secs(60);
 
 /// How many bytes of a peer's debt are forgiven per millisecond. In a minute, this is about the debt at which a session
 /// ends.
-const FORGIVEN_A_MILLISECOND: usize = 26;
+const FORGIVEN_BYTES_PER_MS: usize = 26;
 
 impl PeerState {
     /// Takes what is left of the debt, so that a new session continues the count.
     pub(super) fn take_debt(&mut self, now: Duration) -> usize {
-        let forgiven = FORGIVEN_A_MILLISECOND.saturating_mul(now.saturating_sub(self.owed_at).as_millis() as usize);
+        let forgiven = FORGIVEN_BYTES_PER_MS.saturating_mul(now.saturating_sub(self.owed_at).as_millis() as usize);
         std::mem::take(&mut self.owed).saturating_sub(forgiven)
     }
 
@@ -30,7 +30,7 @@ impl PeerState {
     /// How much of the debt may only be due to the order in which the peer was asked, because even valid messages can
     /// arrive before those that vouch for them.
     ///
-    /// This is excused only once. In the careful session that follows nothing is, or a liar would never owe anything.
+    /// This is excused only once. The careful session that follows excuses nothing, or a liar would never owe anything.
     fn excusable(&self, abort: Abort) -> usize {
         let Some(session) = &self.session else { return 0 };
         if abort != Abort::Fruitless || session.careful {
@@ -52,7 +52,7 @@ impl PeerState {
     pub(super) fn penalize(&mut self, now: Duration) {
         self.owed = 0;
         self.futile_sessions = self.futile_sessions.saturating_add(1);
-        self.avoid_until = now + LATER;
+        self.avoid_until = now + PENALTY_TIME;
     }
 }
 
@@ -83,10 +83,10 @@ impl Replica {
         let unvouched = self.peers.get(peer).map_or(0, |state| state.excusable(abort));
         self.end_turn(peer);
         if let Some(state) = self.peers.get_mut(peer) {
-            state.no_help_until = now + LATER;
+            state.no_help_until = now + PENALTY_TIME;
             if unvouched > 0 {
                 state.owed = state.owed.saturating_sub(unvouched);
-                state.careful_until = now + LATER;
+                state.careful_until = now + PENALTY_TIME;
                 self.meet_later(peer, SOON);
             // A helper that merely lacks the requested messages is not avoided.
             } else if leads || matches!(abort, Abort::Offence(_)) || session::exceeds_debt_limit(state.owed) {
@@ -135,11 +135,11 @@ impl Replica {
     /// Backs off from a peer that claimed a difference but showed none, or that gets the same messages from others.
     fn back_off(&mut self, peer: &Peer, exchanged: bool) {
         let Some(state) = self.peers.get_mut(peer) else { return };
-        let before = if exchanged { 0 } else { state.futile_sessions.saturating_add(1) };
-        let wait = (SOON * (1 << before.min(6))).min(LATER);
+        let futile_sessions = if exchanged { 0 } else { state.futile_sessions.saturating_add(1) };
+        let wait = (SOON * (1 << futile_sessions.min(6))).min(PENALTY_TIME);
         // A peer that does not take what it is offered may lack a future-dated message that vouches for it. So the next
         // session has no upper end.
-        state.futile_sessions = before.max(1);
+        state.futile_sessions = futile_sessions.max(1);
         state.avoid_until = self.now.mono + wait;
         self.end_session(peer);
         self.meet_later(peer, wait);

@@ -25,8 +25,8 @@ use crate::{
 const BUSY_ROUND: Duration = Duration::from_secs(2);
 pub(super) const QUIET_ROUND: Duration = Duration::from_secs(30);
 /// In each round, one in this many of the peers that may hold something else is greeted.
-pub(super) const PEERS_A_ROUND: usize = 8;
-/// How many of the peers that have been in the room longest get turns of their own, while more than [`PEERS_A_ROUND`]
+pub(super) const PEERS_PER_HELLO: usize = 8;
+/// How many of the peers that have been in the room longest get turns of their own, while more than [`PEERS_PER_HELLO`]
 /// peers may hold something else.
 const LONGEST_HERE: usize = 8;
 /// How long a peer is left alone after it was busy, failed to answer, or was running a session of its own.
@@ -54,7 +54,7 @@ impl Asking {
             transfer: None,
             dirty: true,
             next_round: now.mono + jittered(BUSY_ROUND, rng),
-            longest_had_it: false,
+            last_turn_was_by_seniority: false,
             heard_at: None,
             hole_asks: VecDeque::new(),
         }
@@ -80,12 +80,12 @@ impl Replica {
     /// Whether the peer is presumed to hold what this replica holds. See [`super::crowd`].
     pub(super) fn presumes(&self, peer: &Peer, state: &PeerState) -> bool {
         // A receipt names an author, who may have several nodes.
-        let is_only = |author| self.peers().filter(|(_, other)| *other == author).count() == 1;
+        let has_one_node = |author| self.peers().filter(|(_, other)| *other == author).count() == 1;
         let has_own = || {
             state
                 .entered
                 .as_ref()
-                .is_some_and(|entered| self.receipts.has_all(&entered.author) && is_only(entered.author))
+                .is_some_and(|entered| self.receipts.has_all(&entered.author) && has_one_node(entered.author))
         };
         state.agreed_through.is_some_and(|agreed| self.crowd.presumes(peer, agreed, has_own))
     }
@@ -201,7 +201,7 @@ impl Replica {
         for (id, peer) in self.asking.in_flight.overdue(now) {
             self.answered(&peer, id, None);
         }
-        self.leave_stuck();
+        self.abort_stuck_sessions();
         self.take_turns();
         self.ask_for_holes();
         if self.asking.next_round <= now {
@@ -270,15 +270,16 @@ impl Replica {
         self.start_session(&settled[at]);
     }
 
-    /// Greets one in [`PEERS_A_ROUND`] of the peers that may hold something else.
+    /// Greets one in [`PEERS_PER_HELLO`] of the peers that may hold something else.
     fn greet_some_of(&mut self, mut candidates: Vec<Peer>) {
-        let greeted = candidates.len().div_ceil(PEERS_A_ROUND);
-        for n in 0..greeted {
-            let waited = |state: &PeerState| state.greeted_at;
-            let at = if greeted == 1 {
+        let hello_count = candidates.len().div_ceil(PEERS_PER_HELLO);
+        for n in 0..hello_count {
+            let waiting_since = |state: &PeerState| state.greeted_at;
+            let at = if hello_count == 1 {
                 self.random_position(&candidates)
             } else {
-                self.next_of(&candidates, n == 0, waited)
+                let seniors_only = n == 0;
+                self.longest_waiting(&candidates, seniors_only, waiting_since)
             };
             let peer = candidates.swap_remove(at);
             self.start_session(&peer);
@@ -289,20 +290,25 @@ impl Replica {
         self.rng.random_range(0..peers.len())
     }
 
-    /// Returns the position of the peer whose turn it is: the one that has waited longest. If `longest` is set, only
+    /// Returns the position of the peer whose turn it is: the one that has waited longest. If `seniors_only` is set, only
     /// the peers that have been here longest are considered. Ties are broken at random.
-    pub(super) fn next_of(&mut self, peers: &[Peer], longest: bool, waited: impl Fn(&PeerState) -> Duration) -> usize {
+    pub(super) fn longest_waiting(
+        &mut self,
+        peers: &[Peer],
+        seniors_only: bool,
+        waiting_since: impl Fn(&PeerState) -> Duration,
+    ) -> usize {
         let chance = self.random_position(peers);
         let mut places: Vec<usize> = (0..peers.len()).collect();
         let state = |at: &usize| peers.get(*at).and_then(|peer| self.peers.get(peer));
-        if longest {
+        if seniors_only {
             // The peer breaks ties, so that the same peers are considered each time even if many arrived at once.
             places.sort_by_key(|at| state(at).map(|state| (state.since, peers.get(*at))));
             places.truncate(LONGEST_HERE);
         }
         let start = chance % places.len().max(1);
         places.rotate_left(start);
-        places.into_iter().min_by_key(|at| state(at).map(|state| waited(state))).unwrap_or_default()
+        places.into_iter().min_by_key(|at| state(at).map(|state| waiting_since(state))).unwrap_or_default()
     }
 
     /// Schedules a request for messages that a peer's messages refer to, in case they do not arrive by themselves.

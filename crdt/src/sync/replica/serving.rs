@@ -162,7 +162,7 @@ impl Replica {
     }
 
     fn asked_offer(&mut self, peer: &Peer, ticket: Ticket, messages: Vec<Message>) {
-        if self.paused || self.commits.bytes() > self.most_offered() {
+        if self.paused || self.commits.bytes() > self.backlog_limit_for_offers() {
             return self.answer(ticket, Response::Refused(Refusal::Busy));
         }
         if messages.iter().any(|message| message.room() != self.room_id()) {

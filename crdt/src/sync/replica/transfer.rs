@@ -19,7 +19,7 @@ use std::{
     time::Duration,
 };
 
-use super::{MAX_UNCOMMITTED, requests::InFlight, schedule::PEERS_A_ROUND};
+use super::{MAX_UNCOMMITTED, requests::InFlight, schedule::PEERS_PER_HELLO};
 use crate::{
     Key, Room, Timestamp,
     sync::{
@@ -37,10 +37,10 @@ const MAX_HELPERS: usize = 2;
 /// How long a transfer continues while other peers wait that may hold something else, and how long its peers are left
 /// alone afterwards. Otherwise a peer that delivers little at a time could keep the others away.
 const TURN: Duration = Duration::from_secs(20);
-const REST: Duration = Duration::from_secs(4);
-/// How long all turns take together while more than [`PEERS_A_ROUND`] peers wait. But no turn is shorter than
+const REST_AFTER_TURN: Duration = Duration::from_secs(4);
+/// How long all turns take together while more than [`PEERS_PER_HELLO`] peers wait. But no turn is shorter than
 /// [`SHORT_TURN`].
-const OF_MANY: Duration = Duration::from_secs(80);
+const ALL_TURNS_TIME: Duration = Duration::from_secs(80);
 const SHORT_TURN: Duration = Duration::from_secs(2);
 /// For how long after gossip brought something new the room counts as talking. Meanwhile, new messages take precedence
 /// over fetching history.
@@ -159,7 +159,7 @@ impl Replica {
     }
 
     /// Handles a page of a piece. What remains of the piece goes back into the transfer.
-    pub(super) fn took_piece(&mut self, peer: &Peer, piece: Piece, page: &Page) -> Result<(), Abort> {
+    pub(super) fn on_piece_page(&mut self, peer: &Peer, piece: Piece, page: &Page) -> Result<(), Abort> {
         let leads = self.is_leader(peer);
         let rest = remaining(piece, page, self.cuts(page), leads);
         let taken = match &rest {
@@ -207,11 +207,11 @@ impl Replica {
         let bytes_of_peer = bytes(peer);
         let bytes_of_all: usize = peers.iter().map(bytes).sum();
         let requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
-        let most = if self.is_talking() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
+        let max_bytes = if self.is_talking() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
         self.in_flight_to(peer) < requests
             && bytes_of_peer + window.expected() <= MAX_WINDOW / peers.len()
-            && bytes_of_all + window.expected() <= most
-            && self.commits.bytes() < self.most_uncommitted()
+            && bytes_of_all + window.expected() <= max_bytes
+            && self.commits.bytes() < self.backlog_limit_for_fetches()
     }
 
     /// Whether gossip has brought something new within the last [`TALKING`].
@@ -220,7 +220,7 @@ impl Replica {
     }
 
     /// How many bytes may wait for the store before offers are refused.
-    pub(super) fn most_offered(&self) -> usize {
+    pub(super) fn backlog_limit_for_offers(&self) -> usize {
         if self.is_talking() { OFFERED_WHILE_TALKING } else { MAX_UNCOMMITTED }
     }
 
@@ -230,11 +230,11 @@ impl Replica {
     /// In the driver's queue, messages from other peers can still overtake that input. Behind the messages that wait
     /// for the store, they no longer can. Input from this node's user is always accepted.
     pub fn is_behind(&self) -> bool {
-        self.commits.bytes() >= self.most_uncommitted()
+        self.commits.bytes() >= self.backlog_limit_for_fetches()
     }
 
     /// How many bytes may wait for the store before nothing more is requested.
-    fn most_uncommitted(&self) -> usize {
+    fn backlog_limit_for_fetches(&self) -> usize {
         if self.is_talking() { UNCOMMITTED_WHILE_TALKING } else { MAX_UNCOMMITTED }
     }
 
@@ -335,18 +335,20 @@ impl Replica {
     fn recruit(&mut self) {
         loop {
             let Some(transfer) = &self.asking.transfer else { return };
-            let busy = transfer.helpers.len();
+            let helper_count = transfer.helpers.len();
             let one_by_one = self.is_talking() || self.is_careful(&transfer.leader);
-            if busy >= MAX_HELPERS || transfer.pieces.len() < PIECES_FOR_HELPER || one_by_one {
+            if helper_count >= MAX_HELPERS || transfer.pieces.len() < PIECES_FOR_HELPER || one_by_one {
                 return;
             }
             let now = self.now.mono;
             // A helper must hold nearly as many messages as the leader.
-            let enough = self.peers.get(&transfer.leader).map_or(0, |state| state.count / 16 * 15);
+            let min_messages = self.peers.get(&transfer.leader).map_or(0, |state| state.count / 16 * 15);
             let candidates: Vec<Peer> = self
                 .peers
                 .iter()
-                .filter(|(_, state)| state.is_available(now) && state.count >= enough && state.no_help_until <= now)
+                .filter(|(_, state)| {
+                    state.is_available(now) && state.count >= min_messages && state.no_help_until <= now
+                })
                 .map(|(peer, _)| peer.clone())
                 .collect();
             let chosen = self.random() as usize % candidates.len().max(1);
@@ -408,8 +410,8 @@ impl Replica {
         }
         let peers = transfer.peers();
         let waiting = self.waiting();
-        let many = waiting.len() > PEERS_A_ROUND;
-        let turn = if many { (OF_MANY / waiting.len() as u32).max(SHORT_TURN) } else { TURN };
+        let many = waiting.len() > PEERS_PER_HELLO;
+        let turn = if many { (ALL_TURNS_TIME / waiting.len() as u32).max(SHORT_TURN) } else { TURN };
         if waiting.is_empty() || now < since + turn {
             return;
         }
@@ -428,19 +430,19 @@ impl Replica {
     }
 
     /// Gives the next turn to one of the waiting peers, and leaves those alone that have just had theirs.
-    pub(super) fn pass_turn(&mut self, had: &[Peer], mut waiting: Vec<Peer>) {
-        let until = self.now.mono + REST;
-        for peer in had {
+    pub(super) fn pass_turn(&mut self, previous_peers: &[Peer], mut waiting: Vec<Peer>) {
+        let until = self.now.mono + REST_AFTER_TURN;
+        for peer in previous_peers {
             if let Some(state) = self.peers.get_mut(peer) {
                 state.avoid_until = state.avoid_until.max(until);
             }
         }
-        let next = if waiting.len() > PEERS_A_ROUND {
+        let next = if waiting.len() > PEERS_PER_HELLO {
             // Every other turn goes to one of the peers that have been here longest, because the many may all belong to
             // one attacker.
-            self.asking.longest_had_it = !self.asking.longest_had_it;
-            let longest = self.asking.longest_had_it;
-            self.next_of(&waiting, longest, |state| state.turn_at)
+            self.asking.last_turn_was_by_seniority = !self.asking.last_turn_was_by_seniority;
+            let seniors_only = self.asking.last_turn_was_by_seniority;
+            self.longest_waiting(&waiting, seniors_only, |state| state.turn_at)
         } else {
             self.random() as usize % waiting.len()
         };
@@ -459,17 +461,17 @@ impl Replica {
         if was_leader && self.asking.transfer.is_none() {
             let mut waiting = self.waiting();
             waiting.retain(|other| other != peer);
-            if waiting.len() > PEERS_A_ROUND {
+            if waiting.len() > PEERS_PER_HELLO {
                 self.pass_turn(&[], waiting);
             }
         }
     }
 
     /// Ends the sessions of a transfer that makes no progress, so that other peers get their turn.
-    pub(super) fn leave_stuck(&mut self) {
+    pub(super) fn abort_stuck_sessions(&mut self) {
         let peers = self.asking.transfer.as_ref().map(ActiveTransfer::peers).unwrap_or_default();
         // While this node's store is behind, the lack of progress is not the peers' fault.
-        if self.commits.bytes() >= self.most_uncommitted() {
+        if self.commits.bytes() >= self.backlog_limit_for_fetches() {
             for peer in peers {
                 if let Some(session) = self.peers.get_mut(&peer).and_then(|state| state.session.as_mut()) {
                     session.waited(self.now.mono);

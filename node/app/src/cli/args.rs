@@ -28,7 +28,8 @@ use super::{help, hints};
 
 /// The default log filter: warnings of this project's own crates, except those of the supervisor, which are shown as
 /// notices.
-const LOG: &str = "off,distchat=warn,distchat_node=warn,distchat_node::supervisor=off,distchat_crdt=warn";
+const DEFAULT_LOG_FILTER: &str =
+    "off,distchat=warn,distchat_node=warn,distchat_node::supervisor=off,distchat_crdt=warn";
 
 /// The longest name of a profile, in characters.
 pub(super) const MAX_PROFILE_NAME: usize = 64;
@@ -175,7 +176,7 @@ pub(crate) struct Args {
 
     /// What to log instead of only warnings, such as `debug` or `distchat_node=debug`; the log goes to stderr, or from
     /// the full-screen chat to distchat.log in the profile's folder
-    #[arg(long, value_name = "FILTER", default_value = LOG, hide_default_value = true, value_parser = filter)]
+    #[arg(long, value_name = "FILTER", default_value = DEFAULT_LOG_FILTER, hide_default_value = true, value_parser = filter)]
     pub(crate) log: String,
 
     /// The options from flags and the environment, with one pair for each value.
@@ -257,7 +258,7 @@ pub(crate) fn in_one_line(error: &clap::Error) -> String {
     let lines = lines.filter(|line| !line.is_empty() && !line.starts_with("For more information"));
     let text = lines.collect::<Vec<_>>().join(" ");
     let text = text.strip_prefix("error: ").unwrap_or(&text);
-    let room = match error.kind() {
+    let room_hint = match error.kind() {
         // The user may have typed the name of a room, so say how to open one.
         ErrorKind::InvalidSubcommand => "; to open a room, use --room",
         // Or the user may have typed it after `--room`.
@@ -273,7 +274,7 @@ pub(crate) fn in_one_line(error: &clap::Error) -> String {
         _ => None,
     };
     let offer = suggestion.map(|name| format!("; try {name}")).unwrap_or_default();
-    format!("{text}{room}{offer} (see distchat --help)")
+    format!("{text}{room_hint}{offer} (see distchat --help)")
 }
 
 /// Checks a profile's name, which becomes the name of a directory.
@@ -342,12 +343,17 @@ impl Args {
             ("--no-envelopes", self.no_envelopes),
             ("--keep-files", self.keep_files),
         ];
-        let idle: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
-        let but = if idle.is_empty() { String::new() } else { format!(", which ignores {}", idle.join(" and ")) };
+        let ignored_options: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
+        let ignored_note = if ignored_options.is_empty() {
+            String::new()
+        } else {
+            format!(", which ignores {}", ignored_options.join(" and "))
+        };
         let nick = if self.nick_is_new { self.nick.as_deref() } else { None };
         let other = if self.name == "bob" { "ana" } else { "bob" };
-        let second_window =
-            format!("this is a second window of the same person{but}; `--name {other}` starts a second person");
+        let second_window = format!(
+            "this is a second window of the same person{ignored_note}; `--name {other}` starts a second person"
+        );
         session::SessionOptions {
             rooms: self.rooms.clone(),
             rooms_are_given: self.rooms_are_given,
@@ -355,7 +361,9 @@ impl Args {
             linger: self.linger,
             requests: self.requests,
             download_dir: self.download_dir.clone(),
-            attached: node.attached_to().map(|process| format!("using the running distchat (process {process}){but}")),
+            attached: node
+                .attached_to()
+                .map(|process| format!("using the running distchat (process {process}){ignored_note}")),
             second_window: node.is_attached_to_chat().then_some(second_window),
         }
     }

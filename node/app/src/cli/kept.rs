@@ -12,12 +12,12 @@ use super::home;
 
 /// These choose the profile, apply only once, or are about this command's output.
 const NOT_KEPT: [&str; 6] = ["name", "data-dir", "memory", "room", "nick", "json"];
-const PATHS: [&str; 3] = ["config", "run-dir", "download-dir"];
+const PATH_OPTIONS: [&str; 3] = ["config", "run-dir", "download-dir"];
 
 /// Returns `options` and the general ones, for a program with another environment and working directory.
 pub(super) fn for_login(args: &Args, mut options: Vec<String>) -> Result<Vec<String>, Failure> {
     for (key, value) in args.given.iter().filter(|(key, _)| !NOT_KEPT.contains(&key.as_str())) {
-        let value = if PATHS.contains(&key.as_str()) { absolute(Path::new(value))? } else { value.into() };
+        let value = if PATH_OPTIONS.contains(&key.as_str()) { absolute(Path::new(value))? } else { value.into() };
         options.push(format!("--{key}={}", unicode(&value)?));
     }
     Ok(options)

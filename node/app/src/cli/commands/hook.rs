@@ -18,7 +18,7 @@ pub(crate) struct Hook {
 }
 
 impl Hook {
-    /// The room of a hook that is removed need not exist any more.
+    /// Returns the room to resolve, for `hook add` only: the room of a hook that is removed need not exist any more.
     pub(super) fn room_mut(&mut self) -> Option<&mut RoomName> {
         if let Some(HookAction::Add { target, .. }) = &mut self.action { Some(target) } else { None }
     }
@@ -30,7 +30,7 @@ impl Hook {
 
 /// Waits until the hooks are served and their rooms are open, and warns of those that do not work.
 pub(super) async fn check(context: &mut Context) -> Result<(), Failure> {
-    // An older node has no hooks, and this one reports an unreadable file itself.
+    // An error is ignored: an older node has no hooks, and a current one reports an unreadable file itself.
     for warning in context.client.hooks().await.unwrap_or_default().iter().filter_map(hooks::Hook::warning) {
         context.notice(warning).await?;
     }

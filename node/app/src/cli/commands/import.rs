@@ -18,7 +18,7 @@ use super::Context;
 use super::progress::ProgressDisplay;
 
 /// How many pages may wait to be imported.
-const QUEUE: usize = 4;
+const MAX_QUEUED_PAGES: usize = 4;
 /// How many bytes without a message are read from a pipe or a device, which may have no end.
 const MAX_GAP: u64 = 64 << 20;
 
@@ -49,17 +49,17 @@ impl Import {
         }
         self.retry_unvouched(context, &mut files).await?;
 
-        let mut fine = true;
+        let mut is_intact = true;
         for (path, (tally, rooms)) in self.files.iter().zip(files) {
             let file = path.display().to_string();
             if tally.intact == 0 && tally.messages == 0 {
                 return Err(Failure::usage(format!("{file} is not an exported room; `distchat export` writes one")));
             }
-            let bad = |imported: &Imported| imported.unvouched + imported.foreign + imported.malformed;
-            fine &= tally.is_whole() && rooms.values().all(|imported| bad(imported) == 0);
+            let rejected_count = |imported: &Imported| imported.unvouched + imported.foreign + imported.malformed;
+            is_intact &= tally.is_whole() && rooms.values().all(|imported| rejected_count(imported) == 0);
             context.mention(&Report::Imported { file, tally, rooms: rooms.into_iter().collect() }).await?;
         }
-        if fine { Ok(()) } else { Err(Failure::damaged()) }
+        if is_intact { Ok(()) } else { Err(Failure::damaged()) }
     }
 
     /// A message may be vouched for by one that comes later, perhaps in another file. So this imports the files again, for as
@@ -90,7 +90,7 @@ impl Import {
 
 /// Imports a file.
 async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, ImportRooms), Failure> {
-    let (pages, mut receiver) = mpsc::channel(QUEUE);
+    let (pages, mut receiver) = mpsc::channel(MAX_QUEUED_PAGES);
     let reading = path.to_owned();
     let reader = tokio::task::spawn_blocking(move || read(&reading, &pages));
     let progress = ProgressDisplay::new(&path.display().to_string(), 0);
@@ -228,7 +228,7 @@ mod tests {
             }
             let bundle = bundle.finish().unwrap();
 
-            let (pages, mut receiver) = mpsc::channel(QUEUE);
+            let (pages, mut receiver) = mpsc::channel(MAX_QUEUED_PAGES);
             let reader = std::thread::spawn(move || read_pages(&*bundle, MAX_GAP, &pages).unwrap());
             let mut read = 0;
             let mut lengths = Vec::new();

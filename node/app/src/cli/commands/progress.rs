@@ -15,15 +15,16 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) struct ProgressDisplay(ProgressBar);
 
 impl ProgressDisplay {
-    /// Creates a bar for `of` messages. The number may turn out to be wrong.
-    pub(super) fn new(what: &str, of: u64) -> Self {
-        Self::styled(what, of, "{msg} {bar:30} {human_pos} of {human_len}, {rate}/s")
+    /// Creates a bar for `total` messages. The number may turn out to be wrong.
+    pub(super) fn new(what: &str, total: u64) -> Self {
+        Self::styled(what, total, "{msg} {bar:30} {human_pos} of {human_len}, {rate}/s")
     }
 
     /// Creates a bar for a file, whose size may be unknown.
-    pub(super) fn bytes(what: &str, of: Option<u64>) -> Self {
-        let template = if of.is_some() { "{msg} {wide_bar} {percent:>3} % {pace:24}" } else { "{msg} {decimal_bytes}" };
-        Self::styled(what, of.unwrap_or(u64::MAX), template)
+    pub(super) fn bytes(what: &str, total: Option<u64>) -> Self {
+        let template =
+            if total.is_some() { "{msg} {wide_bar} {percent:>3} % {pace:24}" } else { "{msg} {decimal_bytes}" };
+        Self::styled(what, total.unwrap_or(u64::MAX), template)
     }
 
     /// Creates a line for work that cannot be measured.
@@ -31,13 +32,13 @@ impl ProgressDisplay {
         Self::styled(what, 0, "{msg} {spinner} {elapsed}")
     }
 
-    fn styled(what: &str, of: u64, template: &str) -> Self {
+    fn styled(what: &str, total: u64, template: &str) -> Self {
         let bar = if std::io::stderr().is_terminal() {
-            ProgressBar::with_draw_target(Some(of), ProgressDrawTarget::stderr())
+            ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr())
         } else {
             ProgressBar::hidden()
         };
-        // By itself, the rate has four decimals.
+        // The library's own rate would have four decimals.
         let rate = |state: &ProgressState, text: &mut dyn Write| {
             let _ = write!(text, "{}", HumanCount(state.per_sec() as u64));
         };
@@ -63,8 +64,8 @@ impl ProgressDisplay {
         }
     }
 
-    pub(super) fn set(&self, done: u64, of: u64) {
-        self.0.set_length(of);
+    pub(super) fn set(&self, done: u64, total: u64) {
+        self.0.set_length(total);
         self.0.set_position(done);
     }
 }

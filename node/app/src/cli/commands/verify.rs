@@ -26,19 +26,19 @@ pub(crate) struct Verify {
 
 impl Verify {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let Some(who) = self.who.clone() else { return histories(context).await };
+        let Some(who) = self.who.clone() else { return verify_histories(context).await };
         let trust = self.same.as_ref().map(|same| if same == "yes" { Trust::Verified } else { Trust::Mismatch });
         context.run(None, Command::Private(PrivateAction::Verify(who, trust))).await
     }
 }
 
-async fn histories(context: &mut Context) -> Result<(), Failure> {
-    let mut fine = true;
+async fn verify_histories(context: &mut Context) -> Result<(), Failure> {
+    let mut is_intact = true;
     let mut progress = None;
     while let Some(step) = context.client.verify_step().await? {
         match step {
             Step::Store { problems } => {
-                fine &= problems.is_empty();
+                is_intact &= problems.is_empty();
                 context.mention(&Report::Damaged { problems }).await?;
             }
             Step::Progress { room, done, of } => {
@@ -46,10 +46,10 @@ async fn histories(context: &mut Context) -> Result<(), Failure> {
             }
             Step::Room(judged) => {
                 progress = None;
-                fine &= judged.problems.is_empty();
+                is_intact &= judged.problems.is_empty();
                 context.mention(&Report::Judged(judged)).await?;
             }
         }
     }
-    if fine { Ok(()) } else { Err(Failure::damaged()) }
+    if is_intact { Ok(()) } else { Err(Failure::damaged()) }
 }

@@ -13,20 +13,20 @@ use super::{CONFIG, ValueKind, args, flag, options};
 pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[ConfigEntry]) -> Result<(), String> {
     let path = path.map(|path| path.display().to_string()).unwrap_or_default();
     for ConfigEntry { key, line, value } in entries {
-        let at = |line: usize, reason: String| format!("{path}, line {line}: {reason}");
+        let error_at = |line: usize, reason: String| format!("{path}, line {line}: {reason}");
         let arg = options(command).find(|(name, _)| name == key).map(|(_, arg)| arg);
-        let arg = arg.ok_or_else(|| at(*line, unknown(command, key)))?;
+        let arg = arg.ok_or_else(|| error_at(*line, unknown(command, key)))?;
         let kind = ValueKind::of(arg);
-        let listed = [(*line, value.clone())];
+        let single_value = [(*line, value.clone())];
         let values = match value {
             Value::List(_) if kind != ValueKind::List => Err(format!("`{key}` takes one value, not a list")),
             Value::List(values) if values.is_empty() && !arg.get_default_values().is_empty() => {
                 Err(format!("`{key}` cannot be empty; remove this line to use the default"))
             }
             Value::List(values) => Ok(values.as_slice()),
-            _ => Ok(listed.as_slice()),
+            _ => Ok(single_value.as_slice()),
         };
-        for (line, value) in values.map_err(|reason| at(*line, reason))? {
+        for (line, value) in values.map_err(|reason| error_at(*line, reason))? {
             let reason = match value {
                 Value::Bool(value) if kind != ValueKind::Bool => Err(format!("`{key}` cannot be {value}")),
                 Value::Other(what) => Err(format!("`{key}` cannot be {what}")),
@@ -35,7 +35,7 @@ pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[ConfigEntr
                     value.texts().try_for_each(|text| self::value(command, key, OsStr::new(&text), key))
                 }
             };
-            reason.map_err(|reason| at(*line, reason))?;
+            reason.map_err(|reason| error_at(*line, reason))?;
         }
     }
     Ok(())
@@ -48,9 +48,9 @@ pub(super) fn value(command: &Command, key: &str, value: &OsStr, shown: &str) ->
         // Other required arguments may come from elsewhere. If they do not, a later check finds that.
         Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => Ok(()),
         Err(mut error) => {
-            let names_it = error.insert(ContextKind::InvalidArg, ContextValue::String(shown.to_owned())).is_some();
+            let names_option = error.insert(ContextKind::InvalidArg, ContextValue::String(shown.to_owned())).is_some();
             let reason = args::in_one_line(&error);
-            Err(if names_it { reason } else { format!("{shown}: {reason}") })
+            Err(if names_option { reason } else { format!("{shown}: {reason}") })
         }
     }
 }

@@ -20,10 +20,10 @@ const MAX_LABEL: u64 = 64 << 10;
 const FOLDER: &str = "profile";
 const CHECKSUM: &str = "sha256";
 /// The length of the checksum's entry and the end of the archive.
-const TRAILER: u64 = 2048;
+const TRAILER_LEN: u64 = 2048;
 /// How a bundle begins.
-const BUNDLE: &[u8] = b"\x89dchat\r\n";
-const BUFFER: usize = 256 << 10;
+const BUNDLE_MARK: &[u8] = b"\x89dchat\r\n";
+const BUFFER_LEN: usize = 256 << 10;
 
 /// A callback that receives the number of bytes done since its last call. An error ends the work.
 pub(super) type Advance<'a> = &'a dyn Fn(u64) -> io::Result<()>;
@@ -109,7 +109,7 @@ pub(super) struct BackupWriter<'a> {
 
 impl<'a> BackupWriter<'a> {
     pub(super) fn new(file: File, label: &Label, advance: Advance<'a>) -> io::Result<Self> {
-        let mut archive = tar::Builder::new(Hashed::new(BufWriter::with_capacity(BUFFER, file), advance));
+        let mut archive = tar::Builder::new(Hashed::new(BufWriter::with_capacity(BUFFER_LEN, file), advance));
         append_text(&mut archive, LABEL, &(serde_json::to_string(label)? + "\n"))?;
         Ok(Self { archive })
     }
@@ -117,7 +117,7 @@ impl<'a> BackupWriter<'a> {
     /// Adds a file under its path within the profile.
     pub(super) fn add(&mut self, name: &Path, file: File) -> io::Result<()> {
         let metadata = file.metadata()?;
-        let mut content = BufReader::with_capacity(BUFFER, file).take(metadata.len());
+        let mut content = BufReader::with_capacity(BUFFER_LEN, file).take(metadata.len());
         let mut header = header(metadata.len(), metadata.modified()?);
         self.archive.append_data(&mut header, Path::new(FOLDER).join(name), &mut content)?;
         if content.limit() > 0 { Err(io::Error::other("it has changed while it was read")) } else { Ok(()) }
@@ -160,7 +160,7 @@ pub(super) fn label(mut file: &File) -> Result<Label, UnpackError> {
     file.take(MAX_LABEL).read_to_end(&mut start).map_err(UnpackError::Unreadable)?;
     file.rewind().map_err(UnpackError::Unreadable)?;
     if !start.starts_with(LABEL.as_bytes()) {
-        let is_bundle = start.starts_with(BUNDLE);
+        let is_bundle = start.starts_with(BUNDLE_MARK);
         return Err(if is_bundle { UnpackError::Bundle } else { UnpackError::Foreign });
     }
     let mut archive = tar::Archive::new(&start[..]);
@@ -185,9 +185,9 @@ pub(super) fn peek(file: &File, name: &str) -> Option<String> {
 /// Unpacks the profile's files into a new folder, durably. They count only if this succeeds.
 pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), UnpackError> {
     let metadata = file.metadata().map_err(UnpackError::Unreadable)?;
-    let length = metadata.len().checked_sub(TRAILER).ok_or(UnpackError::Damaged)?;
+    let length = metadata.len().checked_sub(TRAILER_LEN).ok_or(UnpackError::Damaged)?;
     owner_only::folder().create(into).map_err(UnpackError::Unwritable)?;
-    let mut read = Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance);
+    let mut read = Hashed::new(BufReader::with_capacity(BUFFER_LEN, file).take(length), advance);
     let mut is_label = true;
     untar::for_each(&mut read, read_error, |entry| {
         if is_label {
@@ -205,7 +205,7 @@ pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(
     let mut expected = tar::Builder::new(Vec::new());
     append_text(&mut expected, CHECKSUM, &read.checksum()).map_err(read_error)?;
     let mut trailer = Vec::new();
-    read.stream.into_inner().take(TRAILER + 1).read_to_end(&mut trailer).map_err(read_error)?;
+    read.stream.into_inner().take(TRAILER_LEN + 1).read_to_end(&mut trailer).map_err(read_error)?;
     if trailer == expected.into_inner().map_err(read_error)? { Ok(()) } else { Err(UnpackError::Damaged) }
 }
 
@@ -221,7 +221,7 @@ fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) 
         Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(UnpackError::Damaged),
         created => created.map_err(UnpackError::Unwritable)?,
     };
-    let mut buffer = vec![0; BUFFER];
+    let mut buffer = vec![0; BUFFER_LEN];
     while let read @ 1.. = entry.read(&mut buffer).map_err(read_error)? {
         file.write_all(&buffer[..read]).map_err(UnpackError::Unwritable)?;
     }

@@ -23,7 +23,7 @@ use crate::cli::commands::{devices::aside::SetAsideConsent, export::sync_name, p
 const UNPACKED: &str = "profile";
 const TRIAL: &str = "trial";
 /// This file tells the first start that the original profile may have newer decisions.
-const RESTORED: &str = "restored";
+const RESTORED_MARKER: &str = "restored";
 
 /// Restore a profile from a backup, and check it.
 ///
@@ -104,8 +104,8 @@ impl Restore {
         let refused = |why| self.refused(job, why);
         let metadata = file.metadata().map_err(UnpackError::Unreadable).map_err(refused)?;
         let data_dir = job.directory.parent().unwrap_or(Path::new("."));
-        owner_only::folder().recursive(true).create(data_dir).map_err(|error| unwritten(job, &error))?;
-        let scratch = Scratch::beside(&job.directory).map_err(|error| unwritten(job, &error))?;
+        owner_only::folder().recursive(true).create(data_dir).map_err(|error| write_failure(job, &error))?;
+        let scratch = Scratch::beside(&job.directory).map_err(|error| write_failure(job, &error))?;
 
         let advance = job.advance(ProgressDisplay::bytes("unpacking", Some(metadata.len())));
         let unpacked = scratch.path().join(UNPACKED);
@@ -113,10 +113,10 @@ impl Restore {
         if !unpacked.join(KEY).is_file() {
             return Err(refused(UnpackError::Damaged));
         }
-        copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| unwritten(job, &error))?;
-        let marker = unpacked.join(RESTORED);
-        owner_only::file().write(true).create(true).open(&marker).map_err(|error| unwritten(job, &error))?;
-        sync_name(&marker).map_err(|error| unwritten(job, &error))?;
+        copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| write_failure(job, &error))?;
+        let marker = unpacked.join(RESTORED_MARKER);
+        owner_only::file().write(true).create(true).open(&marker).map_err(|error| write_failure(job, &error))?;
+        sync_name(&marker).map_err(|error| write_failure(job, &error))?;
 
         let rooms = fs::read_dir(unpacked.join(FILES)).into_iter().flatten().flatten();
         let files = rooms.filter_map(|room| fs::read_dir(room.path()).ok()).flatten().count() as u64;
@@ -143,12 +143,12 @@ impl Restore {
                 Failure { message, code: DAMAGED }
             }
             UnpackError::Unreadable(error) => Failure::usage(format!("{file} cannot be read: {error}")),
-            UnpackError::Unwritable(error) => unwritten(job, &error),
+            UnpackError::Unwritable(error) => write_failure(job, &error),
         }
     }
 }
 
-fn unwritten(job: &BackupJob, error: &io::Error) -> Failure {
+fn write_failure(job: &BackupJob, error: &io::Error) -> Failure {
     Failure::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
 }
 
@@ -202,11 +202,11 @@ async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Failure>
         message: format!("nothing was restored, because the profile would not open: {}", reword(error.to_string())),
         code: error.exit_code(),
     })?;
-    let wrong = |text: &String| {
+    let to_problem = |text: &String| {
         let message = format!("in a trial start: {}", reword(text.clone()));
         HistoryProblem { code: "profile".to_owned(), message, id: None }
     };
-    let problems: Vec<HistoryProblem> = node.warnings().iter().map(wrong).collect();
+    let problems: Vec<HistoryProblem> = node.warnings().iter().map(to_problem).collect();
     let mut trial = TrialResult { author: node.author(), is_fine: problems.is_empty(), problems, rooms: Vec::new() };
     let judged = judge(job, &node, &mut trial).await;
     node.shutdown().await;
@@ -262,11 +262,11 @@ fn publish(job: &BackupJob, scratch: &Scratch) -> Result<(), Failure> {
     };
     if let Err(error) = freed.and_then(|()| fs::rename(scratch.path().join(UNPACKED), &job.directory)) {
         let taken = format!("profile `{}` was created meanwhile: restore again, with --set-aside", job.profile);
-        return Err(if is_taken(job) { Failure::usage(taken) } else { unwritten(job, &error) });
+        return Err(if is_taken(job) { Failure::usage(taken) } else { write_failure(job, &error) });
     }
     // The data directory may be new, too.
     for folder in job.directory.ancestors().take(2) {
-        sync_name(folder).map_err(|error| unwritten(job, &error))?;
+        sync_name(folder).map_err(|error| write_failure(job, &error))?;
     }
     Ok(())
 }

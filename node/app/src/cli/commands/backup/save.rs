@@ -52,15 +52,15 @@ impl Backup {
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
         block_in_place(|| self.check(&job))?;
-        if let Some(doubt) = block_in_place(|| self.doubt(&job)) {
-            control.notice(&format!("{} {doubt}; --force replaces it", self.file.display()));
+        if let Some(overwrite_warning) = block_in_place(|| self.overwrite_warning(&job)) {
+            control.notice(&format!("{} {overwrite_warning}; --force replaces it", self.file.display()));
         }
         reports.extend(blocking(move || self.write(&job)).await?);
         Ok(())
     }
 
     /// Says what would be replaced, unless that is nothing, or a backup of this identity.
-    fn doubt(&self, job: &BackupJob) -> Option<&'static str> {
+    fn overwrite_warning(&self, job: &BackupJob) -> Option<&'static str> {
         if self.file.metadata().ok()?.len() == 0 {
             return None;
         }
@@ -72,8 +72,8 @@ impl Backup {
     }
 
     fn write(&self, job: &BackupJob) -> Result<Vec<Report>, Failure> {
-        let unwritten = |error: io::Error| self.unwritten(&error);
-        let scratch = Scratch::beside(&self.file).map_err(unwritten)?;
+        let write_failure = |error: io::Error| self.write_failure(&error);
+        let scratch = Scratch::beside(&self.file).map_err(write_failure)?;
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
         // The history comes first, so that the other files know all its rooms.
         let history = self.copy_history(job, &scratch)?;
@@ -83,24 +83,24 @@ impl Backup {
         let size = sources.iter().filter_map(|source| source.path.metadata().ok()).map(|metadata| metadata.len()).sum();
         let advance = job.advance(ProgressDisplay::bytes("writing the backup", Some(size)));
         let part = scratch.path().join("backup");
-        let file = owner_only::file().write(true).open(&part).map_err(unwritten)?;
+        let file = owner_only::file().write(true).open(&part).map_err(write_failure)?;
         let mut writer =
-            BackupWriter::new(file, &Label::new(job.profile.clone(), time.clone()), &advance).map_err(unwritten)?;
+            BackupWriter::new(file, &Label::new(job.profile.clone(), time.clone()), &advance).map_err(write_failure)?;
         let mut files = 0;
         for ProfileFile { name, path } in &sources {
             let source = match File::open(path) {
                 // The node has evicted it.
                 Err(error) if error.kind() == ErrorKind::NotFound && name.starts_with(FILES) => continue,
-                opened => opened.map_err(|error| unread(path, &error))?,
+                opened => opened.map_err(|error| read_failure(path, &error))?,
             };
-            writer.add(name, source).map_err(|error| self.unwritten(&format!("{}: {error}", name.display())))?;
+            writer.add(name, source).map_err(|error| self.write_failure(&format!("{}: {error}", name.display())))?;
             if name.starts_with(FILES) {
                 files += 1;
             }
         }
-        let metadata = writer.finish().and_then(|file| file.metadata()).map_err(unwritten)?;
-        job.check_not_interrupted().map_err(unwritten)?;
-        self.publish(&part).map_err(unwritten)?;
+        let metadata = writer.finish().and_then(|file| file.metadata()).map_err(write_failure)?;
+        job.check_not_interrupted().map_err(write_failure)?;
+        self.publish(&part).map_err(write_failure)?;
 
         let file = self.file.display().to_string();
         let readers = if is_private(&metadata) { "" } else { "; its disk lets other users read it" };
@@ -123,7 +123,7 @@ impl Backup {
             sources.push(ProfileFile { name: PathBuf::from(HISTORY), path });
         }
         // Disappearing messages are left out, because a backup would keep them for good. Peers still have them.
-        let expiring = || inspect::expiring(&job.directory).map_err(|error| unread(&job.directory, &error));
+        let expiring = || inspect::expiring(&job.directory).map_err(|error| read_failure(&job.directory, &error));
         let before = expiring()?;
         self.list(&job.directory, Path::new(""), &before, &mut sources)?;
         let after = expiring()?;
@@ -134,12 +134,12 @@ impl Backup {
     /// Refuses what is known to be wrong before any work is done.
     fn check(&self, job: &BackupJob) -> Result<(), Failure> {
         let key = job.directory.join(KEY);
-        if !key.try_exists().map_err(|error| unread(&key, &error))? {
+        if !key.try_exists().map_err(|error| read_failure(&key, &error))? {
             let message = format!("there is no profile `{}` in {}", job.profile, job.directory.display());
             return Err(Failure { message, code: NOTHING });
         }
         let folder = self.file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let folder = folder.canonicalize().map_err(|error| self.unwritten(&error))?;
+        let folder = folder.canonicalize().map_err(|error| self.write_failure(&error))?;
         let why = match self.file.symlink_metadata() {
             _ if self.file == Path::new("-") => "would be stdout, but a backup needs a file: give its name",
             _ if job.directory.canonicalize().is_ok_and(|profile| folder.starts_with(profile)) => {
@@ -173,7 +173,7 @@ impl Backup {
                 );
                 Err(Failure { message, code: DAMAGED })
             }
-            Err(error) => Err(self.unwritten(&format!("{HISTORY}: {error}"))),
+            Err(error) => Err(self.write_failure(&format!("{HISTORY}: {error}"))),
         }
     }
 
@@ -186,7 +186,7 @@ impl Backup {
         found: &mut Vec<ProfileFile>,
     ) -> Result<(), Failure> {
         let path = profile.join(folder);
-        let failed = |error: io::Error| unread(&path, &error);
+        let failed = |error: io::Error| read_failure(&path, &error);
         for entry in fs::read_dir(&path).map_err(failed)? {
             let entry = entry.map_err(failed)?;
             let name = folder.join(entry.file_name());
@@ -214,13 +214,13 @@ impl Backup {
         }
         let renamed = fs::rename(part, &self.file);
         if renamed.is_err() && !self.force {
-            // The first error says more.
+            // A failure to clean up is ignored: the error of the rename is the one to report.
             let _ = fs::remove_file(&self.file);
         }
         renamed.and_then(|()| sync_name(&self.file))
     }
 
-    fn unwritten(&self, error: &dyn std::fmt::Display) -> Failure {
+    fn write_failure(&self, error: &dyn std::fmt::Display) -> Failure {
         Failure::unexpected(format!("{} was not written: {error}", self.file.display()))
     }
 }
@@ -239,13 +239,14 @@ fn expiring_notice(profile: &Path) -> Option<Report> {
     Some(Report::Notice(text))
 }
 
-fn unread(path: &Path, error: &io::Error) -> Failure {
+fn read_failure(path: &Path, error: &io::Error) -> Failure {
     Failure::unexpected(format!("{} cannot be read: {error}", path.display()))
 }
 
 /// Whether an entry of a profile belongs to a running node, is unfinished, or is built anew. The history is copied on its own.
 fn is_left_out(name: &Path) -> bool {
-    let ends_in = |extensions: &[&str]| extensions.iter().any(|end| name.extension().is_some_and(|is| is == *end));
+    let ends_in =
+        |extensions: &[&str]| extensions.iter().any(|end| name.extension().is_some_and(|extension| extension == *end));
     if let Ok(shared) = name.strip_prefix(FILES) {
         return shared == Path::new("uploads") || ends_in(&["part", "wanted"]);
     }

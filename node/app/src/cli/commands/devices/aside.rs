@@ -43,7 +43,7 @@ impl<'a> SetAsideConsent<'a> {
         let is_running = block_in_place(|| service.is_running());
         let consent = Self { control, service, verb, code };
         let name = &control.args.name;
-        consent.check_unheld()?;
+        consent.check_no_other_holder()?;
         let stop = if is_running { "stop DistributedChat, " } else { "" };
         let steps = format!("{stop}keep that profile and its messages under another name, and {verb} in its place");
         let fact = format!("this computer already has a profile `{name}`");
@@ -57,7 +57,7 @@ impl<'a> SetAsideConsent<'a> {
     }
 
     /// Fails if the profile is held by a process that only the user may end.
-    fn check_unheld(&self) -> Result<(), Failure> {
+    fn check_no_other_holder(&self) -> Result<(), Failure> {
         let Some(holder) = block_in_place(|| self.service.other_holder()) else { return Ok(()) };
         let name = &self.control.args.name;
         let remedy = holder.remedy();
@@ -76,7 +76,7 @@ impl<'a> SetAsideConsent<'a> {
             let open = report::command("open", self.control.args);
             self.control.notice(&format!("DistributedChat is stopped: afterwards, open it again with {open}"));
         }
-        self.check_unheld()
+        self.check_no_other_holder()
     }
 
     /// Renames the stopped profile, and returns its new path.
@@ -113,7 +113,7 @@ impl Aside {
 impl Drop for Aside {
     fn drop(&mut self) {
         let undo = || {
-            // After an interruption, only this tells whether the key has come.
+            // After an interruption, only the account file tells whether the link has succeeded.
             if !self.has_failed && self.place.join("account.cbor").exists() {
                 return Ok(());
             }

@@ -17,7 +17,7 @@ const PAGE: usize = 200;
 
 /// Catches up with these rooms, and fetches the user's own files in them. Returns what is missing.
 pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec<String>, Problem> {
-    let alone = linger.max(ENTER_TIMEOUT);
+    let peer_timeout = linger.max(ENTER_TIMEOUT);
     for room in rooms {
         node.visit_room(room).await?;
     }
@@ -28,7 +28,7 @@ pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) ->
         if is_blocked(room) {
             return false;
         }
-        catch_up::wait(node, room, alone).await.is_ok()
+        catch_up::wait(node, room, peer_timeout).await.is_ok()
     };
     let caught_up = join_all(rooms.iter().map(wait)).await;
 
@@ -70,11 +70,11 @@ async fn own_missing_files(node: &Client, room: &RoomName) -> Result<Vec<SharedF
 /// Returns whether the file has come. If not, it is fetched whenever a holder is there.
 async fn fetch(node: &Client, room: &RoomName, file: &SharedFile) -> Result<bool, Problem> {
     node.fetch_file(room.clone(), file.key).await?;
-    let mut active = Instant::now();
-    while active.elapsed() < NO_HOLDER_TIMEOUT {
+    let mut last_active = Instant::now();
+    while last_active.elapsed() < NO_HOLDER_TIMEOUT {
         match node.files_among(room.clone(), vec![file.key]).await?.pop().map(|status| status.state) {
             Some(FileState::Held) => return Ok(true),
-            Some(FileState::Fetching { .. } | FileState::Queued) => active = Instant::now(),
+            Some(FileState::Fetching { .. } | FileState::Queued) => last_active = Instant::now(),
             Some(FileState::Waiting { .. }) => {}
             _ => break,
         }

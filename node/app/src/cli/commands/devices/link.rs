@@ -30,7 +30,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Files do not show in the state of a room. They get the time that they take at this many bytes a second.
 const SLOW_RATE: u64 = 500_000;
 /// How many public rooms a new device is told of.
-const GRANTED_ROOMS: usize = 200;
+const MAX_GRANTED_ROOMS: usize = 200;
 
 /// Use your identity and rooms on a second computer.
 ///
@@ -186,9 +186,9 @@ async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), 
     if let Ok(aliases) = node.aliases().await {
         let stored = node.stored_rooms().await?.into_iter().map(|room| room.name);
         let left: Vec<_> = stored.filter(|room| room.is_public() && !rooms.contains(room)).collect();
-        if rooms.len() + left.len() > GRANTED_ROOMS {
+        if rooms.len() + left.len() > MAX_GRANTED_ROOMS {
             let notice = format!(
-                "you have over {GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them"
+                "you have over {MAX_GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them"
             );
             context.notice(notice).await?;
         } else {
@@ -228,15 +228,15 @@ async fn is_connected(node: &Client, id: DeviceId) -> Result<Option<bool>, Probl
 async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
     // Another process's node reports its state only to programs that want its events.
     let _notices = node.notices().await;
-    let mut busy = Instant::now();
+    let mut last_busy = Instant::now();
     let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();
-    let quiet = IDLE_TIMEOUT + Duration::from_secs(bytes / SLOW_RATE);
+    let idle_limit = IDLE_TIMEOUT + Duration::from_secs(bytes / SLOW_RATE);
     loop {
         sleep(4 * POLL).await;
         if node.rooms().iter().any(|room| matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })) {
-            busy = Instant::now();
+            last_busy = Instant::now();
         }
-        if is_connected(node, id).await? != Some(true) || busy.elapsed() >= quiet {
+        if is_connected(node, id).await? != Some(true) || last_busy.elapsed() >= idle_limit {
             return Ok(());
         }
     }

@@ -41,7 +41,7 @@ pub(crate) struct Retire {
     yes: bool,
 }
 
-fn named(config: &Config, profile: String) -> Config {
+fn with_profile(config: &Config, profile: String) -> Config {
     Config { profile, ..config.clone() }
 }
 
@@ -58,15 +58,15 @@ impl Retire {
             let message = format!("profile `{}` is in use by process {process}: stop that first", config.profile);
             return Err(Failure { message, code: IN_USE });
         }
-        let next = named(&config, format!("{}.next", config.profile));
+        let next = with_profile(&config, format!("{}.next", config.profile));
         let next_directory = profile_directory(&next)?;
 
         // The folder in which an interrupted run has left its file tells whether that run has swapped the folders.
-        let made = block_in_place(|| Retiring::read(&next_directory))?;
+        let unswapped = block_in_place(|| Retiring::read(&next_directory))?;
         let swapped = block_in_place(|| Retiring::read(&directory))?;
-        let needs_swap = made.is_some() || swapped.is_none();
-        let is_resumed = made.is_some() || swapped.is_some();
-        let mut retiring = match made.or(swapped) {
+        let needs_swap = unswapped.is_some() || swapped.is_none();
+        let is_resumed = unswapped.is_some() || swapped.is_some();
+        let mut retiring = match unswapped.or(swapped) {
             Some(retiring) => retiring,
             None => {
                 let old = self.ask(context).await?;
@@ -88,13 +88,14 @@ impl Retire {
         let mut failed = Vec::new();
         if directory.with_file_name(&profile).exists() {
             context.client = start(context, profile.clone()).await?;
-            spread(context).await?;
+            spread_retirement(context).await?;
             latest = self.catch_up_all(context, retiring.rooms()).await?;
-            failed.extend(Box::pin(super::teams::retire(context, named(&config, profile), config.clone())).await?);
+            failed
+                .extend(Box::pin(super::teams::retire(context, with_profile(&config, profile), config.clone())).await?);
         }
 
         context.client = start(context, config.profile.clone()).await?;
-        spread(context).await?;
+        spread_retirement(context).await?;
         super::teams::report(context, old).await?;
         while let Some((room, invited)) = retiring.next_room() {
             if latest.get(&room).is_some_and(|known| known.is_behind) {
@@ -106,7 +107,7 @@ impl Retire {
             }
             // The other rooms must move on all the same.
             if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), old).await? {
-                failed.push(format!("{} ({problem})", still_read(&room, old)));
+                failed.push(format!("{} ({problem})", still_readable_warning(&room, old)));
             }
             block_in_place(|| retiring.room_is_done(&directory))?;
         }
@@ -254,7 +255,7 @@ impl Retire {
             tell(context, roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
             if !roll.members.is_empty() && !context.agrees(&question).await? {
-                context.notice(still_read(room, old)).await?;
+                context.notice(still_readable_warning(room, old)).await?;
                 return Ok(Ok(()));
             }
         }
@@ -299,7 +300,7 @@ async fn roll(
     Ok(candidates.chain(removed).collect())
 }
 
-fn still_read(room: &RoomName, old: AuthorId) -> String {
+fn still_readable_warning(room: &RoomName, old: AuthorId) -> String {
     format!("your old key can still read {room}: `distchat remove {room} {}` removes it", old.short())
 }
 
@@ -308,7 +309,7 @@ async fn start(context: &Context, profile: String) -> Result<Client, Failure> {
 }
 
 /// Gives those who are here now the time to hear of the retirement.
-async fn spread(context: &Context) -> Result<(), Failure> {
+async fn spread_retirement(context: &Context) -> Result<(), Failure> {
     let node = &context.client;
     for room in node.rooms_for_devices().await? {
         node.visit_room(&room).await?;

@@ -27,7 +27,7 @@ pub(super) struct Retiring {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct PendingRoom {
     pub(super) alias: String,
-    /// Their invitations are in the old key's conversations.
+    /// The people invited to the room. They are noted here because only the old key's conversations show them.
     pub(super) invited: Vec<Person>,
 }
 

@@ -129,7 +129,7 @@ impl Get {
             let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
             !self.which.is_empty() && self.which.iter().all(is_id)
         };
-        if let Ok(wanted) = self.look(room).await
+        if let Ok(wanted) = self.matching_files(room).await
             && (context.client.attached_to().is_some() || are_ids(&wanted))
         {
             return Ok(wanted);
@@ -138,7 +138,7 @@ impl Get {
             let caught_up = catch_up::wait(&context.client, &self.target, context.args.linger).await;
             caught_up.map_err(|why| Failure::from(catch_up::behind(why)))
         });
-        let (early, caught_up) = tokio::select! {
+        let (prefetched, caught_up) = tokio::select! {
             caught_up = &mut catching_up => (None, caught_up),
             Some(file) = Box::pin(self.likely_file(context, room, target)) => {
                 // If this fails and the file is meant, saving it reports why.
@@ -146,10 +146,10 @@ impl Get {
                 (began.is_ok().then_some(file), caught_up)
             }
         };
-        let wanted = self.look(room).await;
-        if let Some(early) = early
-            && !wanted.iter().flat_map(|wanted| &wanted.files).any(|status| status.file.root == early.root)
-            && let Err(problem) = room.cancel_fetch(early.key).await
+        let wanted = self.matching_files(room).await;
+        if let Some(prefetched) = prefetched
+            && !wanted.iter().flat_map(|wanted| &wanted.files).any(|status| status.file.root == prefetched.root)
+            && let Err(problem) = room.cancel_fetch(prefetched.key).await
         {
             tracing::info!(%problem, "the fetch of a file that is no longer meant is not cancelled");
         }
@@ -162,7 +162,7 @@ impl Get {
         })
     }
 
-    async fn look(&self, room: &Room) -> Result<RequestedFiles, Problem> {
+    async fn matching_files(&self, room: &Room) -> Result<RequestedFiles, Problem> {
         let words = self.which.clone();
         let all = self.all;
         find::among(room, move |files| files.wanted(&words, all)).await
@@ -178,7 +178,7 @@ impl Get {
         while context.client.room_info(&self.target).is_none_or(|info| info.sync != SyncState::InSync) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        let mut wanted = self.look(room).await.ok()?;
+        let mut wanted = self.matching_files(room).await.ok()?;
         if wanted.is_several {
             return None;
         }

@@ -165,7 +165,7 @@ impl Share {
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.
     fn sources(&self, filter: &ShareFilter) -> Result<(Vec<ShareSource>, Notes), Problem> {
-        // The shells of Windows leave patterns to the program. Any other has found that nothing matches.
+        // The shells of Windows leave patterns to the program. Other shells pass one on only if nothing matches it.
         let expand = |path| if cfg!(windows) { selection::expand(path) } else { Ok(vec![path]) };
         let paths = self.paths.iter().cloned().map(expand).collect::<Result<Vec<_>, _>>()?.concat();
         let is_stdin = |path: &PathBuf| path.as_os_str() == "-";

@@ -143,14 +143,14 @@ impl Relay {
 /// Says who can reach a relay at `HOST:PORT`.
 fn reach(place: &str) -> String {
     let (host, port) = place.rsplit_once(':').unwrap_or_default();
-    let only = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+    let scope = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
         _ if host == "localhost" => "this machine",
         Ok(ip) if ip.is_loopback() => "this machine",
         Ok(IpAddr::V4(ip)) if ip.is_private() || ip.is_link_local() => "this network",
         Ok(IpAddr::V6(ip)) if ip.is_unique_local() || ip.is_unicast_link_local() => "this network",
         _ => return format!("the relay runs at {place}: open port {port} for TCP and UDP"),
     };
-    format!("only {only} can reach {place}: for others, give --public its public name or IP address")
+    format!("only {scope} can reach {place}: for others, give --public its public name or IP address")
 }
 
 fn directory(options: &Config) -> Result<PathBuf, Failure> {
@@ -161,7 +161,7 @@ fn directory(options: &Config) -> Result<PathBuf, Failure> {
     }
 }
 
-/// A relay takes each of these for both TCP and UDP.
+/// Converts `--listen` to socket addresses without duplicates. A relay uses each for both TCP and UDP.
 fn sockets(addresses: &[Multiaddr]) -> Result<Vec<SocketAddr>, Failure> {
     let socket = |address: &Multiaddr| match address.iter().collect::<Vec<_>>()[..] {
         [Protocol::Ip4(ip), Protocol::Tcp(port) | Protocol::Udp(port), ..] => Ok((ip, port).into()),

@@ -46,7 +46,7 @@ fn serve(service: &Service, given: Vec<String>) -> Result<(), Failure> {
     let mut args = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?.args;
     // The returned notice is ignored: it only concerns a relative data directory.
     home::expand_all(&mut args);
-    // Nobody is there to be asked. An answer that the user has given holds.
+    // Nobody can be asked whether strangers need approval, so they do, unless the user has decided otherwise.
     args.home_networks |= is_unattended;
     if let Some(Verb::Web(web)) = &mut args.verb {
         web.is_background = true;

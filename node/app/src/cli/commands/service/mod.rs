@@ -79,7 +79,7 @@ impl<'a> Control<'a> {
 
     /// Runs `open` or `service`.
     pub(in crate::cli) async fn run(&self, printer: Printer) -> Result<(), Failure> {
-        let (action, opens) = match &self.args.verb {
+        let (action, opens_browser) = match &self.args.verb {
             Some(Verb::Open(open)) => (ServiceAction::Start(open.addresses.clone()), true),
             Some(Verb::Service(Service { action: Some(action) })) => (action.clone(), false),
             _ => (ServiceAction::Status, false),
@@ -96,7 +96,7 @@ impl<'a> Control<'a> {
                 self.confirm_new_identity(&service).await?;
                 Box::pin(self.join_rooms(printer)).await?;
                 let page = Box::pin(self.start(&service, matches!(action, ServiceAction::Install(_)))).await?;
-                if opens {
+                if opens_browser {
                     self.show(page).await?;
                 }
             }

@@ -24,13 +24,13 @@ use super::catch_up::CatchUp;
 const MAX_HELD_BACK: usize = 4096;
 /// How many printed messages with a date in the future are remembered. Beyond that, the latest are printed again after
 /// a gap.
-const MAX_AHEAD: usize = 4096;
+const MAX_FUTURE_DATED: usize = 4096;
 /// How many messages are read at once.
 const PAGE: usize = 256;
 /// How many messages that were read are remembered beyond a gap, since a new node may still report them.
 const MAX_READ: usize = 65_536;
 
-const MISSED: &str =
+const MISSED_NOTICE: &str =
     "tail fell behind, so messages that arrived late may be left out: with --cursor FILE it misses none";
 
 /// Print the newest messages of a room, or follow it with -f.
@@ -70,10 +70,10 @@ impl Tail {
             return Box::pin(resume::run(self, context, path)).await;
         }
         // Subscribe before reading anything, so that no message is missed in between. But what --sync fetches is history.
-        let is_early = self.follow && !self.catch_up.sync;
-        let early = if is_early { Some(context.client.events_from_start().await) } else { None };
+        let subscribes_first = self.follow && !self.catch_up.sync;
+        let early_events = if subscribes_first { Some(context.client.events_from_start().await) } else { None };
         let (room, caught_up) = self.open(context).await?;
-        let events = match early {
+        let events = match early_events {
             Some(events) => events,
             None => context.client.events().await,
         };
@@ -224,7 +224,7 @@ impl Printed {
         let new = !self.ahead.contains(&line.key);
         if line.future {
             self.ahead.insert(line.key);
-            if self.ahead.len() > MAX_AHEAD {
+            if self.ahead.len() > MAX_FUTURE_DATED {
                 self.ahead.pop_last();
             }
         } else if line.key > self.last {
@@ -264,7 +264,7 @@ async fn follow(
             // in the history.
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                 if !matches!(notification, Notification::Back) {
-                    context.notice(MISSED.to_owned()).await?;
+                    context.notice(MISSED_NOTICE.to_owned()).await?;
                 }
                 if printed.read.len() > MAX_READ {
                     printed.read.clear();
@@ -277,7 +277,7 @@ async fn follow(
                 }
             }
             Notification::Update(Update::Event(Event::Warning { code, .. })) if code == "lagged" => {
-                context.notice(MISSED.to_owned()).await?;
+                context.notice(MISSED_NOTICE.to_owned()).await?;
             }
             Notification::Gone => held_back = Some(Vec::new()),
             Notification::Update(update) => show_change(context, room, update).await?,
@@ -352,12 +352,12 @@ mod tests {
     #[test]
     fn flood_of_future_dated_messages_takes_bounded_memory() {
         let mut printed = Printed::default();
-        for n in 0..=MAX_AHEAD {
+        for n in 0..=MAX_FUTURE_DATED {
             let mut line = future(1);
             line.key.time = Timestamp::from_millis(n as u64);
             assert!(printed.note_event(&line));
         }
-        assert_eq!(printed.ahead.len(), MAX_AHEAD);
+        assert_eq!(printed.ahead.len(), MAX_FUTURE_DATED);
     }
 
     #[tokio::test]
