@@ -21,8 +21,8 @@
 //! A second protocol, `/distchat/echo/1`, returns what it is sent. [`Prober::transfer`] tests with it that data gets through.
 //!
 //! The multicast packets are questions of RFC 6762 to 224.0.0.251, port 5353, for a name below `_distchat-probe._udp.local`.
-//! They are sent from the interface's address and a port that the system chooses, with a time to live of 1. libp2p's mDNS,
-//! which older nodes use, sends its packets in the same way, so the network treats both alike. Nobody answers them.
+//! They are sent from the interface's address and port 5353 (any port, if that is taken), with a time to live of 255.
+//! Discovery uses the same kind of socket, so the network treats both alike. Nobody answers them.
 //!
 //! # What a helper cannot be made to do
 //! A helper keeps no socket open between requests, and no state except their count. It answers only on the connection, so
