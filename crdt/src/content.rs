@@ -153,7 +153,8 @@ mod tests {
             (kind::ACTION, b"\xc0\x80"),
             (kind::REPLY, b"too short for a key"),
             (kind::REACTION, &[&TO.to_bytes()[..], b"\xff"].concat()),
-            (6, b"from a later version"),
+            // `Content` has no variant for this kind.
+            (kind::EDIT, b"from a later version"),
         ] {
             assert_eq!(Content::read(kind, body), None, "kind {kind}");
         }

@@ -73,8 +73,10 @@ mod linux {
     /// Keeps all threads that a process has to these cores. New threads inherit this from the thread that starts them.
     pub(super) fn pin(process: u32, cores: &CpuSet) -> Result<()> {
         for thread in fs::read_dir(format!("/proc/{process}/task"))? {
-            let thread = thread?.file_name().to_str().and_then(|id| id.parse().ok()).and_then(Pid::from_raw);
-            match sched_setaffinity(Some(thread.context("a thread has a number")?), cores) {
+            let name = thread?.file_name();
+            let number = name.to_str().and_then(|digits| digits.parse().ok());
+            let id = number.and_then(Pid::from_raw).context("a thread has a number")?;
+            match sched_setaffinity(Some(id), cores) {
                 // The thread has ended meanwhile.
                 Ok(()) | Err(Errno::SRCH) => {}
                 Err(error) => return Err(error.into()),

@@ -124,10 +124,11 @@ impl Network {
 
     /// Returns the connected peers that are in our room.
     fn members(&self) -> Vec<PeerId> {
-        let our_topic = &self.topic.hash();
+        let our_topic = self.topic.hash();
         let mut members = Vec::new();
         for (peer, topics) in self.swarm.behaviour().gossip.all_peers() {
-            if topics.contains(&our_topic) {
+            let is_member = topics.into_iter().any(|topic| *topic == our_topic);
+            if is_member {
                 members.push(*peer);
             }
         }

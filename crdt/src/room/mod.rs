@@ -54,7 +54,8 @@ use own::OwnTips;
 /// # use std::sync::Arc;
 /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
 /// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
+/// # let verifier = Arc::new(Zip215::new([9; 32]));
+/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), verifier);
 /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
 /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
 /// // Merging is set union: once or often, the room is the same.

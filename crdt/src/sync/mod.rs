@@ -56,7 +56,8 @@
 //!         let id = Peer::new(&[number]);
 //!         let seed = [number; 32];
 //!         let signer = Arc::new(Keypair::from_seed(seed));
-//!         let room = Room::new(RoomId([7; 32]), signer.author(), Arc::new(Zip215::new([9; 32])));
+//!         let verifier = Arc::new(Zip215::new([9; 32]));
+//!         let room = Room::new(RoomId([7; 32]), signer.author(), verifier);
 //!         let config = ReplicaConfig {
 //!             me: id.clone(),
 //!             // Any number. Peers name this room by it in their requests.
@@ -74,6 +75,7 @@
 //!     fn step(&mut self, now: Now, other: &mut Node) {
 //!         let Some(input) = self.inbox.pop_front() else { return };
 //!         for output in self.replica.handle(now, input) {
+//!             // To the other node, this node is the peer.
 //!             let peer = self.id.clone();
 //!             match output {
 //!                 // The network. A request's id serves as the ticket with which its answer comes back.

@@ -1,4 +1,5 @@
-//! A file, punched and relayed. The slow link is the sender's, so both routes have the same rate and round trip.
+//! Times a file transfer over a direct connection, made by hole punching, and through a relay.
+//! The slow link is the sender's, so both routes have the same rate and round trip.
 
 use std::{path::Path, time::Instant};
 
@@ -17,20 +18,20 @@ pub(super) fn run(empty: &Path) -> Result<()> {
         let relay = net.relay(&[]);
         let chats = pair(&net, &relay, route);
         let (from, to) = raw::connect(&net, 0)?;
-        let raw = raw::copy(&from, &to, BYTES)?;
+        let raw_time = raw::copy(&from, &to, BYTES)?;
 
         share(&chats, &empty.join(route), BYTES)?;
         let [_, fetcher] = &chats;
         let start = Instant::now();
         fetcher.send("/get");
-        let held = wait(fetcher, "held", route, start);
+        let fetch_time = wait(fetcher, "held", route, start);
         let is_quic = fetcher.ask("/peers", "peers").to_string().contains("/quic");
         println!(
-            "  {} MB, {route} by {}: {held:.2?}; raw TCP {raw:.2?} ({:.0} Mbit/s): {:.0} %",
+            "  {} MB, {route} by {}: {fetch_time:.2?}; raw TCP {raw_time:.2?} ({:.0} Mbit/s): {:.0} %",
             BYTES / 1_000_000,
             if is_quic { "QUIC" } else { "TCP" },
-            BYTES as f64 * 8e-6 / raw.as_secs_f64(),
-            100. * raw.div_duration_f64(held),
+            BYTES as f64 * 8e-6 / raw_time.as_secs_f64(),
+            100. * raw_time.div_duration_f64(fetch_time),
         );
     }
     Ok(())

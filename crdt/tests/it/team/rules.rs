@@ -1,4 +1,6 @@
 //! What happens when two people act without knowing of each other.
+//!
+//! People are numbers. In the team `acme()`, 0 is the owner, 1 and 2 are admins, and 3 and 4 are members.
 
 use distchat_crdt::{
     RoomName, RoomRef, Timestamp, Topic, private,

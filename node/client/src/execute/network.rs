@@ -92,7 +92,8 @@ pub(super) async fn counters(run: &mut Run) -> Result<(), Problem> {
 }
 
 pub(super) async fn connect(run: &mut Run, address: Multiaddr) -> Result<(), Problem> {
-    run.node().connect(address.clone(), true).await?;
+    let remember = true;
+    run.node().connect(address.clone(), remember).await?;
     run.notice(format!("connecting to {address}; failed attempts are repeated")).await;
     Ok(())
 }

@@ -1,4 +1,7 @@
 //! What users do with the home networks of a public room, in a chat or with a command.
+//!
+//! A *home* is a network that the room trusts. Elsewhere, the *guard* makes strangers wait for the user's approval. Such
+//! peers are *held*.
 
 pub mod new_room;
 pub mod report;

@@ -137,7 +137,7 @@ impl Gossip {
     }
 
     /// Forwards or drops a frame that its room has validated. `new_bytes` is how much of the frame the room did not have yet.
-    /// `crowd` has the room's peers that are known to be connected to all others.
+    /// `crowd` has the room's peers that are known to be connected to all others. They have probably got the frame from its author.
     pub(in crate::net) fn on_verdict(
         &mut self,
         ticket: &GossipTicket,

@@ -1,4 +1,7 @@
 //! The task that keeps the plan current, repeats the intents that have failed, and reports invitations, moves and proposals.
+//!
+//! The *plan* says which rooms are open to whom. An *intent* is a message that the account has yet to post. A *move* says
+//! that its author has gone on to a successor of a room.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -108,9 +111,10 @@ impl Upkeep {
         let mut last_error = None;
         loop {
             let posted = self.resume().await;
-            let move_in_transit = self.report(&mut reported).await;
-            let result = posted.and(move_in_transit);
-            let work_waits = result != Ok(false);
+            let report_result = self.report(&mut reported).await;
+            let result = posted.and(report_result);
+            let is_move_in_transit = result == Ok(true);
+            let work_waits = result.is_err() || is_move_in_transit;
             let error = result.err();
             if error != last_error
                 && let Some(error) = &error

@@ -1,5 +1,7 @@
-//! Opens and closes rooms, in [`turns`]. The [`launcher`] does so for one slot, and a room that forgets has one more slot for
-//! each of its [`periods`].
+//! Opens and closes rooms, one change after the other: see [`turns`].
+//!
+//! The [`launcher`] starts and stops one [`Slot`]. A room whose messages expire keeps them in [`periods`], one for each
+//! stretch of time, and each period has a slot of its own.
 
 mod launcher;
 mod periods;
@@ -89,17 +91,17 @@ impl Opener {
             self.state.change(StateChange::Lifetime { room: access.name.clone(), lifetime })?;
         }
         let number = self.store.room(access.full_name.expose()).await?;
-        let is_long = self.store.is_long(number).await?;
+        let has_long_history = self.store.is_long(number).await?;
         let own_posts = self.rooms.registry().recall(&access.name);
         let slot = self.launcher.new_slot(access, (self.store.clone(), number), own_posts);
-        let may_sleep = self.wakes.are_many_awake() && !is_long;
+        let may_sleep = self.wakes.are_many_awake() && !has_long_history;
         let sleeps = self.launcher.start(&slot, may_sleep).await?;
         self.files.watch(&slot);
         if lifetime.is_some() {
             Box::pin(self.periods.open_first(&slot)).await;
         }
         let room = self.rooms.handle(slot);
-        if !sleeps && !is_long {
+        if !sleeps && !has_long_history {
             // This is answered once the history is loaded. So the caller sees the room as it is, and so does the next
             // call that opens or leaves a room.
             room.fingerprint().await?;

@@ -153,6 +153,7 @@ impl RoomTask {
         if self.posts.is_empty() {
             return Ok(());
         }
+        // In a team's room, posts wait until the peers have confirmed who the members are.
         self.shared.await_clearance(&self.slot).await;
         let (said, posters) = self.posts.take();
         let ticket = self.tickets.next();

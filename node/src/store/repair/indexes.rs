@@ -14,7 +14,9 @@ use rusqlite::{Connection, params, types::Value};
 
 use crate::store::{RoomNo, error::StoreError};
 
+/// The author's key is the 32 bytes from byte 39 of a message. SQL counts from 1.
 const SAME_AUTHOR: &str = "substr(i.bytes, 39, 32) = substr(m.bytes, 39, 32)";
+/// The body of a reply, reaction or edit begins with the 40-byte key of the message that it refers to.
 const SAME_TARGET: &str = "substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)";
 
 /// A partial index of the message table.

@@ -22,6 +22,7 @@ const LEAD = 80;
 /** @type {(entry: ListedHit) => (Node | string)[]} */
 function excerpt({ line, matches = [] }) {
   const text = textOf(line);
+  // A cut must not split a surrogate pair.
   const boundary = (/** @type {number} */ at) => (/[\udc00-\udfff]/.test(text[at] ?? "") ? at - 1 : at);
   let at = text.length > LENGTH ? boundary(Math.max(0, (matches[0]?.[0] ?? 0) - LEAD)) : 0;
   const limit = boundary(at + LENGTH);
@@ -55,20 +56,20 @@ export const emptyList = (title, advice) =>
 export async function showHits(chat, { title, room, empty, takes }, load) {
   const list = h("div", { class: "list" });
   let pages = [await load()];
-  let turn = 0;
+  let latestRequest = 0;
   const hits = () => pages.flatMap((page) => page.hits);
 
   /** @type {(kept: HitPage[], count: number) => Promise<void>} */
   const extend = async ([...kept], count) => {
-    turn++;
-    const own = turn;
+    latestRequest++;
+    const request = latestRequest;
     while (kept.length < count) {
       const lastPage = kept.at(-1);
       if (lastPage && !lastPage.more) break;
       const oldestKey = lastPage?.hits.at(-1)?.line.key;
       kept.push(await load(oldestKey));
     }
-    if (own === turn) {
+    if (request === latestRequest) {
       pages = kept;
       draw();
     }

@@ -10,6 +10,8 @@ use crate::saved::WebStore;
 
 /// From here on, systems hand out ports to whoever asks for any.
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
+/// Asks the system for any free port.
+const ANY_PORT: u16 = 0;
 
 /// What differs between the owner's listener and the guests'.
 struct ListenerDefaults {
@@ -61,7 +63,8 @@ pub(crate) async fn bind(
         Err(error) => {
             // Open pages go on if it is the same substitute as last time.
             let bind = |port| Listener::bind((ip, port).into());
-            let listener = bind(last_port.unwrap_or(0)).or_else(|_| bind(0)).map_err(failed)?;
+            let substitute = last_port.unwrap_or(ANY_PORT);
+            let listener = bind(substitute).or_else(|_| bind(ANY_PORT)).map_err(failed)?;
             let port = listener.address.port();
             let firewall = if audience == Audience::Guests { ", which your firewall must let in" } else { "" };
             let notice =

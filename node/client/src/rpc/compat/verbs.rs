@@ -11,6 +11,7 @@ pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<C
     let verb = match verb_of(request) {
         "act" | "reply" => "say",
         "set-topic" | "set-nick" | "edit" | "delete" => "react",
+        // A client that does not know teams gets the old operation, even if it knows private rooms.
         "verify-step" if request["teams"] != true => "verify-step",
         "stored-rooms" | "seen-rooms" | "verify-step" if request.get("private") == Some(&true.into()) => return None,
         verb => verb,
@@ -51,9 +52,10 @@ operations! {
 
     #[operation("verify-step", Read, answer = "verified")]
     fn verify_public_step(&self, #[serde(default)] private: bool) -> Option<Step> {
+        let is_hidden = |room: &RoomName| room.team().is_some() || (room.is_alias() && !private);
         loop {
             match self.verify_step().await? {
-                Some(Step::Progress { room, .. } | Step::Room(VerifiedRoom { room, .. })) if room.team().is_some() || (room.is_alias() && !private) => {}
+                Some(Step::Progress { room, .. } | Step::Room(VerifiedRoom { room, .. })) if is_hidden(&room) => {}
                 step => return Ok(step),
             }
         }
