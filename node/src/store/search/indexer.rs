@@ -212,6 +212,7 @@ impl Indexer {
             taken_in => taken_in?,
         }
         self.take_up_marks()?;
+        #[cfg_attr(test, expect(clippy::reversed_empty_ranges, reason = "unit tests take the steps themselves"))]
         for _ in 0..QUICK_STEPS {
             if self.pause_until.is_none() && self.work.as_ref().is_some_and(IndexBuilder::is_nearly_complete) {
                 self.attempt(Self::step);
