@@ -228,7 +228,8 @@ export class Player {
   }
 
   stepBack() {
-    this.pause(this.moments.findLast((at) => at < this.time));
+    const shownTime = Math.floor(this.time);
+    this.pause(this.moments.findLast((at) => at < shownTime));
   }
 
   stepForward() {
