@@ -1,5 +1,7 @@
 //! The network: mDNS finds peers, gossip spreads new messages, and anti-entropy fetches what gossip missed.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 use futures::StreamExt;
 use libp2p::{
@@ -8,7 +10,7 @@ use libp2p::{
     request_response,
     swarm::{DialError, SwarmEvent, dial_opts::DialOpts},
 };
-use rand::seq::IndexedRandom;
+use rand::seq::IteratorRandom;
 
 use crate::{
     codec,
@@ -27,13 +29,15 @@ pub(crate) struct Network {
     room: Room,
     /// Gossip goes to the peers that have subscribed to a topic. Each room is one topic.
     topic: IdentTopic,
+    /// The connected peers that are in our room.
+    members: BTreeSet<PeerId>,
 }
 
 impl Network {
     pub(crate) fn join(mut swarm: Swarm<Protocols>, room: Room, room_name: &str) -> Result<Self> {
         let topic = IdentTopic::new(room_name);
         swarm.behaviour_mut().gossip.subscribe(&topic)?;
-        Ok(Self { swarm, room, topic })
+        Ok(Self { swarm, room, topic, members: BTreeSet::new() })
     }
 
     /// Gossip: sends a new message to the connected members, who pass it on. This is quick, but may miss somebody.
@@ -52,8 +56,7 @@ impl Network {
 
     /// Anti-entropy: sends our summary to a random member, who answers with the messages that we lack.
     pub(crate) async fn start_sync(&mut self) -> Result<()> {
-        let members = self.members();
-        let Some(member) = members.choose(&mut rand::rng()) else {
+        let Some(member) = self.members.iter().choose(&mut rand::rng()) else {
             return Ok(());
         };
         let summary = self.room.call(|reply| Command::Summarize { reply }).await?;
@@ -81,6 +84,7 @@ impl Network {
         match event {
             SwarmEvent::Behaviour(ProtocolsEvent::Gossip(event)) => self.handle_gossip(event).await?,
             SwarmEvent::Behaviour(ProtocolsEvent::Sync(event)) => self.handle_sync(event).await?,
+            SwarmEvent::ConnectionClosed { peer_id, num_established: 0, .. } => self.remove_member(peer_id),
             SwarmEvent::NewListenAddr { address, .. } => terminal::show_notice(&format!("listening on {address}")),
             // Only the address from the command line is dialled without a peer id.
             SwarmEvent::OutgoingConnectionError { peer_id: None, error, .. } => {
@@ -97,8 +101,9 @@ impl Network {
                 Ok(message) => self.room.cast(Command::Merge { messages: vec![message] }).await?,
                 Err(error) => terminal::show_notice(&format!("a peer sent an unreadable message: {error}")),
             },
-            gossipsub::Event::Subscribed { topic, .. } if topic == self.topic.hash() => {
-                terminal::show_notice("a peer is in the room");
+            gossipsub::Event::Subscribed { peer_id, topic, .. } if topic == self.topic.hash() => {
+                self.members.insert(peer_id);
+                terminal::show_notice("a peer has joined");
                 self.start_sync().await?;
             }
             _ => {}
@@ -122,17 +127,11 @@ impl Network {
         Ok(())
     }
 
-    /// Returns the connected peers that are in our room.
-    fn members(&self) -> Vec<PeerId> {
-        let our_topic = self.topic.hash();
-        let mut members = Vec::new();
-        for (peer, topics) in self.swarm.behaviour().gossip.all_peers() {
-            let is_member = topics.into_iter().any(|topic| *topic == our_topic);
-            if is_member {
-                members.push(*peer);
-            }
+    fn remove_member(&mut self, peer: PeerId) {
+        let was_member = self.members.remove(&peer);
+        if was_member {
+            terminal::show_notice("a peer has left");
         }
-        members
     }
 
     fn dial(&mut self, target: DialOpts) {

@@ -50,6 +50,7 @@ fn three_nodes_chat_survive_a_crash_and_catch_up() {
     wait_line(&bob, before_crash, "<cat> yes");
 
     cat.kill9();
+    wait_line(&bob, before_crash, "* a peer has left");
     ann.send("at noon");
     wait_line(&bob, before_crash, "<ann> at noon");
     let before_return = cat.mark();
