@@ -8,3 +8,4 @@ mod layering;
 mod links;
 mod paths;
 mod security;
+mod steps;

@@ -19,7 +19,6 @@ mod proxy;
 mod reading;
 mod serving;
 mod state;
-mod steps;
 mod teams;
 mod text;
 mod touch;
