@@ -136,7 +136,8 @@ fn large_photo_is_fetched_when_it_stays_in_view() {
     bob.restart();
 
     let server = Server::start(machine.chat("ann"), &["--port", "0"]);
-    let mut page = Browser::open(&machine, &server.url, (1280, 600));
+    let mut page = Browser::open(&machine, "about:blank", (1280, 600));
+    page.run_with("media.openWithStoppableClock", json!([server.url]));
 
     page.wait_line("passed.gif");
     page.wait_line("seen.gif");

@@ -87,9 +87,15 @@ export async function downloadAndCloseViewer() {
   return download.suggestedFilename();
 }
 
-export async function scrollPastPhotoWithClockStopped() {
+/** A clock that was installed later could not clear the connection's watchdog, which would then disconnect the page. */
+export async function openWithStoppableClock(url) {
   await page.clock.install({ time: Date.now() });
-  await page.clock.pauseAt(Date.now() + 5000);
+  await page.goto(url);
+}
+
+export async function scrollPastPhotoWithClockStopped() {
+  const pageTime = await page.evaluate(() => Date.now());
+  await page.clock.pauseAt(pageTime + 5000);
   for (const name of ["passed.gif", "over-quota.gif"]) {
     await line(name).evaluate(
       (line) =>
