@@ -8,7 +8,7 @@ use std::{
 };
 
 use distchat_crdt::{
-    Key, Message, Room,
+    Message, Room,
     clock::Now,
     sync::{Input, Output, Peer, Replica, ReplicaConfig, Request, Response},
 };
