@@ -2,7 +2,7 @@
 //!
 //! A test usually sees several frames or lines of a program at once. If it waits for the first and then relies on the
 //! second, it fails only on a busy machine. In slow motion, output is held back until the test waits for more, so such
-//! a test fails nearly every time.
+//! a test can fail on an idle machine too.
 
 use std::{
     env,
