@@ -52,6 +52,7 @@ enum Slot {
     FailUntil = 3,
     Counted = 4,
     Failed = 5,
+    SyncDelayMs = 6,
 }
 
 /// The disk of one machine's data directory.
@@ -118,6 +119,11 @@ impl FaultyDisk {
     /// Only counts these operations; none of them fails.
     pub fn count(&self, operations: Operations) {
         self.fail(operations, DiskError::None, 0, 0);
+    }
+
+    /// Makes each sync take this many milliseconds longer.
+    pub fn delay_syncs(&self, delay_ms: u64) {
+        self.set(Slot::SyncDelayMs, delay_ms);
     }
 
     /// Ends all failures.

@@ -9,6 +9,7 @@
  *   3  the first that does not fail any more
  *   4  how many operations there were (written here)
  *   5  how many of them failed (written here)
+ *   6  how many milliseconds each sync is delayed
  *
  * FAULTS_TRACE is a file to which all changes are appended, each behind a header of four 64-bit numbers: what, on which
  * open file or how, where, and how many bytes follow. What the program says on its standard output is among them. */
@@ -239,6 +240,8 @@ TRUNCATE_LIKE(ftruncate64)
             return real(fd);                                               \
         if (fails(CHANGES))                                                \
             return -1;                                                     \
+        if (control && control[6])                                         \
+            usleep(control[6] * 1000);                                     \
         pthread_mutex_lock(&lock);                                         \
         int done = real(fd);                                               \
         if (file > 0 && done == 0)                                         \

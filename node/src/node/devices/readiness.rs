@@ -9,7 +9,11 @@ use tokio::time::{Instant, sleep};
 use super::rounds::Decisions;
 use crate::{
     account::rooms::RoomEntry,
-    model::private::relay::{RelayState, RoomRelay},
+    model::{
+        error::RoomError,
+        private::relay::{RelayState, RoomRelay},
+    },
+    net::Pins,
     node::{
         account::Upkeep,
         account_file::AccountFile,
@@ -20,6 +24,7 @@ use crate::{
         wiring::Wiring,
     },
     room::{OwnPeers, Readiness, Retirements},
+    store::Store,
 };
 
 /// How long a device may take to be found, and how long the node waits in all while it is catching up.
@@ -36,6 +41,8 @@ pub(super) struct StartWait {
     relays: Arc<Relays>,
     teams: Arc<TeamDriver>,
     rooms: OpenRooms,
+    store: Store,
+    pins: Arc<Pins>,
     retirements: Arc<Retirements>,
     is_online: bool,
 }
@@ -57,6 +64,8 @@ impl StartWait {
             relays: private.relays.clone(),
             teams: teams.clone(),
             rooms: wiring.rooms.clone(),
+            store: wiring.shared.store.clone(),
+            pins: wiring.shared.pins.clone(),
             retirements: wiring.shared.retirements.clone(),
             is_online: wiring.shared.network.gate().is_some(),
         }
@@ -91,11 +100,17 @@ impl StartWait {
             }
             sleep(POLL).await;
         };
-        // A member or a relay may have brought the move.
-        if let Err(error) = self.upkeep.refresh().await {
+        if let Err(error) = self.look_for_moves().await {
             tracing::warn!(%error, "it is not known whether another device has moved on");
         }
         self.own_peers.readiness.send_replace(readiness);
+    }
+
+    /// A member or a relay may have brought a move, which counts only once it is on disk.
+    async fn look_for_moves(&self) -> Result<(), RoomError> {
+        self.store.settle().await?;
+        self.upkeep.refresh().await?;
+        Ok(())
     }
 
     /// Follows the other devices' decisions, if all have arrived. Returns whether this profile is up to date then.
@@ -105,7 +120,9 @@ impl StartWait {
             return false;
         }
         self.decisions.agree_if_several().await;
-        !self.account.read().is_behind()
+        // A round does nothing if further decisions have begun to arrive.
+        let is_still_in_sync = own_room.info().sync == SyncState::InSync;
+        is_still_in_sync && !self.account.read().is_behind()
     }
 
     async fn has_heard_members(&self) -> bool {
@@ -122,11 +139,18 @@ impl StartWait {
 
     async fn is_catching_up(&self) -> bool {
         let has_device = !self.own_peers.devices().is_empty();
-        if has_device || self.is_syncing() {
+        if has_device || self.is_meeting_device() || self.is_syncing() {
             return true;
         }
         let relays = self.relays.statuses().await;
         relays.iter().any(is_fetching)
+    }
+
+    /// Whether a peer has proved the user's key, and has yet to say which device it is.
+    fn is_meeting_device(&self) -> bool {
+        let met = self.own_peers.all();
+        let peers = self.pins.peers_of(self.account.me());
+        peers.iter().any(|peer| !met.contains_key(peer))
     }
 
     fn is_syncing(&self) -> bool {

@@ -332,6 +332,8 @@ impl Rounds {
     /// Reads the decisions that are new. If one has arrived in between older ones, reads all again.
     async fn refresh(&mut self, room: &Room) -> Result<(), RoomError> {
         let store = room.store()?;
+        // A room is in sync as soon as it has merged a peer's messages, which may be before they are on disk.
+        store.settle().await?;
         let number = room.slot().number;
         if let Some(last_read) = self.last_read {
             let stored_count = store.count_decisions(number, last_read).await?;
