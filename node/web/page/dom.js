@@ -139,8 +139,17 @@ export class Remembered {
 /** The browser's settings, which all its tabs share. */
 export const settings = new Remembered("settings");
 
+/** Media queries alone do not tell: some laptops with a touch screen answer them as a phone does. */
+function isPhoneOrTablet() {
+  const { userAgent, maxTouchPoints } = navigator;
+  // An iPad calls itself a Mac.
+  const isIpad = userAgent.includes("Macintosh") && maxTouchPoints > 1;
+  const hasMobileSystem = isIpad || /Android|Mobile/.test(userAgent);
+  return hasMobileSystem && matchMedia("(hover: none)").matches;
+}
+
 /** Whether the user can be taken to see the page. A window may be covered by another, unless it is a phone's. */
-export const isAttended = () => !document.hidden && (document.hasFocus() || matchMedia("(hover: none)").matches);
+export const isAttended = () => !document.hidden && (document.hasFocus() || isPhoneOrTablet());
 
 /**
  * Formats times in the current time zone. A formatter keeps the zone in which it was made, and is slow to make.

@@ -1,5 +1,7 @@
 //! Notifications without a window, and the inbox together with other features.
 
+mod desktop;
+
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
 use distchat_tests::{Chat, Launch, Machine, PATIENCE};

@@ -169,7 +169,7 @@ fn mention_triggers_a_desktop_notification() {
     bob.say("--ann: $(are) `you` <b>there</b>?");
     ann.wait_text("there");
     let told = wait_file(&calls);
-    assert_eq!(told, "--app-name=distchat\n--\nbob in lobby\nOpen the chat to read it.\n");
+    assert_eq!(told, "--app-name=DistributedChat\n--\nbob in lobby\nOpen the chat to read it.\n");
 }
 
 #[test]

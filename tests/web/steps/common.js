@@ -156,10 +156,17 @@ export async function collectNotifications() {
     window.notifications = [];
     window.Notification = class {
       static permission = "granted";
-      constructor(title, { body }) {
+      isOpen = true;
+      constructor(title, { body, tag }) {
         this.title = title;
         this.body = body;
+        this.tag = tag;
+        // A browser silently replaces an open notification that has the same tag.
+        this.hasBanner = !window.notifications.some((other) => other.isOpen && other.tag === tag);
         window.notifications.push(this);
+      }
+      close() {
+        this.isOpen = false;
       }
     };
   });

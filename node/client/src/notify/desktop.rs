@@ -1,5 +1,6 @@
 //! Calls users who are not looking at the chat.
 
+use std::io::ErrorKind;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
@@ -17,6 +18,10 @@ pub enum Notify {
     /// Show a desktop notification.
     Desktop,
 }
+
+/// Names the sender for `notify-send`. It must differ from the name of the launcher's file, `distchat.desktop`: since version 46,
+/// GNOME removes the notifications of an installed application when their sender exits, which `notify-send` does at once.
+pub const APP_NAME_OPTION: &str = "--app-name=DistributedChat";
 
 /// How many notifications may be on their way. This is more than one author causes; further ones would tell the user nothing.
 const MAX_PENDING: usize = 5;
@@ -40,15 +45,43 @@ impl Desktop {
     /// If it cannot be shown. The text says what to do instead.
     pub async fn show(self, title: String, text: String) -> Result<(), String> {
         let Ok(_place) = self.places.try_acquire() else { return Ok(()) };
-        let mut command = command(System::CURRENT, &title, &text);
-        let program = command.get_program().display().to_string();
-        let shown = tokio::task::spawn_blocking(move || command.status()).await;
-        match shown {
-            Ok(Ok(status)) if status.success() => Ok(()),
-            Ok(Ok(status)) => Err(format!("no notification could be shown ({program}: {status}); try --notify bell")),
-            Ok(Err(error)) => Err(format!("no notification could be shown ({program}: {error}); try --notify bell")),
-            Err(_) => Ok(()),
+        let shown = show_once(&title, &text).await;
+        shown.map_err(|failure| format!("{failure}; try --notify bell"))
+    }
+}
+
+/// The desktop has not taken a notification.
+#[derive(Debug, thiserror::Error)]
+#[error("no notification could be shown ({cause})")]
+pub(super) struct ShowError {
+    pub(super) cause: String,
+    /// Whether the system lacks the program that shows notifications, so that waiting does not help.
+    pub(super) is_permanent: bool,
+}
+
+/// Hands a notification to the desktop. The desktop may still hide it: see [`advice`].
+pub(super) async fn show_once(title: &str, text: &str) -> Result<(), ShowError> {
+    let mut command = command(System::CURRENT, title, text);
+    let program = command.get_program().display().to_string();
+    let finished = tokio::task::spawn_blocking(move || command.status()).await;
+    match finished.unwrap_or_else(|error| Err(error.into())) {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(ShowError { cause: format!("{program}: {status}"), is_permanent: false }),
+        Err(error) => {
+            // A folder in PATH that the user may not enter turns the first error into the second.
+            let is_permanent = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied);
+            Err(ShowError { cause: format!("{program}: {error}"), is_permanent })
         }
+    }
+}
+
+/// Returns what no error will tell the user: `osascript` succeeds even if macOS hides its notification.
+pub(super) fn advice(system: System) -> Option<&'static str> {
+    match system {
+        System::MacOs => {
+            Some("if no notifications appear, allow those of Script Editor in System Settings > Notifications")
+        }
+        System::Linux | System::Windows => None,
     }
 }
 
@@ -79,7 +112,7 @@ fn command(system: System, title: &str, text: &str) -> Command {
         System::Windows => "powershell.exe",
     });
     match system {
-        System::Linux => command.args(["--app-name=distchat", "--", title, PLACEHOLDER_BODY]),
+        System::Linux => command.args([APP_NAME_OPTION, "--", title, PLACEHOLDER_BODY]),
         System::MacOs => {
             command.args(APPLESCRIPT.into_iter().flat_map(|line| ["-e", line])).args(["--", title, PLACEHOLDER_BODY])
         }
@@ -113,6 +146,14 @@ mod tests {
     #[test]
     fn command_line_has_the_title_as_an_operand_and_no_text() {
         assert_eq!([System::Linux, System::MacOs].map(operands), [[TITLE, PLACEHOLDER_BODY]; 2]);
+    }
+
+    #[test]
+    fn notification_does_not_name_the_installed_launcher() {
+        let notification = command(System::Linux, TITLE, TEXT);
+        for argument in notification.get_args() {
+            assert!(!argument.to_string_lossy().contains("distchat"), "{argument:?}");
+        }
     }
 
     #[test]

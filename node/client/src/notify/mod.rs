@@ -3,19 +3,22 @@
 mod command;
 pub mod desktop;
 mod event;
+mod retry;
 pub mod throttle;
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::sync::{Mutex, Semaphore};
 
-use self::desktop::Desktop;
+use self::desktop::ShowError;
 use self::event::NotifyEvent;
+use self::retry::Retry;
 use self::throttle::Throttle;
 use super::clock::now_millis;
 use super::rpc::{Client, Events, Notification};
+use super::system::System;
 
 /// How long an open window has to show a message first.
 const OPEN_WINDOW_DELAY: Duration = Duration::from_secs(1);
@@ -25,6 +28,8 @@ const OLD_MS: u64 = 30_000;
 /// How many notifications may wait, and how many commands run at once.
 const MAX_WAITING: usize = 256;
 const MAX_RUNNING: usize = 4;
+/// How many may wait for the desktop. The other places stay free for the command, which needs no desktop.
+const MAX_WAITING_FOR_DESKTOP: usize = MAX_WAITING / 2;
 
 #[derive(Clone, Debug)]
 pub struct NotifyOptions {
@@ -39,7 +44,9 @@ pub struct NotifyOptions {
 struct Notifier {
     node: Client,
     options: NotifyOptions,
-    desktop: Desktop,
+    desktop_places: Semaphore,
+    /// Notifications take turns, so that only one keeps trying a desktop that is not ready.
+    desktop_turn: Semaphore,
     throttle: Mutex<Throttle>,
     running: Semaphore,
 }
@@ -49,11 +56,17 @@ pub async fn beside<T>(node: Client, options: NotifyOptions, mut front_end: impl
     if !options.desktop && options.command.is_none() {
         return front_end.await;
     }
+    if options.desktop
+        && let Some(advice) = desktop::advice(System::CURRENT)
+    {
+        tracing::info!("{advice}");
+    }
     let events = node.more_notices().await;
     let notifier = Notifier {
         node,
         options,
-        desktop: Desktop::default(),
+        desktop_places: Semaphore::new(MAX_WAITING_FOR_DESKTOP),
+        desktop_turn: Semaphore::new(1),
         throttle: Mutex::default(),
         running: Semaphore::new(MAX_RUNNING),
     };
@@ -102,10 +115,12 @@ impl Notifier {
         }
     }
 
-    /// Whether the message has been read, deleted or silenced meanwhile. If the node cannot tell, it has not.
+    /// Whether the message has been read, deleted or silenced meanwhile, or the invitation answered. If the node cannot
+    /// tell, it has not.
     async fn is_obsolete(&self, NotifyEvent { room, key, is_line, .. }: &NotifyEvent) -> bool {
         if !is_line {
-            return false;
+            let pending = self.node.invitations().await;
+            return pending.is_ok_and(|pending| !pending.iter().any(|invitation| invitation.key == *key));
         }
         let Some(open) = self.node.room(room) else { return false };
         let lines = open.lines(distchat_node::Page::These(vec![*key])).await;
@@ -124,11 +139,29 @@ impl Notifier {
         if !is_admitted {
             return;
         }
-        if let Err(why) = self.desktop.clone().show(event.title.clone(), event.excerpt()).await
-            && self.options.expects_desktop
-        {
-            tracing::warn!("{why}");
+        let Ok(_place) = self.desktop_places.try_acquire() else {
+            tracing::warn!("too many notifications wait for the desktop, so one is left out: see the inbox");
+            return;
+        };
+        let Err(failure) = Box::pin(self.show_when_ready(event)).await else { return };
+        let is_server = failure.is_permanent && !self.options.expects_desktop;
+        if !is_server {
+            tracing::warn!("{failure}; giving up on it: see the inbox");
         }
+    }
+
+    /// Tries until the desktop takes the notification, or it is obsolete. Returns the last failure if it gives up.
+    async fn show_when_ready(&self, event: &NotifyEvent) -> Result<(), ShowError> {
+        let retry = Retry::new(Instant::now());
+        let excerpt = event.excerpt();
+        let _turn = self.desktop_turn.acquire().await;
+        while !self.is_obsolete(event).await {
+            let Err(failure) = desktop::show_once(&event.title, &excerpt).await else { break };
+            let Some(pause) = retry.pause_after(&failure, Instant::now()) else { return Err(failure) };
+            tracing::debug!("{failure}; trying again");
+            tokio::time::sleep(pause).await;
+        }
+        Ok(())
     }
 
     async fn by_command(&self, event: &NotifyEvent) {

@@ -51,7 +51,8 @@ async function tell(chat, room, line) {
   }
   notify({
     author,
-    tag: `${room} ${author}`,
+    key,
+    group: `${room} ${author}`,
     title: `${senderOf(line)} in ${roomLabel(room)}`,
     body: textOf(line),
     open: () => chat.open(room, key),
@@ -73,7 +74,8 @@ export async function notifyOfPush(chat, push) {
   if (push.push === "invited") {
     notify({
       author: push.author,
-      tag: push.key,
+      key: push.key,
+      group: push.key,
       title: "Invitation",
       body: push.text,
       open: () => byId("show-inbox").click(),

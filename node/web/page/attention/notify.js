@@ -2,12 +2,19 @@
 
 import { settings } from "../dom.js";
 
-/** @typedef {{author: string, tag: string, title: string, body: string, open: () => unknown}} Notice */
+/**
+ * `key` identifies the message. A notice takes the place of the previous one of its `group`.
+ * @typedef {{author: string, key: string, group: string, title: string, body: string, open: () => unknown}} Notice
+ */
 
 /** How many notifications an author causes within how many milliseconds. The terminal has the same limit. */
 const BURST = 3;
 const WINDOW_MS = 60_000;
+/** Of how many groups the newest notification is remembered. */
+const MAX_GROUPS = 100;
 
+/** @type {{group: string, notification: Notification}[]} */
+let shown = [];
 /** @type {{author: string, at: number}[]} */
 let recent = [];
 /** @type {AudioContext | undefined} */
@@ -70,18 +77,30 @@ function chime() {
   });
 }
 
+/** @type {(group: string, notification: Notification) => void} */
+function replacePrevious(group, notification) {
+  const previous = shown.find((entry) => entry.group === group)?.notification;
+  if (previous?.tag !== notification.tag) previous?.close();
+  const others = shown.filter((entry) => entry.group !== group);
+  shown = [...others, { group, notification }].slice(-MAX_GROUPS);
+}
+
 /**
  * Returns whether the system has taken the notification. The system has its own sound, and a do-not-disturb mode.
  * @type {(notice: Notice) => boolean}
  */
-function showNotification({ title, body, tag, open }) {
+function showNotification({ title, body, key, group, open }) {
   if (!canNotify()) return false;
   try {
-    const options = { body: body.slice(0, 200), tag, silent: !hasSound() || null };
-    new Notification(title, options).onclick = () => {
+    // A tag that is still in the notification centre gets no banner and no sound, so each message has its own.
+    // `renotify` works only in Chromium, and would alert once for each tab.
+    const options = { body: body.slice(0, 200), tag: key, silent: !hasSound() || null };
+    const notification = new Notification(title, options);
+    notification.onclick = () => {
       window.focus();
       return open();
     };
+    replacePrevious(group, notification);
   } catch {
     isRefused = true;
   }

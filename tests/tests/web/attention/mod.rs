@@ -1,6 +1,7 @@
 //! Finding what concerns the user, getting around, and managing people.
 
 mod inbox;
+mod notifications;
 mod people;
 mod threads;
 

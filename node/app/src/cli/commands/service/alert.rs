@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 use std::process::{Command, Stdio};
 
+use distchat_client::notify::desktop::APP_NAME_OPTION;
 use distchat_client::system::System;
 
 use super::{Service, ServiceAction, Verb};
@@ -40,7 +41,7 @@ fn show(text: &str) {
     let script = "display alert (item 1 of argv) message (item 2 of argv)";
     let tools: &[(&str, &[&str])] = match System::CURRENT {
         System::Linux => &[
-            ("notify-send", &["--app-name=distchat", "--urgency=critical", "--", TITLE, &markup]),
+            ("notify-send", &[APP_NAME_OPTION, "--urgency=critical", "--", TITLE, &markup]),
             ("zenity", &["--error", "--no-markup", "--title", TITLE, "--text", &line]),
             ("kdialog", &["--title", TITLE, "--error", &line]),
             ("xmessage", &["-center", &line]),

@@ -1,0 +1,33 @@
+//! When the page notifies, and when it takes a message for read.
+
+use super::*;
+
+#[test]
+#[ignore = "slow"]
+fn unfocused_touch_laptop_notifies_of_each_message_and_a_phone_reads_it() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (_server, bob, mut ann) = scene(&machine);
+    let systems = [
+        ("Windows NT 10.0; Win64; x64", "Linux; Android 10; K"),
+        ("X11; Linux x86_64", "iPhone; Mobile/15E148"),
+        // The second is an iPad.
+        ("X11; CrOS x86_64", "Macintosh; Intel Mac OS X 10_15_7"),
+    ];
+
+    let mut texts = Vec::new();
+    for (number, (laptop, phone)) in systems.into_iter().enumerate() {
+        ann.run_with("notifications.unfocusOnTouchScreen", json!([laptop]));
+        let text = format!("@ann question {number}");
+        bob.say(&text);
+        texts.push(text.clone());
+        ann.expect("notifications.banners", json!(texts));
+        ann.expect("notifications.stillOpen", json!([text]));
+        ann.wait_containing("#inbox-count", "1");
+
+        ann.run_with("notifications.unfocusOnTouchScreen", json!([phone]));
+        ann.wait_hidden("#inbox-count");
+    }
+}

@@ -1,0 +1,22 @@
+// Steps of `tests/tests/web/attention/notifications.rs`.
+
+import { page } from "../chromium.js";
+
+/** Makes the page a visible one without the focus, on a touch screen that reports no mouse. */
+export async function unfocusOnTouchScreen(userAgent) {
+  await page.evaluate((userAgent) => {
+    Object.defineProperty(navigator, "userAgent", { value: userAgent, configurable: true });
+    Object.defineProperty(navigator, "maxTouchPoints", { value: 5, configurable: true });
+    const matchMedia = window.matchMedia.bind(window);
+    window.matchMedia = (query) => matchMedia(query === "(hover: none)" ? "all" : query);
+    document.hasFocus = () => false;
+  }, userAgent);
+}
+
+export async function banners() {
+  return page.evaluate(() => window.notifications.filter(({ hasBanner }) => hasBanner).map(({ body }) => body));
+}
+
+export async function stillOpen() {
+  return page.evaluate(() => window.notifications.filter(({ isOpen }) => isOpen).map(({ body }) => body));
+}
