@@ -34,7 +34,7 @@ pub struct ProfileState {
 pub(crate) struct RoomMarks {
     pub(crate) read: Option<Key>,
     pub(crate) muted: BTreeSet<AuthorId>,
-    /// How many messages a conversation had when it was left.
+    /// How many messages a conversation had when it was left, or a team's room when it was closed.
     pub(crate) left_at: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     lifetime: Option<Lifetime>,
@@ -90,7 +90,7 @@ pub enum StateChange {
     Left {
         /// The room.
         room: RoomName,
-        /// How many messages it has: see [`ProfileState::is_hidden`].
+        /// How many messages it has: see [`ProfileState::is_hidden`]. Any number but 0 [closes](ProfileState::is_closed) a team's room.
         messages: u64,
     },
     /// The user has read a room. The position only moves forwards. The same position again covers the lines that have
@@ -238,9 +238,19 @@ impl ProfileState {
         }
     }
 
+    /// Whether the user has taken a team's room off their list. The node goes on receiving it, and adds it to
+    /// [`joined`](Self::joined) again when a line there concerns and notifies the user.
+    pub fn is_closed(&self, room: &RoomName) -> bool {
+        let was_closed = room.team().is_some() && self.rooms.get(room).is_some_and(|marks| marks.left_at > 0);
+        was_closed && !self.joined.contains(room)
+    }
+
     /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
-    /// those in which nothing is new since they were left, the own room, and rooms that were replaced long ago.
+    /// those in which nothing is new since they were left, the own room, closed rooms of teams, and rooms that were replaced long ago.
     pub fn is_hidden(&self, room: &RoomInfo) -> bool {
+        if self.is_closed(&room.name) {
+            return true;
+        }
         let left_at = self.rooms.get(&room.name).map_or(0, |marks| marks.left_at);
         let is_idle = room.name.is_conversation() && (self.is_notes(&room.name) || left_at == room.messages);
         (is_idle || self.past.contains(&room.name)) && !self.joined.contains(&room.name)
@@ -262,7 +272,8 @@ impl ProfileState {
                 is_new
             }
             StateChange::Left { room, messages } => {
-                let left_at = if room.is_conversation() { *messages } else { 0 };
+                let can_come_back = room.is_conversation() || room.team().is_some();
+                let left_at = if can_come_back { *messages } else { 0 };
                 let was_joined = self.unjoin(room);
                 let has_new_mark = self.edit_marks(room, |marks| marks.left_at = marks.left_at.max(left_at));
                 was_joined || has_new_mark
@@ -343,4 +354,30 @@ pub(crate) struct ReleasedRoom {
     pub(crate) muted: Option<BTreeSet<AuthorId>>,
     pub(crate) place: Option<usize>,
     pub(crate) hidden_at: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_teams_room_is_closed_and_only_until_it_is_joined() {
+        let cases = [
+            ("acme/dev", 3, true),
+            ("acme/dev", 0, false),
+            ("p/dev", 3, false),
+            ("dm/bo", 3, false),
+            ("dev", 3, false),
+        ];
+        for (name, messages, is_closed) in cases {
+            let room = RoomName::parse_local(name).unwrap();
+            let mut state = ProfileState::default();
+            for round in ["first", "second"] {
+                assert!(!state.is_closed(&room), "{name}, {round} time");
+                state.apply(&StateChange::Left { room: room.clone(), messages });
+                assert_eq!(state.is_closed(&room), is_closed, "{name}, {round} time");
+                state.apply(&StateChange::Joined(room.clone()));
+            }
+        }
+    }
 }

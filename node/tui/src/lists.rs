@@ -43,6 +43,8 @@ pub(crate) enum ListContent {
     Lines(Vec<Line>),
     Files(Box<FileReport>),
     People(BTreeMap<AuthorId, String>),
+    /// All rooms of the user's teams.
+    TeamRooms(Vec<RoomName>),
     /// The list shows what the chat knows anyway.
     Known,
 }
@@ -80,6 +82,10 @@ pub(super) async fn fetch(
             left_out.extend(blocked.map(|contact| contact.author).chain([node.author()]));
             let known = addressee::people(node, current).await.into_values().flatten();
             ListContent::People(known.filter(|(author, _)| !left_out.contains(author)).collect())
+        }
+        ListSource::Rooms if node.capabilities().teams => {
+            let teams = node.teams().await?;
+            ListContent::TeamRooms(teams.into_iter().flat_map(|team| team.rooms).collect())
         }
         ListSource::Inbox | ListSource::Rooms | ListSource::People | ListSource::Person(_) => ListContent::Known,
     })

@@ -21,7 +21,7 @@ import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
 import { isBy, senderOf, textOf } from "./sender.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
-import { followTeams, isTeamHistory, loadTeams, teamNameOf } from "./teams/list.js";
+import { followTeams, isListed, loadTeams, teamNameOf } from "./teams/list.js";
 import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
@@ -97,8 +97,7 @@ export class Chat {
       byId("log").focus();
     });
     const wanted = this.#tab.get("room") || this.#remembered.get("room");
-    const last =
-      state.rooms.find(({ name }) => name === wanted) ?? state.rooms.find(({ name }) => !isTeamHistory(name));
+    const last = state.rooms.find(({ name }) => name === wanted) ?? state.rooms.find(isListed);
     // Loading the page is no return to the room, so its unread mark holds.
     this.room = last?.name ?? "";
     this.open(this.room);

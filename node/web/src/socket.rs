@@ -63,6 +63,8 @@ struct Room {
     /// For how long it keeps a line, if it forgets.
     lifetime: Option<String>,
     notify: NotifyLevel,
+    /// Whether the user has taken this room of a team off their list.
+    closed: bool,
 }
 
 #[derive(Serialize)]
@@ -220,7 +222,8 @@ fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {
         None => nick.as_deref().map(escaped),
     };
     let lifetime = web.hub.settings().lifetime(&name).map(|lifetime| lifetime.to_string());
-    Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify }
+    let closed = web.hub.settings().is_closed(&name);
+    Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify, closed }
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

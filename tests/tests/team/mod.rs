@@ -1,5 +1,6 @@
 //! Teams, with the real program. Ann owns `acme`, Bob stays, and Eve is removed.
 
+mod closed;
 mod commands;
 mod copies;
 mod intruder;

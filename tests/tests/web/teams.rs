@@ -54,6 +54,20 @@ fn team_is_created_joined_and_managed_by_mouse() {
     join_team(&mut bob, &invitation);
     bob.wait_line("before Bob");
 
+    // A closed room is opened by mouse, and comes back with a mention.
+    let listed = "#rooms [data-id='design-team/general']";
+    bob.click("Close this room");
+    bob.wait_hidden(listed);
+    bob.click("Browse all rooms");
+    bob.click("Open design-team/general");
+    bob.wait_line("before Bob");
+    bob.wait_hidden("#rooms li .entry:not([data-id])");
+    bob.click("Close this room");
+    bob.wait_hidden(listed);
+    crate::private::run(&lan.host(0).chat("me").nick("Ann"), &["send", "design-team/general", "@all look"]);
+    bob.click_on(listed);
+    bob.wait_line("@all look");
+
     // An open dialog follows the user's role.
     bob.click("Invite somebody");
     see(&mut bob, "dialog", "Ask Ann.");

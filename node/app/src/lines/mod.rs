@@ -134,6 +134,16 @@ fn author_of(update: &Update) -> Option<(&RoomName, AuthorId)> {
     }
 }
 
+/// Returns the room of an update that is of no interest once the user has closed that room.
+fn room_of_chatter(update: &Update) -> Option<&RoomName> {
+    match update {
+        Update::Line { change: Change::Added(line), .. } if line.concern.is_some() => None,
+        Update::Line { room, .. } | Update::Revised { room, .. } | Update::Shared { room, .. } => Some(room),
+        Update::Event(event) => event.room(),
+        _ => None,
+    }
+}
+
 /// Says where the others are, unless somebody comes into this room first.
 async fn hint(node: Client, room: RoomName) -> Option<Report> {
     loop {
@@ -406,7 +416,9 @@ impl Session {
                 state.apply(change);
             }
             let is_muted = author_of(&update).is_some_and(|(room, author)| state.is_muted(room, author));
-            if is_muted {
+            let other_room = room_of_chatter(&update).filter(|room| Some(*room) != self.current.as_ref());
+            let is_closed = other_room.is_some_and(|room| state.is_closed(room));
+            if is_muted || is_closed {
                 return;
             }
         }

@@ -2,6 +2,7 @@
 //!
 //! A command that needs an answer does nothing, and ends with a [`Report::Question`]. Each answer is another command.
 
+mod closed;
 mod delivery;
 mod forget;
 mod hooks;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use distchat_node::{RoomName, RoomRef, StateChange};
 
+use super::closed;
 use super::run::Run;
 use crate::homes::new_room;
 use crate::nearby::SEEN;
@@ -86,31 +87,44 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
     let node = run.node();
     let name = run.named_or_current(named)?;
     let is_current = run.context.current.as_ref() == Some(&name);
-    match node.leave_room(name.clone()).await {
-        // Another program has left it, or it has not been opened yet.
-        Err(problem) if problem.code == "room-not-open" && is_current => {}
-        left => left?,
+    let keeps_receiving = match node.room_info(&name) {
+        Some(info) if name.team().is_some() && run.policy().is_person() => closed::close(run, info).await?,
+        _ => false,
+    };
+    if !keeps_receiving {
+        match node.leave_room(name.clone()).await {
+            // Another program has left it, or it has not been opened yet.
+            Err(problem) if problem.code == "room-not-open" && is_current => {}
+            left => left?,
+        }
+        warn_of_hooks(run, &name).await;
     }
     if is_current {
         // Lines must not pass between a private room and a public one unasked.
         let next = node.rooms().into_iter().rfind(|room| !room.name.is_alias() && !name.is_alias());
         run.outcome.current = next.map(|room| room.name);
     }
+    run.outcome.closed = Some(name);
+    Ok(())
+}
+
+async fn warn_of_hooks(run: &mut Run, name: &RoomName) {
     // An older node has no hooks.
-    let hooks = node.hooks().await.unwrap_or_default();
+    let hooks = run.node().hooks().await.unwrap_or_default();
     for hook in hooks {
-        if hook.room == name {
+        if hook.room == *name {
             run.notice(format!("the webhook {} posts nothing until you open {name} again", hook.name)).await;
         }
     }
-    run.outcome.closed = Some(name);
-    Ok(())
 }
 
 pub(super) async fn list_open(run: &mut Run) -> Result<(), Problem> {
     let rooms = run.node().rooms();
     let current = run.context.current.clone();
     run.tell(Report::Rooms { rooms, current }).await;
+    if run.policy().is_person() {
+        closed::list(run).await?;
+    }
     Ok(())
 }
 

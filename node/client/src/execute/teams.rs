@@ -5,7 +5,7 @@ use futures::future::try_join_all;
 
 use super::run::Run;
 use super::waiting::ANSWER_OF_MEMBERS;
-use super::{people, private};
+use super::{closed, people, private};
 use crate::policy::{Asking, Stdin};
 use crate::private::report::PrivateReport;
 use crate::private::via;
@@ -106,6 +106,9 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
                 run.tell(Report::Team(report.into())).await;
             }
         }
+    }
+    if action == TeamAction::List {
+        closed::list(run).await?;
     }
     // A chat gets the node's warning if the relay does not answer.
     if let TeamAction::Via { team, .. } = &action

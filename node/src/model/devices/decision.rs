@@ -68,7 +68,7 @@ pub(crate) enum Field {
     Joined(RoomKey),
     Muted(RoomKey, AuthorId),
     Read(RoomKey),
-    /// How many messages a conversation had when it was left.
+    /// How many messages a conversation had when it was left, or a team's room when it was closed.
     LeftAt(RoomKey),
     /// 1 if all lines notify, and 0 if none does.
     Notify(RoomKey),

@@ -149,6 +149,9 @@ impl App {
     }
 
     fn room_event(&mut self, name: RoomName, state: RoomState) {
+        if self.state.is_closed(&name) && self.room_named(&name).is_none() {
+            return;
+        }
         match state {
             // The room is listed once it has something new.
             RoomState::Open if name.is_conversation() && self.room_named(&name).is_none() => {}
@@ -180,7 +183,7 @@ impl App {
 
     /// Another window may have left the room on the screen. The user is warned, because their next message
     /// would go to another room.
-    fn room_left(&mut self, name: &RoomName) {
+    pub(super) fn room_left(&mut self, name: &RoomName) {
         let is_unexpected = !self.entering && self.room().is_some_and(|room| room.name == *name && !room.is_leaving);
         self.close(name);
         if is_unexpected && let Some(current) = &self.current {

@@ -65,7 +65,7 @@ impl App {
                 super::people::invitees(room, content, filter),
             ),
             (ListSource::Inbox, _) => ("inbox: Enter opens, Tab marks read or unread".to_owned(), self.inbox_items()),
-            (ListSource::Rooms, _) => ("go to a room".to_owned(), self.room_items(filter)),
+            (ListSource::Rooms, _) => ("go to a room".to_owned(), self.room_items(content, filter)),
             (ListSource::People, _) => ("people".to_owned(), self.people_items(filter)),
             (ListSource::Person(author), _) => (self.person(*author), self.person_items(*author)),
             (ListSource::Search { .. } | ListSource::Lines(..) | ListSource::Files(_), _) => Default::default(),
@@ -115,7 +115,7 @@ impl App {
     }
 
     /// The best match comes first, then what is unread, and last the conversations that are closed.
-    fn room_items(&self, filter: &str) -> Vec<Item> {
+    fn room_items(&self, content: &ListContent, filter: &str) -> Vec<Item> {
         let typed = fold(filter.trim_start_matches(['#', '@']));
         let mut rooms: Vec<_> = self.rooms.iter().filter(|room| fits(room.name.as_str(), filter)).collect();
         rooms.sort_by_cached_key(|room| {
@@ -129,6 +129,15 @@ impl App {
         for room in rooms {
             let text = format!("{}{}", visible(room.name.as_str()), status::marks(room));
             items.push(Item::plain(text, Choice::Switch(room.name.clone())));
+        }
+        if let ListContent::TeamRooms(team_rooms) = content {
+            for name in team_rooms {
+                let is_listed = self.rooms.iter().any(|room| room.name == *name);
+                if !is_listed && fits(name.as_str(), filter) {
+                    let text = format!("{} (closed)", visible(name.as_str()));
+                    items.push(Item::plain(text, Choice::Run(Command::Join(name.clone()))));
+                }
+            }
         }
         for contact in &self.contacts {
             let is_match = contact.standing == Standing::Accepted && fits(contact.room.as_str(), filter);

@@ -53,8 +53,10 @@ pub(super) enum Choice {
 impl App {
     pub(super) fn open_list(&mut self, source: ListSource, content: ListContent) {
         // What was fetched may have changed on its way here.
-        self.list_reload.is_stale =
-            matches!(source, ListSource::Lines(..) | ListSource::Files(_) | ListSource::Invitees(_));
+        self.list_reload.is_stale = matches!(
+            source,
+            ListSource::Lines(..) | ListSource::Files(_) | ListSource::Invitees(_) | ListSource::Rooms
+        );
         if matches!(source, ListSource::Person(_) | ListSource::Rooms) {
             self.request(IoRequest::Contacts);
         }

@@ -30,7 +30,14 @@ impl App {
     /// Takes a change that any front end has made.
     pub(super) fn state_changed(&mut self, change: &StateChange) {
         self.note_lifetimes();
+        let was_closed = change.room().is_some_and(|room| self.state.is_closed(room));
         self.state.apply(change);
+        match change {
+            StateChange::Left { room, .. } if self.state.is_closed(room) => self.room_left(room),
+            // The notification that follows needs the room.
+            StateChange::Joined(room) if was_closed => self.open(room.clone()),
+            _ => {}
+        }
         if let Some(room) = self.rooms.iter_mut().find(|room| Some(&room.name) == change.room()) {
             room.follow(&self.state);
             if matches!(change, StateChange::Muted { .. }) {

@@ -2,7 +2,7 @@
 
 import { button, byId, h, update } from "../dom.js";
 import { shownCount } from "../attention/positions.js";
-import { isTeamHistory, teamNameOf, teams } from "../teams/list.js";
+import { closedRooms, isListed, teamNameOf, teams } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -14,7 +14,7 @@ const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Direct me
  * @param {Chat} chat
  */
 export function listedRooms({ rooms, room: current, positions }) {
-  const listed = rooms.filter(({ name }) => name === current || !isTeamHistory(name));
+  const listed = rooms.filter((room) => room.name === current || isListed(room));
   const entries = listed.map(({ name, kind, notify }) => {
     const { unread = 0, mentions = 0 } = positions.known.get(name) ?? {};
     const isSilent = notify === "none";
@@ -45,6 +45,7 @@ export function showRooms(chat) {
   const { rooms, room: current, positions, openTeam } = chat;
   const entries = listedRooms(chat);
   const archived = teams.flatMap((team) => team.archived);
+  const teamsWithMore = closedRooms(rooms).map(teamNameOf);
   // A room may be listed before its team.
   const labels = new Map(rooms.flatMap(({ name }) => teamNameOf(name) ?? []).map((team) => [team, "Team ›"]));
   for (const team of teams) labels.set(team.name, teamLabel(team));
@@ -68,9 +69,13 @@ export function showRooms(chat) {
     });
     heading.append(h("small", {}, labels.get(team)));
     const items = entries.filter(({ name }) => teamNameOf(name) === team).map(entry);
+    if (teamsWithMore.includes(team)) {
+      const browse = button(h("small", {}, "Browse all rooms"), () => openTeam(team, "Rooms"), { class: "entry" });
+      items.push(h("li", {}, browse));
+    }
     return [h("h2", { class: "team-name" }, heading), h("ul", {}, ...items)];
   };
-  update(byId("rooms"), [entries, current, [...labels], archived], () => [
+  update(byId("rooms"), [entries, current, [...labels], archived, teamsWithMore], () => [
     ...[...labels.keys()].sort().flatMap(group),
     ...Object.entries(SECTIONS).flatMap(([kind, title]) => {
       const items = entries.filter((room) => room.kind === kind && !teamNameOf(room.name)).map(entry);

@@ -36,8 +36,10 @@ export function showMembers(chat, members) {
   };
   const leave = async () => {
     await chat.command({ do: "leave" }, room);
+    // The command itself says what closing a team's room means.
+    if (team) return;
     const typed = kind === "public" ? "its name" : room;
-    const way = team ? "open it in the team’s list of rooms" : `choose “Join or create a room”, and enter ${typed}`;
+    const way = `choose “Join or create a room”, and enter ${typed}`;
     toast(`The messages of ${roomLabel(room)} stay on this computer. To return, ${way}.`);
   };
   const tools = [

@@ -2,7 +2,7 @@
 
 import { call } from "../connection.js";
 
-/** @import { Team } from "../types.js" */
+/** @import { Room, Team } from "../types.js" */
 
 /** @type {Team[]} */
 export let teams = [];
@@ -40,9 +40,24 @@ export const isAdmin = ({ role }) => role === "admin" || role === "owner";
  * Whether a room is an earlier one, whose messages a room of its team shows.
  * @param {string} room
  */
-export function isTeamHistory(room) {
+function isTeamHistory(room) {
   // A room that was just created is not listed either, hence the suffix.
   return !!teamNameOf(room) && /-old(-?\d+)?$/.test(room) && !findTeam(teamNameOf(room))?.rooms.includes(room);
+}
+
+/**
+ * Whether a room belongs in the user's list.
+ * @type {(room: Room) => boolean}
+ */
+export const isListed = ({ name, closed }) => !closed && !isTeamHistory(name);
+
+/**
+ * Returns the rooms of the user's teams that they have closed or left.
+ * @type {(rooms: Room[]) => string[]}
+ */
+export function closedRooms(rooms) {
+  const listed = new Set(rooms.filter(isListed).map(({ name }) => name));
+  return teams.flatMap((team) => team.rooms).filter((name) => !listed.has(name));
 }
 
 /**

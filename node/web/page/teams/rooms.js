@@ -10,7 +10,8 @@ import { isAdmin } from "./list.js";
 
 /** @type {Tab} */
 export function roomsTab(dialog, name) {
-  const isOpen = (/** @type {string} */ room) => dialog.chat.rooms.some((listed) => listed.name === room);
+  const isOpen = (/** @type {string} */ room) =>
+    dialog.chat.rooms.some((listed) => listed.name === room && !listed.closed);
   /** @type {(room: string, team: Team) => HTMLElement} */
   const entry = (room, team) => {
     const isArchived = team.archived.includes(room);

@@ -1,0 +1,79 @@
+//! Rooms that a member has closed.
+
+use distchat_tests::{Key, PATIENCE, Terminal};
+
+use super::*;
+use crate::{
+    devices::link,
+    tui::{click, enter, stop, wait_rings, wait_room},
+};
+
+/// Opens a window on the node of a chat, and closes `acme/general` in it.
+fn close_in_terminal(machine: &Machine, chat: &Chat) -> Terminal {
+    let window = Terminal::start(machine.chat("ann").room("lobby").options(["--notify", "bell"]), (120, 24));
+    wait_room(&window, "lobby");
+    enter(&window, "/leave acme/general");
+    eventually("the room is closed", || is_closed(chat));
+    window
+}
+
+fn is_closed(chat: &Chat) -> bool {
+    run_plain(chat.launch(), &["team"], "", 0).contains("you have closed acme/general")
+}
+
+/// Returns the texts in the inbox, once the node has examined all that has arrived.
+fn inbox(chat: &Chat) -> String {
+    chat.ask("/inbox", "inbox")["messages"].to_string()
+}
+
+#[test]
+#[ignore = "slow"]
+fn closed_room_comes_back_with_a_mention_but_not_with_other_messages() {
+    let machine = Machine::loopback();
+    let [ann, bob] = team_on(&machine, ["ann", "bob"]);
+    let window = close_in_terminal(&machine, &ann);
+    ann.ask("/notify all", "notify");
+    bob.say("small talk");
+    ann.wait_text("small talk");
+    assert!(!inbox(&ann).contains("small talk"));
+    assert!(is_closed(&ann));
+
+    bob.say("@ann look");
+    wait_rings(&window, 1);
+    assert!(!is_closed(&ann));
+}
+
+#[test]
+#[ignore = "slow"]
+fn mention_in_a_closed_room_reaches_a_second_device_that_was_offline() {
+    let machine = Machine::loopback();
+    let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
+    let laptop = machine.chat("laptop");
+    link(ann.launch(), &laptop);
+    let mut laptop = laptop.start();
+    stop(&mut close_in_terminal(&machine, &ann));
+    eventually("the laptop has closed it", || is_closed(&laptop));
+    ann.stop();
+    laptop.stop();
+
+    bob.say_and_wait("@ann look");
+    laptop.restart();
+    eventually("the mention is in the inbox", || inbox(&laptop).contains("@ann look"));
+    assert!(!is_closed(&laptop));
+}
+
+#[test]
+#[ignore = "slow"]
+fn room_that_a_script_has_left_is_opened_from_the_list_of_rooms() {
+    let machine = Machine::loopback();
+    let [ann, _bob] = team_on(&machine, ["ann", "bob"]);
+    ann.send("/leave acme/general");
+    ann.wait_for("the leave", PATIENCE, |event| event["state"] == "left" && event["room"] == GENERAL);
+    assert!(!is_closed(&ann));
+
+    let window = Terminal::start(machine.chat("ann").room("lobby"), (120, 24));
+    wait_room(&window, "lobby");
+    window.key(Key::Ctrl('k'));
+    click(&window, "acme/general (closed)");
+    wait_room(&window, GENERAL);
+}
