@@ -60,7 +60,7 @@
 //! * **Learn who has a message:** [`Delivery`], [`Receipt`], [`MAX_LOOKED_UP`]
 //! * **See who is there:** [`AuthorId`], [`Person`], [`Member`], [`Typist`], [`GuestId`]
 //! * **Check names and display texts:** [`check_nick()`], [`NickError`], [`look()`], [`links()`], [`mentioned()`],
-//!   [`is_unspaced()`]
+//!   [`addressed()`], [`is_unspaced()`]
 //! * **Keep reading positions and mutes:** [`ProfileState`], [`StateChange`], [`Unread`]
 //! * **Notify the user:** [`Inbox`], [`InboxItem`], [`Concern`], [`Mention`], [`NotifyLevel`]
 //! * **Search:** [`Query`], [`Found`], [`Hit`], [`Indexing`], [`SearchError`]
@@ -165,6 +165,7 @@ pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::team::{
     JoinRefusal, OpenInvitation, Team, TeamChange, TeamError, TeamEvent, TeamEventKind, TeamMember, TeamStanding,
 };
+pub use model::text::address::addressed;
 pub use model::text::bot::{BotName, BotNameError};
 pub use model::text::is_unspaced;
 pub use model::text::links::links;

@@ -9,7 +9,7 @@ use super::{
     file::{ByteSize, FileState, FileStatus},
     inbox::{Concern, Mention},
     serial::{is_default, shared},
-    text::{bot::BotName, mention::mentioned},
+    text::{address::addressed, bot::BotName},
 };
 
 /// A text, an action or a file, with everything that later messages have added to it. Names and texts are raw: the
@@ -186,7 +186,7 @@ impl Line {
         if self.is_by_user() || self.non_member {
             return false;
         }
-        self.answers_user() || !mentioned(self.text(), nick).is_empty()
+        self.answers_user() || !addressed(self.text(), nick).is_empty()
     }
 
     pub(super) fn answers_user(&self) -> bool {

@@ -1,8 +1,10 @@
 //! Comparing text as people do, in every script.
 
+pub(crate) mod address;
 pub(crate) mod bot;
 pub(crate) mod links;
 pub(crate) mod mention;
+pub(crate) mod quoted;
 
 use icu_properties::props::{
     BinaryProperty, CanonicalCombiningClass, DefaultIgnorableCodePoint, EnumeratedProperty, LineBreak, Script,

@@ -6,6 +6,7 @@ use distchat_crdt::{
     AuthorId, Key, MessageId, RoomId, RoomName, Timestamp, Topic,
     clock::FUTURE_LIMIT_MS,
     private::{self, Lifetime, Period},
+    team::{Action, Team},
 };
 
 use super::{
@@ -206,4 +207,36 @@ impl super::Room {
             lineage.rooms().map(|(name, _)| name).chain(of_team.map(|room| room.name.expose())).cloned().collect();
         if self.name().is_conversation() { Ok(0) } else { self.shared.store.added_ms(names).await }
     }
+
+    /// Returns the time before which no mention is unread, because the user had not joined on any device. It is 0 if that is
+    /// not known.
+    pub(crate) async fn news_from_ms(&self) -> Result<u64, StoreError> {
+        let device_joined_ms = self.joined_ms().await?;
+        let account = self.shared.account();
+        let team = account.teams.state(self.slot.access.lineage.team);
+        let user_joined_ms = match team.and_then(|team| member_since_ms(team, account.me)) {
+            Some(since_ms) => since_ms.min(device_joined_ms),
+            None if self.may_have_joined_earlier() => 0,
+            None => device_joined_ms,
+        };
+        // The sender's clock may be slow.
+        Ok(user_joined_ms.saturating_sub(FUTURE_LIMIT_MS))
+    }
+
+    /// Whether the user may know the room from another device, or from before its history was lost.
+    fn may_have_joined_earlier(&self) -> bool {
+        let devices = self.shared.account().devices.list(crate::util::time::now_ms());
+        let position = self.shared.state.read().state.read(self.name());
+        devices.len() > 1 || position > Some(Key::MIN)
+    }
+}
+
+/// Returns when somebody founded a team, or first joined it.
+fn member_since_ms(team: &Team, member: AuthorId) -> Option<u64> {
+    let entry = team.log.iter().find(|entry| match entry.action() {
+        Action::Found { .. } => entry.author() == member,
+        Action::Join(claim) => claim.member == member,
+        _ => false,
+    })?;
+    Some(entry.time_ms())
 }

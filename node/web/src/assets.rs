@@ -113,6 +113,7 @@ pub(super) const SOURCES: Sources = sources![
     "teams/settings.js",
     "teams/start.js",
     "theme.js",
+    "transcript/address.js",
     "transcript/folding.js",
     "transcript/line.js",
     "transcript/markup.js",

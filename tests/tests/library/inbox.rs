@@ -95,6 +95,17 @@ async fn each_reason_concerns_the_user_and_the_sender_sees_it() {
 }
 
 #[tokio::test]
+async fn inbox_and_badge_leave_out_quotes_and_names_in_passing() {
+    let user = User::new("Will").await;
+    let other = User::new("other").await;
+    let texts = ["hi Will", "it will rain", "> @all", "say \"@all\"", "`@will`", "[bot] ci: will, look"];
+    other.room.post_texts(&texts, None).await.unwrap();
+    user.hear(&other).await;
+    assert_eq!(user.inbox().await, ["*[bot] ci: will, look", "*hi Will"]);
+    assert_eq!(user.node.unread(user.room.name()).await.unwrap().mentions, 2);
+}
+
+#[tokio::test]
 async fn late_mention_stays_unread_until_it_is_seen() {
     let disk = tempfile::tempdir().unwrap();
     let builder = Node::builder().data_dir(disk.path()).nick("user");

@@ -5,7 +5,7 @@ pub(crate) mod names;
 use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
-use super::{line::Line, text::mention::mentioned};
+use super::{line::Line, text::address::addressed};
 
 /// Why a line concerns the user. The first reason that holds counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -14,7 +14,7 @@ use super::{line::Line, text::mention::mentioned};
 pub enum Concern {
     /// It is a direct message.
     Direct,
-    /// It names the user.
+    /// It addresses the user by name.
     Mention,
     /// It answers a line of the user.
     Reply,
@@ -44,7 +44,7 @@ pub enum NotifyLevel {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Mention {
-    /// As it was typed, with the `@`. [`crate::mentioned`] finds it in the text.
+    /// As it was typed, with the `@`. [`crate::addressed`] finds it in the text.
     pub text: String,
     /// Who has that name now. Empty for `@here` and `@all`.
     pub authors: Vec<AuthorId>,
@@ -127,6 +127,6 @@ impl Recipient<'_> {
 
     fn is_named_in(&self, line: &Line) -> bool {
         line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
-            || !mentioned(line.text(), self.nick).is_empty()
+            || !addressed(line.text(), self.nick).is_empty()
     }
 }

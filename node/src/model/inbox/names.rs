@@ -8,7 +8,7 @@ use super::{Concern, Mention};
 use crate::model::{
     guest::GuestId,
     limits::MAX_NICK,
-    text::{fold, links::links, mention::continues_word},
+    text::{fold, links::links, mention::continues_word, quoted::quoted},
 };
 
 /// How many `@`s of a text are looked up, and how many namesakes one lists.
@@ -47,19 +47,19 @@ impl Names {
         Self { words: guest_words, ..names }
     }
 
-    /// Returns the different mentions of a text. Links, code and mail addresses have none.
+    /// Returns the different mentions of a text. Links, code, quotes and mail addresses have none.
     pub(crate) fn mentions(&self, text: &str) -> Vec<Mention> {
         let mut found = Vec::new();
         if !text.contains('@') {
             return found;
         }
-        let links = links(text);
+        let mut ignored = links(text);
+        ignored.extend(quoted(text));
         let places = text.match_indices('@').filter_map(|(at, _)| text.split_at_checked(at));
         // The `@` counts as a letter here, so that the one in a mail address begins no word.
         let word_starts = places.filter(|(before, _)| !before.ends_with(|c| continues_word(c, Some('a'))));
         for (before, rest) in word_starts.take(MAX_MENTIONS) {
-            let is_code = before.matches('`').count() % 2 == 1 && rest.contains('`');
-            if is_code || links.iter().any(|link| link.contains(&before.len())) {
+            if ignored.iter().any(|range| range.contains(&before.len())) {
                 continue;
             }
             if let Some(mention) = self.longest_mention(rest)
@@ -112,7 +112,7 @@ mod tests {
         let nicks = ["First Last", "Twin One", "Twin Two", "Zoë", "田中 太郎", "Short", "Short Long", "First (guest)"];
         let names = Names::of((0..).map(|number| AuthorId([number; 32])).zip(nicks));
         type Expected = (&'static str, &'static [u8]);
-        let cases: [(&str, &[Expected]); 13] = [
+        let cases: [(&str, &[Expected]); 16] = [
             ("@first, look", &[("@first", &[0])]),
             ("(@Last) and @First Last!", &[("@Last", &[0]), ("@First Last", &[0])]),
             ("@twin", &[]),
@@ -125,6 +125,9 @@ mod tests {
             ("mail@first https://example.org/@first", &[]),
             ("@HERE: @all", &[("@HERE", &[]), ("@all", &[])]),
             ("`@all` and ```\n@here\n```", &[]),
+            ("never write \"@all\", '@here' or “hi @zoe”", &[]),
+            ("> @all lunch\n@zoe come", &[("@zoe", &[3])]),
+            ("it`s \"late @all, isn`t it", &[("@all", &[])]),
             ("@all-hands @allow @", &[]),
         ];
         for (text, expected) in cases {

@@ -21,7 +21,7 @@ use crate::{
         kinds::KindRole,
         line::Line,
         state::{StateChange, preceding},
-        text::{bot::BotName, mention::mentioned},
+        text::{address::addressed, bot::BotName},
         update::{EventHub, Update},
     },
     node::{state::UserState, wiring::Wiring},
@@ -124,7 +124,7 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
                 _ => text,
             };
             let may_have_nick = !text.is_ascii() || text.to_ascii_lowercase().contains(&lowercase_nick);
-            !names.mentions(text).is_empty() || (may_have_nick && !mentioned(text, &nick).is_empty())
+            !names.mentions(text).is_empty() || (may_have_nick && !addressed(text, &nick).is_empty())
         };
         let is_by_user = own && !BotName::is_in(kind, body);
         if is_by_user {
@@ -219,9 +219,11 @@ impl Scan<'_> {
         let lines = self.room.lines_at(chosen.keys().copied().collect()).await?;
         let mut undecided = Vec::new();
         let mut joined_ms = 0;
+        let mut news_from_ms = 0;
         if !chosen.is_empty() {
             undecided = self.undecided(part, &chosen, &lines).await?;
             joined_ms = self.room.joined_ms().await?;
+            news_from_ms = self.room.news_from_ms().await?;
         }
         let is_history = |key: Key| key.time.millis().saturating_add(FUTURE_LIMIT_MS) < joined_ms;
         undecided.retain(|entry| !is_history(entry.key) && age_ms(entry) < PENDING_MS);
@@ -235,7 +237,10 @@ impl Scan<'_> {
             if line.future {
                 continue;
             }
-            let (entry, is_unread) = self.entry(&line, candidate, is_history(line.key))?;
+            let (mut entry, is_unread) = self.entry(&line, candidate, is_history(line.key))?;
+            if line.key.time.millis() < news_from_ms {
+                entry.mark = Mark::Read;
+            }
             let concerns_user = line.concern.is_some();
             if concerns_user {
                 entries.push(entry);

@@ -158,7 +158,13 @@ impl UserState {
         });
         // Only unread lines are left, so all of them count, unless the user has never seen the room.
         let count_after = if position.is_some() { Some(Key::MIN) } else { None };
-        Ok(Unread::among(&lines, count_after, &room.info()))
+        let mut unread = Unread::among(&lines, count_after, &room.info());
+        if unread.mentions > 0 {
+            let news_from_ms = room.news_from_ms().await?;
+            lines.retain(|line| line.key.time.millis() >= news_from_ms);
+            unread.mentions = Unread::among(&lines, count_after, &room.info()).mentions;
+        }
+        Ok(unread)
     }
 }
 

@@ -253,7 +253,7 @@ impl Look<'_> {
                 names.push(&mention.text);
             }
         }
-        if !line.is_by_user() {
+        if line.concerns(self.own_nick) {
             names.push(self.own_nick);
         }
         let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);

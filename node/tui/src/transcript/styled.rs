@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use distchat_client::markup::{self, Block, BlockKind, SpanStyle};
-use distchat_node::mentioned;
+use distchat_node::addressed;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
@@ -89,7 +89,11 @@ fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
         if keeps_backticks {
             pieces.push(backtick());
         }
-        let mentions = names.iter().flat_map(|name| mentioned(text, name)).collect();
+        let is_code = block.kind == BlockKind::Code || styles.contains(&SpanStyle::Code);
+        let mut mentions = Vec::new();
+        if !is_code && !block.quoted {
+            mentions.extend(names.iter().flat_map(|name| addressed(text, name)));
+        }
         pieces.extend(highlighted(text, mentions, style, theme));
         if keeps_backticks {
             pieces.push(backtick());
@@ -116,6 +120,16 @@ mod tests {
             |choice| pieces("~~not *now*~~ `ls` *ok*", choice).into_iter().map(|(text, _)| text).collect::<String>();
         assert_eq!(shown(ThemeChoice::None), "~not now~ `ls` ok");
         assert_eq!(shown(ThemeChoice::Dark), "~not now~ ls ok");
+    }
+
+    #[test]
+    fn only_names_that_address_are_highlighted() {
+        let theme = Theme::new(ThemeChoice::None);
+        let text = "> @all\nWill, it will rain: `@all` \"@all\"";
+        let shown = paragraphs(Vec::new(), text, &["will", "@all"], &theme);
+        let pieces = shown.into_iter().flat_map(|paragraph| paragraph.pieces);
+        let marked: Vec<String> = pieces.filter(|(_, style)| *style == theme.mention).map(|(text, _)| text).collect();
+        assert_eq!(marked, ["Will"]);
     }
 
     #[test]

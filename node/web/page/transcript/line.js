@@ -3,8 +3,9 @@
 import { button, h, timeFormat } from "../dom.js";
 import { renderFile } from "../files/file.js";
 import { isBy, senderOf, textOf } from "../sender.js";
+import { addresses } from "./address.js";
 import { mayBeLong } from "./folding.js";
-import { markup, mentions } from "./markup.js";
+import { calledName, markup } from "./markup.js";
 import { renderReactions } from "./reactions.js";
 
 /** @import { Delivery, Line, Post } from "../types.js" */
@@ -65,7 +66,7 @@ export function isFor(line, { me, nick, hasInbox }) {
   const isCalled = called.some(({ authors }) => authors.length === 0 || authors.includes(me));
   const isReplyToMe = !!reply && isBy(reply, me);
   const text = file ? file.caption : textOf(line);
-  return isCalled || isReplyToMe || mentions(text, nick);
+  return isCalled || isReplyToMe || addresses(text, calledName(nick ?? ""));
 }
 
 /** @type {(count: number) => string} */

@@ -1,15 +1,13 @@
-// Draws the markup that the program has found in a text, and finds mentions.
+// Draws the markup that the program has found in a text, and marks mentions.
 
 import { h } from "../dom.js";
 import { linkedKey } from "../links.js";
+import { LETTER, literal } from "./address.js";
 
 /** @import { Block, Mention, Span, SpanStyle } from "../types.js" */
 
 /** @type {Record<Exclude<SpanStyle, "link">, keyof HTMLElementTagNameMap>} */
 const TAGS = { strike: "del", bold: "strong", italic: "em", code: "code" };
-
-/** @type {(text: string) => string} */
-const literal = (text) => text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
 
 /** @type {(text: string, inner: Node | string) => HTMLElement} */
 function renderLink(text, inner) {
@@ -72,7 +70,8 @@ const renderBlocks = (blocks, last) =>
  */
 function markMentions(parent, names, pattern) {
   for (const node of [...parent.childNodes]) {
-    if (node instanceof Element && !node.matches("a, code, pre")) markMentions(node, names, pattern);
+    if (node instanceof Element && !node.matches("a, code, pre"))
+      markMentions(node, node.matches("blockquote") ? [] : names, pattern);
     if (!(node instanceof Text)) continue;
     const parts = node.data.split(pattern);
     node.replaceWith(
@@ -100,21 +99,8 @@ function renderQuotes(blocks) {
   });
 }
 
-/** A letter or digit of a script that puts spaces between words. */
-const LETTER = String.raw`(?![\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}\p{sc=Thai}])[\p{L}\p{M}\p{N}_]`;
-/** Roughly a link. A name in one is no mention. */
-const LINK = /https?:\/\/(?:[!-~]|[\p{L}\p{M}\p{N}])+/giu;
-
 /**
  * Returns the name by which others call somebody: hardly anybody types a guest's mark.
  * @type {(nick: string) => string}
  */
 export const calledName = (nick) => nick.replace(/(.) \(guest\)$/u, "$1");
-
-/** @type {(text: string, nick: string | null | undefined) => boolean} */
-export function mentions(text, nick) {
-  const name = calledName(nick ?? "");
-  if (!name || !text.toLowerCase().includes(name.toLowerCase())) return false;
-
-  return new RegExp(`(?:^|(?!${LETTER})[^])${literal(name)}(?!${LETTER})`, "iu").test(text.replace(LINK, ""));
-}

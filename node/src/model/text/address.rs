@@ -1,0 +1,103 @@
+//! Tells a name that addresses somebody from one that only occurs in a sentence.
+//!
+//! A missed message is worse than a spare alert, and people leave out commas. So a name at either end of a clause counts, unless
+//! it is also an everyday word. The page has the same rule for guests, in `transcript/address.js`.
+
+use std::ops::Range;
+
+use super::{
+    is_unspaced,
+    mention::mentioned,
+    quoted::{is_in_word, quoted},
+};
+
+/// Names that often begin or end a clause as plain words.
+const EVERYDAY_WORDS: &str = "will may can mark bill hope grant chase drew sue pat rob art max min an do he so me you";
+/// Words after which any name is an address.
+const GREETINGS: &str = "hi hey hello morning welcome bye thanks thx ty cheers congrats dear ping cc";
+/// Words after which a comma is often left out.
+const INTERJECTIONS: &str = "ok okay yes yeah yep no nope oh ah well so sorry lol you and";
+/// Words with which a request begins, as in "Will can you look".
+const REQUESTS: &str = "please can could would are did what where when why how";
+
+/// Returns where a text addresses somebody by this name, in bytes: with an `@`, or as in "Will, look" and "hi Will". Unlike
+/// [`mentioned`], it leaves out code, quotes and the middle of a sentence. The name may include its `@`.
+pub fn addressed(text: &str, name: &str) -> Vec<Range<usize>> {
+    let mut found = mentioned(text, name);
+    found.retain(|place| is_address(text, place));
+    if !found.is_empty() {
+        let quotes = quoted(text);
+        // A name may itself begin with a quotation mark.
+        found.retain(|place| !quotes.iter().any(|quote| quote.start < place.start && place.start < quote.end));
+    }
+    found
+}
+
+fn is_address(text: &str, place: &Range<usize>) -> bool {
+    let before = text.get(..place.start).unwrap_or_default();
+    let name = text.get(place.clone()).unwrap_or_default();
+    let after = text.get(place.end..).unwrap_or_default();
+    if name.starts_with('@') || before.ends_with('@') {
+        let is_mail_address = before.trim_end_matches('@').ends_with(is_in_word);
+        return !is_mail_address;
+    }
+    // Without spaces, only the grammar could tell.
+    if name.contains(is_unspaced) || before.ends_with(is_unspaced) || after.starts_with(is_unspaced) {
+        return true;
+    }
+    let is_part_of_word = after.strip_prefix(['\'', '’', '@']).is_some_and(|rest| rest.starts_with(is_in_word));
+    if is_part_of_word {
+        return false;
+    }
+
+    let before = before.trim_end_matches([' ', '*']);
+    let after = after.trim_start_matches([' ', '*']);
+    let word_before = before.rsplit(|c| !is_in_word(c)).next().unwrap_or_default();
+    let word_after = after.split(|c| !is_in_word(c)).next().unwrap_or_default();
+    if after.starts_with(':') || is_among(word_before, GREETINGS) {
+        return true;
+    }
+    let begins_clause = word_before.is_empty();
+    let ends_clause = word_after.is_empty();
+    if !is_among(name, EVERYDAY_WORDS) {
+        return begins_clause || ends_clause || is_among(word_before, INTERJECTIONS);
+    }
+    if begins_clause {
+        return ends_clause || is_among(word_after, REQUESTS);
+    }
+    // Within a sentence, a capital tells the name from the word.
+    name.starts_with(char::is_uppercase) && (ends_clause || is_among(word_before, INTERJECTIONS))
+}
+
+fn is_among(word: &str, list: &str) -> bool {
+    list.split(' ').any(|listed| listed.eq_ignore_ascii_case(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(name: &str, texts: &[&str], count: usize) {
+        for text in texts {
+            assert_eq!(addressed(text, name).len(), count, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn name_that_addresses_somebody_counts() {
+        check("Will", &["will: hi", "Will, look", "hi Will", "thanks, Will!", "will?", "*Will*: it will rain"], 1);
+        check("Will", &["ask @will about it", "are you there Will?", "Will can you look", "ann and will: lunch"], 1);
+        check("Will", &["[bot] ci: will, look", "> a quote\nwill, look", "it's \"odd, @will", "Willさん、見て"], 1);
+        check("ann", &["ann try this", "try this ann", "ok ann try this", "danke ann 🎉", "请ann看"], 1);
+        check("小明", &["小明你好", "请小明看一下"], 1);
+        check("@all", &["tell @all about \"@all\""], 1);
+    }
+
+    #[test]
+    fn name_in_passing_or_in_a_quote_does_not_count() {
+        check("Will", &["it will rain", "Will it rain?", "ok, will do", "yes, I will.", "it *will* rain"], 0);
+        check("Will", &["`@will`", "> will: hi", "she wrote \"hi Will\"", "me@will.org", "will@example.org"], 0);
+        check("ann", &["I saw ann at lunch", "ann's car", "https://example.org/ann"], 0);
+    }
+}
