@@ -97,6 +97,21 @@ fn hook_stores_before_ok_and_refuses_with_a_cause() {
 
 #[test]
 #[ignore = "slow"]
+fn only_explicit_room_mentions_reach_the_inbox() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").room("builds").start();
+    let url = add(ann.launch(), "builds", "ci");
+    say(&url, "fix @all and `@channel`");
+    say(&url, "down\n> <!channel>");
+
+    let inbox = || ann.ask("/inbox", "inbox")["messages"].as_array().unwrap().clone();
+    let has_alert = || inbox().iter().any(|item| item["text"].as_str().unwrap().contains("down"));
+    crate::files::eventually("the alert is in the inbox", has_alert);
+    assert_eq!(inbox().len(), 1);
+}
+
+#[test]
+#[ignore = "slow"]
 fn url_outlasts_a_taken_port_and_a_handover() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann");

@@ -73,5 +73,5 @@ fn alertmanager_slack_sdk_and_apprise_post_into_a_team() {
     });
     tail.wait_text("[bot] ops: 🎉 build 7 (http://ci.test/7) passed");
     tail.wait_text("[bot] ops: Disk\nfree < 5% & falling");
-    tail.wait_text("[bot] ops: *[FIRING:1] DiskFull* (http://alerts.test/#/alerts?receiver=chat)");
+    tail.wait_text("[bot] ops: 🔴 *[FIRING:1] DiskFull* (http://alerts.test/#/alerts?receiver=chat)");
 }

@@ -13,5 +13,7 @@ pub(super) fn run(bytes: &[u8]) {
     let parts = split(&bot, &text, MAX);
     assert!(parts.iter().all(|part| part.len() <= MAX));
     let kept: String = parts.iter().map(|part| part.strip_prefix(&bot.prefix()).unwrap()).collect();
-    assert_eq!(kept.replace(['`', '\n'], ""), text.replace(['`', '\n'], ""));
+    // Splitting adds fences, and takes word joiners out of code.
+    let ignored = ['`', '\n', '\u{2060}'];
+    assert_eq!(kept.replace(ignored, ""), text.replace(ignored, ""));
 }

@@ -4,6 +4,7 @@
 
 use serde_json::Value;
 
+use super::mentions::{self, explicit};
 use super::mrkdwn::{self, link};
 
 pub(super) fn items(list: &Value) -> impl Iterator<Item = &Value> {
@@ -16,13 +17,24 @@ pub(super) fn joined(parts: impl IntoIterator<Item = String>, between: &str) -> 
     filled.join(between)
 }
 
-/// Returns a value as it is. Tools put numbers where Slack asks for strings.
+/// Returns a value as it is. Tools put numbers and lists where Slack asks for strings.
 pub(super) fn plain(value: &Value) -> String {
     match value {
-        Value::String(text) => text.clone(),
+        Value::String(text) => mentions::without_marks(text),
         Value::Number(_) | Value::Bool(_) => value.to_string(),
+        Value::Array(list) => joined(list.iter().map(data), ", "),
         _ => String::new(),
     }
+}
+
+/// Like [`plain`], where any JSON may stand, as in a field's value.
+pub(super) fn data(value: &Value) -> String {
+    let Some(object) = value.as_object() else { return plain(value) };
+    if let Some(text) = object.get("text") {
+        return data(text);
+    }
+    let entries = object.iter().map(|(key, value)| format!("{}: {}", mentions::without_marks(key), data(value)));
+    joined(entries, ", ")
 }
 
 /// Returns a string or a text object in this chat's markup.
@@ -97,8 +109,8 @@ fn span(element: &Value) -> String {
     let mut text = match element["type"].as_str().unwrap_or_default() {
         "link" => return link(&field("text"), &field("url")),
         "emoji" => mrkdwn::convert(&format!(":{}:", field("name"))),
-        "broadcast" => format!("@{}", field("range")),
-        "user" => format!("@{}", field("user_id")),
+        "broadcast" => explicit(&field("range")),
+        "user" => explicit(&field("user_id")),
         "usergroup" => format!("@{}", field("usergroup_id")),
         "channel" => format!("#{}", field("channel_id")),
         "date" => field("fallback"),

@@ -1,21 +1,21 @@
-//! JSON as shell scripts write it: with a log pasted into a string, and cut off within a character.
+//! JSON as shell scripts write it: with single quotes, or with a log pasted into a string, and cut off within a character.
 
 use serde_json::Value;
 
 /// Parses JSON, and mends it if necessary. An error refers to the text as it was sent.
-pub(super) fn parse(json: &[u8]) -> serde_json::Result<Value> {
-    let error = match serde_json::from_slice(json) {
+pub(super) fn parse(json: &str) -> serde_json::Result<Value> {
+    let error = match serde_json::from_str(json) {
         Ok(value) => return Ok(value),
         Err(error) => error,
     };
-    let mended = mended(&String::from_utf8_lossy(json));
+    let mended = mended(json);
     serde_json::from_str(&mended).map_err(|_| error)
 }
 
-/// Escapes the control characters in strings, and replaces lone surrogates.
+/// Puts strings in double quotes, escapes their control characters, and replaces lone surrogates.
 fn mended(mut rest: &str) -> String {
     let mut json = String::new();
-    let mut in_string = false;
+    let mut open_quote = None;
     let leading_escape = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
     loop {
         let mut units = Vec::new();
@@ -26,18 +26,41 @@ fn mended(mut rest: &str) -> String {
             rest = after;
         }
         json.extend(String::from_utf16_lossy(&units).encode_utf16().map(|unit| format!("\\u{unit:04x}")));
+        if open_quote.is_none()
+            && let Some((constant, after)) = python_constant(rest)
+        {
+            json.push_str(constant);
+            rest = after;
+        }
         let mut chars = rest.chars();
-        match chars.next() {
-            None => return json,
-            Some('\\') => json.extend(['\\'].into_iter().chain(chars.next())),
-            Some(control @ ..' ') if in_string => json += &format!("\\u{:04x}", u32::from(control)),
-            Some(other) => {
-                if other == '"' {
-                    in_string = !in_string;
-                }
-                json.push(other);
+        let Some(next) = chars.next() else { return json };
+        match (open_quote, next) {
+            (None, '"' | '\'') => {
+                open_quote = Some(next);
+                json.push('"');
             }
+            (Some(quote), _) if next == quote && !is_apostrophe(quote, chars.as_str()) => {
+                open_quote = None;
+                json.push('"');
+            }
+            (Some(_), '\\') => match chars.next() {
+                Some('\'') => json.push('\''),
+                escaped => json.extend(['\\'].into_iter().chain(escaped)),
+            },
+            (Some(_), '"' | ..' ') => json += &format!("\\u{:04x}", u32::from(next)),
+            _ => json.push(next),
         }
         rest = chars.as_str();
     }
+}
+
+/// A single quote ends a string only where the JSON can go on.
+fn is_apostrophe(quote: char, after: &str) -> bool {
+    quote == '\'' && !after.trim_start().starts_with([',', ':', '}', ']'])
+}
+
+/// Single quotes often come from a printed Python dictionary. Returns its constant as JSON, and the rest.
+fn python_constant(text: &str) -> Option<(&'static str, &str)> {
+    let constants = [("True", "true"), ("False", "false"), ("None", "null")];
+    constants.into_iter().find_map(|(python, json)| Some((json, text.strip_prefix(python)?)))
 }

@@ -1,7 +1,12 @@
 //! Turns what tools send to Slack or Mattermost into texts. Nothing here does I/O, so no URL is ever fetched.
 
 mod blocks;
+mod body;
+mod charset;
+mod colour;
+mod emoji;
 mod lenient;
+mod mentions;
 mod mrkdwn;
 mod split;
 #[cfg(test)]
@@ -9,16 +14,14 @@ mod tests;
 
 use serde_json::Value;
 
-use self::blocks::{items, joined, plain, styled, text};
+use self::blocks::{data, items, joined, plain, styled, text};
 use self::mrkdwn::link;
 pub use self::split::split;
 
 /// Why a payload is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum Invalid {
-    #[error(
-        r#"the body must be a JSON object such as {{"text": "hello"}}, or a URL-encoded form with one in `payload`"#
-    )]
+    #[error(r#"the body must be a JSON object such as {{"text": "hello"}}, or a form with one in `payload`"#)]
     Format,
     #[error("the payload is not valid JSON: {0}")]
     Json(#[from] serde_json::Error),
@@ -30,7 +33,7 @@ pub enum Invalid {
 
 /// Returns the message in a request's body.
 pub fn read(body: &[u8]) -> Result<String, Invalid> {
-    let payload = json(body)?;
+    let payload = body::json(body)?;
     check_types(&payload)?;
 
     let lead = text(&payload["text"]);
@@ -39,11 +42,22 @@ pub fn read(body: &[u8]) -> Result<String, Invalid> {
     let blocks_repeat_lead = !blocks.is_empty() && words(&blocks).contains(&words(&lead));
     let mut rows = if blocks_repeat_lead { vec![blocks] } else { vec![lead, blocks] };
     rows.push(fields(&payload));
-    rows.extend(items(&payload["attachments"]).map(attachment));
+    let has_lead = rows.iter().any(|row| !row.trim().is_empty());
+    for item in items(&payload["attachments"]) {
+        let content = attachment(item);
+        // A colour alone is no text, but it can be the status of the text before it.
+        if !content.is_empty() || has_lead {
+            rows.push(with_status(content, &item["color"]));
+        }
+    }
 
     let message = uncoloured(&joined(rows, "\n")).replace("\r\n", "\n").replace('\r', "\n");
     let message = message.trim_start_matches('\n').trim_end();
-    if message.is_empty() { Err(Invalid::Empty) } else { Ok(message.to_owned()) }
+    if message.is_empty() {
+        return Err(Invalid::Empty);
+    }
+    let link_names = matches!(plain(&payload["link_names"]).as_str(), "true" | "1");
+    Ok(mentions::resolve(message, link_names))
 }
 
 fn check_types(payload: &Value) -> Result<(), Invalid> {
@@ -83,40 +97,6 @@ fn words(text: &str) -> String {
     format!(" {} ", words.join(" "))
 }
 
-/// The body itself tells its format: `curl -d` calls JSON a form.
-fn json(body: &[u8]) -> Result<Value, Invalid> {
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii();
-    if body.starts_with(b"{") {
-        return Ok(lenient::parse(body)?);
-    }
-    let field = body.split(|byte| *byte == b'&').find_map(|field| field.strip_prefix(b"payload="));
-    // Shell scripts often do not encode the form, so that an `&` in the text seems to end it.
-    let unencoded = || lenient::parse(body.strip_prefix(b"payload=")?).ok();
-    let field = field.ok_or(Invalid::Format)?;
-    let payload = match lenient::parse(&decoded(field)) {
-        Ok(payload) => payload,
-        Err(error) => unencoded().ok_or(error)?,
-    };
-    if payload.is_object() { Ok(payload) } else { Err(Invalid::Format) }
-}
-
-fn decoded(mut field: &[u8]) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(field.len());
-    while let [first, rest @ ..] = field {
-        field = rest;
-        if *first == b'%'
-            && let Some((digits, rest)) = rest.split_at_checked(2)
-            && let Ok(byte) = data_encoding::HEXLOWER_PERMISSIVE.decode(digits)
-        {
-            bytes.extend(byte);
-            field = rest;
-        } else {
-            bytes.push(if *first == b'+' { b' ' } else { *first });
-        }
-    }
-    bytes
-}
-
 fn attachment(attachment: &Value) -> String {
     let title = link(&styled(&text(&attachment["title"]), "*"), &plain(&attachment["title_link"]));
     let content = [text(&attachment["text"]), fields(attachment), blocks::render(&attachment["blocks"])];
@@ -136,7 +116,18 @@ fn attachment(attachment: &Value) -> String {
     joined(rows, "\n")
 }
 
+fn with_status(content: String, colour: &Value) -> String {
+    let Some(circle) = colour::circle(&plain(colour)) else { return content };
+    let gap = if split::starts_with_marker(&content) { "\n" } else { " " };
+    joined([circle.to_string(), content], gap)
+}
+
 fn fields(object: &Value) -> String {
-    let field = |field: &Value| joined([styled(&text(&field["title"]), "*"), text(&field["value"])], ": ");
     joined(items(&object["fields"]).map(field), "\n")
+}
+
+fn field(field: &Value) -> String {
+    let title = styled(&text(&field["title"]), "*");
+    let value = mrkdwn::convert(&data(&field["value"]));
+    joined([title, value], ": ")
 }

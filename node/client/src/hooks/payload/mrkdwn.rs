@@ -2,6 +2,8 @@
 //!
 //! Mattermost's clients escape nothing, so whatever is not clearly one of these stays as it is.
 
+use super::mentions::explicit;
+
 pub(super) fn convert(text: &str) -> String {
     let mut converted = String::with_capacity(text.len());
     let mut rest = text;
@@ -47,27 +49,36 @@ fn bracketed(text: &str) -> Option<(String, &str)> {
     let (inner, rest) = text.split_at_checked(end)?;
     let rest = rest.strip_prefix('>')?;
     let (target, label) = inner.split_once('|').unwrap_or((inner, ""));
+    // Without a label, `a < #1 > b` is a comparison.
+    let target = if label.is_empty() { target } else { target.trim() };
+    let label = label.trim();
     let replacement = match target.split_at_checked(1)? {
-        ("!", all @ ("channel" | "here" | "everyone" | "all")) => format!("@{all}"),
+        ("!", all @ ("channel" | "here" | "everyone" | "all")) => explicit(all),
+        ("!", "group") => explicit("channel"),
         ("!", special) if special.contains('^') && !label.is_empty() => label.to_owned(),
+        ("!", special) => format!("@{}", special.strip_prefix("subteam^")?),
+        // Templates leave spaces in a URL's query.
+        _ if is_url(target) && !label.is_empty() => link(label, &target.replace(' ', "%20")),
         _ if target.contains(char::is_whitespace) => return None,
         (sign @ ("@" | "#"), id) if !id.is_empty() => {
-            format!("{sign}{}", if label.is_empty() { id } else { label.trim_start_matches(sign) })
+            let name = if label.is_empty() { id } else { label.trim_start_matches(sign) };
+            if sign == "@" { explicit(name) } else { format!("#{name}") }
         }
-        _ if target.contains("://") || target.starts_with("mailto:") => link(label, target),
+        _ if is_url(target) => link(label, target),
         _ => return None,
     };
     Some((replacement, rest))
 }
 
+fn is_url(target: &str) -> bool {
+    let first_word = target.split(' ').next().unwrap_or_default();
+    first_word.contains("://") || first_word.starts_with("mailto:") || first_word.starts_with("tel:")
+}
+
 /// Like [`bracketed`], for `:name:`.
 fn emoji(text: &str) -> Option<(String, &str)> {
     let (name, rest) = text.strip_prefix(':')?.split_once(':')?;
-    // Slack calls the coloured circles and squares large.
-    let emoji = match emojis::get_by_shortcode(name) {
-        Some(emoji) => emoji,
-        None => name.strip_prefix("large_").and_then(emojis::get_by_shortcode)?,
-    };
+    let emoji = super::emoji::named(name)?;
     let toneless = rest.strip_prefix(":skin-tone-").and_then(|tone| tone.get(1..)?.strip_prefix(':'));
     Some((emoji.as_str().to_owned(), toneless.unwrap_or(rest)))
 }

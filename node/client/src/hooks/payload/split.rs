@@ -2,6 +2,8 @@
 
 use distchat_node::BotName;
 
+use super::mentions::restore_code_and_links;
+
 const FENCE: &str = "```";
 
 /// Returns messages of at most `max` bytes, which must be a few hundred at least. A part ends with a line if it can, or else with a
@@ -18,17 +20,22 @@ pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
         let opening = match is_code {
             true => "\n```\n",
             // Earlier releases see these markers only at the start of a line.
-            false if [FENCE, "> ", "- ", "* ", "• ", "1. "].iter().any(|marker| part.starts_with(marker)) => "\n",
+            false if starts_with_marker(part) => "\n",
             false => "",
         };
         let has_unpaired_fence = part.matches(FENCE).count() % 2 == 1;
         let ends_in_code = is_code != has_unpaired_fence;
         is_code = ends_in_code && after.contains(FENCE);
         let closing = if is_code { "\n```" } else { "" };
-        parts.push(format!("{prefix}{opening}{part}{closing}"));
+        parts.push(restore_code_and_links(&format!("{prefix}{opening}{part}{closing}")));
         rest = after;
     }
     parts
+}
+
+/// Whether a text begins with markup that belongs at the start of a line.
+pub(super) fn starts_with_marker(text: &str) -> bool {
+    [FENCE, "> ", "- ", "* ", "• ", "1. "].iter().any(|marker| text.starts_with(marker))
 }
 
 fn cut(text: &str, space: usize) -> (&str, &str) {

@@ -1,3 +1,5 @@
+use serde_json::json;
+
 use super::*;
 
 #[test]
@@ -17,6 +19,17 @@ fn payloads_become_readable_texts() {
         ("{\n\"text\":\"a\\\"\n\\ud83d\\ude00\\ud83d\"}", "a\"\n😀\u{fffd}"),
         (r#"{"text":"a","fields":[{"title":"n","value":3}]}"#, "a\n*n*: 3"),
         (r#"{"text":"\u001b[1;31mred\u001b[0m"}"#, "red"),
+        (r#"{'text': 'it's "None", isn\'t it', 'mrkdwn': True, 'blocks': None}"#, r#"it's "None", isn't it"#),
+        (r#"payload={'text': "'a', b"}"#, "'a', b"),
+        (r#"'{"text":"a"}'"#, "a"),
+        (r#"{"text":"< http://x | the log > <http://y?q=a b|c>"}"#, "the log (http://x) c (http://y?q=a%20b)"),
+        (r#"{"text":"a < #1 > b <see http://x | y>"}"#, "a < #1 > b <see http://x | y>"),
+        (r#"{"text":"<!subteam^S1> <!subteam^S1|@ops> <!DOCTYPE>"}"#, "@S1 @ops <!DOCTYPE>"),
+        (r#"{"fields":[{"title":"on","value":["a",2,null]},{"value":{"cpu":9}}]}"#, "*on*: a, 2\ncpu: 9"),
+        (
+            r#"{"text":":robot_face: :thinking_face: :star-struck: :flag-ch: :ladybug: :ours:"}"#,
+            "🤖 🤔 🤩 🇨🇭 🐞 :ours:",
+        ),
         (r#"payload={"text":"R&D 5%"}"#, "R&D 5%"),
         (
             r#"{"attachments":[{"title":"Down","title_link":"http://x","fallback":"no"},{"fallback":"yes"}]}"#,
@@ -46,6 +59,8 @@ fn payloads_become_readable_texts() {
 fn refusal_names_the_cause() {
     for (body, cause) in [
         ("hello", "JSON object"),
+        ("--b\r\n\r\n{}\r\n--b--", "`payload`"),
+        (r#"{"attachments":[{"color":"good"}]}"#, "no text"),
         ("payload=[]", "JSON object"),
         (r#"{"text":"#, "line 1"),
         (r#"{"text":["a"]}"#, "`text` must"),
@@ -61,4 +76,97 @@ fn split_keeps_lines_and_code_whole() {
     let line = "é".repeat(100);
     let parts = split(&"ci".parse().unwrap(), &format!("```\n{line}\n{line}\n```"), 300);
     assert_eq!(parts, vec![format!("[bot] ci: \n```\n{line}\n```"); 2]);
+}
+
+/// Returns the messages of a payload, with `°` for the word joiner.
+fn posted(payload: &Value) -> Vec<String> {
+    let text = read(payload.to_string().as_bytes()).unwrap();
+    let parts = split(&"ci".parse().unwrap(), &text, 300);
+    parts.iter().map(|part| part.strip_prefix("[bot] ci: ").unwrap().replace('\u{2060}', "°")).collect()
+}
+
+#[test]
+fn literal_room_mentions_are_silenced() {
+    for expect in [
+        "fix @°all, (@°HERE) *@°channel* @°everyone",
+        "请@°all看",
+        "@ann @allow @all-hands ops@all.org zoë@here.com",
+        "@°all https://x.org/@all/@here @°here",
+        "run `yum install @all` or\n```\n@here\n```\n@°all",
+        "don`t tell @°all, it`s fine",
+        "` @°all",
+    ] {
+        let text = expect.replace('°', "");
+        assert_eq!(posted(&json!({"text": text, "link_names": false})), [expect]);
+        assert_eq!(posted(&json!({"attachments": [{"fields": [{"value": [text]}]}]})), [expect]);
+        assert_eq!(posted(&json!({"blocks": [{"text": {"text": text}}]})), [expect]);
+        for link_names in [json!(true), json!(1), json!("1")] {
+            assert_eq!(posted(&json!({"text": text, "link_names": link_names})), [text.as_str()]);
+        }
+    }
+    assert_eq!(posted(&json!({"text": "\x1b[1m@\x1b[0mall"})), ["@°all"]);
+    assert_eq!(posted(&json!({"text": "\u{fdd0}@all\u{fdd0}"})), ["\u{fffd}@°all\u{fffd}"]);
+}
+
+#[test]
+fn split_code_stays_silent() {
+    let words = "word ".repeat(70);
+    assert!(posted(&json!({"text": format!("`{words}@all`")}))[1].ends_with("@°all`"));
+    assert!(posted(&json!({"text": format!("```\n{words}@all\n```")}))[1].ends_with("@all\n```"));
+}
+
+#[test]
+fn explicit_mentions_stand_where_they_count() {
+    for (text, expect) in [
+        ("<!channel> fix @all", "@channel fix @°all"),
+        ("\"a\" and `b` failed <@ann>", "\"a\" and `b` failed @ann"),
+        ("&gt; <!here> down", "@here\n> @here down"),
+        ("\"ask <@U1|Ann Lee>\"", "@Ann Lee\n\"ask @Ann Lee\""),
+        ("```\n<!here>\n```", "@here\n```\n@here\n```"),
+        ("<@ann><@bob>", "@bob\n@ann@bob"),
+        ("_<!here>_", "@here\n_@here_"),
+    ] {
+        assert_eq!(posted(&json!({"attachments": [{"text": text}]})), [expect]);
+    }
+    let quote = json!({"type": "rich_text_quote", "elements": [{"type": "broadcast", "range": "here"}]});
+    assert_eq!(posted(&json!({"blocks": [quote]})), ["@here\n> @here"]);
+    assert_eq!(posted(&json!({"text": "<!here>", "blocks": [{"text": "@here"}]})), ["@here\n@°here"]);
+}
+
+#[test]
+fn colour_shows_as_a_circle() {
+    for (colours, expect) in [
+        (["good", "#2EB886", "36a64f"], "🟢 db"),
+        (["warning", "#ff0", "yellow"], "🟡 db"),
+        (["danger", "#a30200", "#e01e5a"], "🔴 db"),
+        (["blue", "#439FE0", "#00f"], "🔵 db"),
+        (["#ccc", "€", ""], "db"),
+    ] {
+        for colour in colours {
+            assert_eq!(posted(&json!({"attachments": [{"color": colour, "text": "db"}]})), [expect], "{colour}");
+        }
+    }
+    assert_eq!(posted(&json!({"attachments": [{"color": "good", "text": "> db"}]})), ["🟢\n> db"]);
+    assert_eq!(posted(&json!({"text": "db", "attachments": [{"color": "good"}]})), ["db\n🟢"]);
+}
+
+#[test]
+fn encodings_are_read_in_json_and_in_forms() {
+    let json = r#"{"text":"Grüße, 5 €"}"#;
+    let mut bodies = vec![b"{\"text\":\"Gr\xfc\xdfe, 5 \x80\"}".to_vec()];
+    for text in [json.to_owned(), format!("\u{feff}{json}\r\n")] {
+        bodies.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
+        bodies.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
+        bodies.push(text.into_bytes());
+    }
+    let head = "--b\r\nContent-Disposition: form-data; name=\"log\"; filename=\"payload\"\r\n\r\nno\r\n\
+                --b\r\nContent-Disposition: form-data; name=\"payload\"\r\nContent-Type: text/plain\r\n\r\n";
+    for body in bodies {
+        let multipart = [head.as_bytes(), &body, b"\r\n--b--\r\n"].concat();
+        let form = body.iter().fold("payload=".to_owned(), |form, byte| format!("{form}%{byte:02x}"));
+        for body in [body, multipart, form.into_bytes()] {
+            assert_eq!(read(&body).unwrap(), "Grüße, 5 €", "{body:?}");
+        }
+    }
+    assert_eq!(read(b"{\"text\":\"\xc3\xa9\xc3\"}").unwrap(), "é\u{fffd}");
 }

@@ -1,0 +1,73 @@
+//! Finds the JSON object in a request's body. The body itself tells its format: `curl -d` calls JSON a form.
+
+use serde_json::Value;
+
+use super::{Invalid, charset, lenient};
+
+pub(super) fn json(body: &[u8]) -> Result<Value, Invalid> {
+    let text = charset::decode(body);
+    let text = unquoted(text.trim_ascii());
+    let payload = if text.starts_with('{') {
+        lenient::parse(text)?
+    } else if text.starts_with("--") {
+        let field = multipart_payload(body.trim_ascii_start()).ok_or(Invalid::Format)?;
+        lenient::parse(&charset::decode(&field))?
+    } else {
+        form_payload(text)?
+    };
+    if payload.is_object() { Ok(payload) } else { Err(Invalid::Format) }
+}
+
+/// The command prompt of Windows passes on the single quotes around an argument.
+fn unquoted(text: &str) -> &str {
+    text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text)
+}
+
+/// Returns the field `payload` of a multipart form, whose first line is the boundary.
+fn multipart_payload(form: &[u8]) -> Option<Vec<u8>> {
+    let lines: Vec<&[u8]> = form.split_inclusive(|byte| *byte == b'\n').collect();
+    let boundary = lines.first()?.trim_ascii_end();
+    for part in lines.split(|line| line.starts_with(boundary)) {
+        let Some(blank_line) = part.iter().position(|line| line.trim_ascii().is_empty()) else { continue };
+        let (headers, content) = part.split_at(blank_line + 1);
+        if headers.iter().copied().any(names_payload) {
+            let content = content.concat();
+            // The last line break belongs to the boundary.
+            return Some(content.strip_suffix(b"\r\n").unwrap_or(&content).to_vec());
+        }
+    }
+    None
+}
+
+fn names_payload(header: &[u8]) -> bool {
+    let header = String::from_utf8_lossy(header);
+    header.split(';').any(|parameter| matches!(parameter.trim(), "name=payload" | "name=\"payload\""))
+}
+
+fn form_payload(form: &str) -> Result<Value, Invalid> {
+    let field = form.split('&').find_map(|field| field.strip_prefix("payload=")).ok_or(Invalid::Format)?;
+    let field = charset::decode(&percent_decoded(field.as_bytes()));
+    // Shell scripts often do not encode the form, so that an `&` in the text seems to end it.
+    let unencoded = || lenient::parse(form.strip_prefix("payload=")?).ok();
+    match lenient::parse(&field) {
+        Ok(payload) => Ok(payload),
+        Err(error) => unencoded().ok_or(Invalid::Json(error)),
+    }
+}
+
+fn percent_decoded(mut field: &[u8]) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(field.len());
+    while let [first, rest @ ..] = field {
+        field = rest;
+        if *first == b'%'
+            && let Some((digits, rest)) = rest.split_at_checked(2)
+            && let Ok(byte) = data_encoding::HEXLOWER_PERMISSIVE.decode(digits)
+        {
+            bytes.extend(byte);
+            field = rest;
+        } else {
+            bytes.push(if *first == b'+' { b' ' } else { *first });
+        }
+    }
+    bytes
+}
