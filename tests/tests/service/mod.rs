@@ -3,6 +3,7 @@
 mod profiles;
 #[cfg(feature = "full")]
 mod systemd;
+mod upgrade;
 
 use std::{fs, net::TcpListener, path::PathBuf, process::Command, thread};
 

@@ -3,6 +3,7 @@
 //! [`settings`] collects the options of [`args`] from all sources. [`commands`] has one file for each command.
 
 pub(crate) mod args;
+mod bundle;
 mod commands;
 mod help;
 mod hints;
@@ -78,7 +79,7 @@ pub(crate) fn main() -> ExitCode {
 }
 
 fn try_main() -> Result<(), Failure> {
-    let settings = match settings::load(std::env::args_os(), &|name| std::env::var_os(name), settings::read) {
+    let settings = match settings::load(bundle::command_line(), &|name| std::env::var_os(name), settings::read) {
         Ok(settings) => settings,
         Err(args::EarlyExit::Asked(text)) => return output::print(&text),
         Err(args::EarlyExit::Wrong(reason)) => return Err(Failure::usage(reason)),

@@ -47,6 +47,7 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use distchat_client::homes::report;
 use distchat_client::rpc::running_node;
+use distchat_client::system::System;
 use distchat_node::{
     Builder, Config, Device, Multiaddr, PeerId, inspect,
     probe::{Link, Prober, links},
@@ -152,6 +153,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         let remedy = report::remedy(peer, "distchat ");
         findings.push(Finding::ok("held", title).cause(cause).fix(remedy).with_peer(&peer.address));
     }
+    findings.extend(judge::permissions::untested(System::CURRENT));
     findings
 }
 

@@ -92,6 +92,13 @@ pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPee
     Some((hello.state.peers.clone(), held.unwrap_or_default()))
 }
 
+/// Returns the version and the process id of the profile's node, if it is running and answers.
+pub(crate) async fn running_version(config: &Config) -> Option<(String, u32)> {
+    let directory = config.private_directory().await.ok()??;
+    let (remote, _attached) = remote::attach(directory).await.ok()??;
+    Some((remote.hello.version.clone(), remote.hello.pid))
+}
+
 /// Returns the first line of the profile's node, if one runs, and its answer to a request, if it gives one.
 async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Result<String, Problem>>)> {
     let directory = config.private_directory().await.ok()??;

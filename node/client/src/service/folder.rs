@@ -11,6 +11,7 @@ use std::time::SystemTime;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::version::Version;
 use super::{POLL, failed, unusable};
 use crate::rpc::Problem;
 use crate::system::owner_only;
@@ -31,13 +32,33 @@ const LOCK_ATTEMPTS: usize = 25;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Launch {
     pub(super) program: String,
+    /// Release 0.6 stored none.
+    #[serde(default)]
+    pub(super) version: Version,
     pub(super) modified: Option<SystemTime>,
     pub(super) options: Vec<String>,
 }
 
 impl Launch {
     pub(super) fn new(program: String, options: Vec<String>) -> Self {
-        Self { modified: modified(&program), program, options }
+        Self { modified: modified(&program), version: Version::own(), program, options }
+    }
+
+    /// Describes the file that is at the program's path now.
+    pub(super) fn refreshed(self) -> Self {
+        if !self.is_replaced() {
+            return self;
+        }
+        Self { version: Version::of(&self.program), modified: modified(&self.program), ..self }
+    }
+
+    /// Orders programs by version, and builds of one version by the time of their files.
+    pub(super) fn recency(&self) -> (Version, Option<SystemTime>) {
+        (self.version.clone(), self.modified)
+    }
+
+    pub(super) fn is_newer_than(&self, other: &Self) -> bool {
+        self.recency() > other.recency()
     }
 
     pub(super) fn is_missing(&self) -> bool {

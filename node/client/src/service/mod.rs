@@ -19,6 +19,8 @@ mod registry;
 mod systemd;
 #[cfg(unix)]
 mod unix;
+pub mod upgrade;
+mod version;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -209,6 +211,7 @@ impl Service {
                 self.own.program
             )));
         }
+        program::check_permanent(&self.own.program)?;
         login::prepare(&self.entry(&self.own))?;
         // Installing again is how damaged options are repaired.
         let before = self.folder.installed().unwrap_or_default();
@@ -230,20 +233,6 @@ impl Service {
                 self.folder.uninstall()
             }
         }
-    }
-
-    /// Points the entry at this program, if its own has been moved or deleted.
-    pub fn follow_move(&self) -> Result<(), Problem> {
-        let _turn = self.folder.turn()?;
-        let Some(old) = self.folder.installed()?.filter(Launch::is_missing) else { return Ok(()) };
-        let launch = Launch { options: old.options, ..self.own.clone() };
-        let entry = self.entry(&launch);
-        // What the user has switched off in the system stays off.
-        if login::find(&entry)?.is_none() || login::check(&entry).is_err() {
-            return Ok(());
-        }
-        login::add(&entry)?;
-        self.folder.install(&launch)
     }
 
     /// Registers the program, and has the system start it. If it does not come up, all is put back.

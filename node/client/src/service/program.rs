@@ -15,6 +15,16 @@ pub(super) fn own() -> Result<String, Problem> {
     unicode(&link.unwrap_or(own))
 }
 
+/// Fails if the path will be gone at the next login. macOS runs a downloaded app from such a path until the user moves it.
+pub(super) fn check_permanent(program: &str) -> Result<(), Problem> {
+    if program.contains("/AppTranslocation/") {
+        return Err(failed(
+            "macOS runs the app from a temporary folder: quit it, drag it to Applications, and open it there",
+        ));
+    }
+    Ok(())
+}
+
 /// Returns one spelling for all paths to a place, which need not exist.
 pub(super) fn resolved(path: &Path) -> PathBuf {
     if let Ok(real) = path.canonicalize() {

@@ -6,6 +6,7 @@ mod files;
 mod interfaces;
 mod multicast;
 mod peers;
+pub(super) mod permissions;
 mod reflectors;
 mod relays;
 mod remedies;

@@ -5,8 +5,9 @@ use distchat_client::system::System::{self, Linux, MacOs, Windows};
 /// The remedies for this machine. Those for a peer name no tools, because its system is unknown.
 pub(super) const HERE: Remedies = Remedies(System::CURRENT);
 
-const MAC_FIREWALL: &str = "System Settings > Network > Firewall > Options: allow distchat";
-const MAC_LOCAL_NETWORK: &str = "System Settings > Privacy & Security > Local Network: allow your terminal";
+const MAC_FIREWALL: &str = "System Settings > Network > Firewall > Options: allow DistributedChat or distchat";
+pub(super) const MAC_LOCAL_NETWORK: &str = "System Settings > Privacy & Security > Local Network: allow \
+    DistributedChat, and for commands your terminal, unless that is Apple's Terminal";
 
 pub(super) struct Remedies(System);
 

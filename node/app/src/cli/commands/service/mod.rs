@@ -4,6 +4,7 @@ pub(in crate::cli) mod alert;
 pub(in crate::cli) mod background;
 pub(super) mod report;
 
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -13,7 +14,7 @@ use distchat_client::files::blocking;
 use distchat_client::printer::Printer;
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Client, FrontEnd, running_node};
-use distchat_client::service::{self, ServedPage};
+use distchat_client::service::{self, ServedPage, upgrade};
 use distchat_client::stdio::diagnostics::Diagnostics;
 use distchat_client::stdio::output;
 
@@ -95,10 +96,14 @@ impl<'a> Control<'a> {
             ServiceAction::Install(_) | ServiceAction::Start(_) => {
                 self.confirm_new_identity(&service).await?;
                 Box::pin(self.join_rooms(printer)).await?;
-                let page = Box::pin(self.start(&service, matches!(action, ServiceAction::Install(_)))).await?;
-                if opens_browser {
-                    self.show(page).await?;
+                let started = Box::pin(self.start(&service, matches!(action, ServiceAction::Install(_)))).await?;
+                let older_holder = Box::pin(upgrade::older_holder(&cli::config(self.args))).await;
+                // The browser comes first, because a dialog waits for the user.
+                let shown = if opens_browser { self.show(started.page).await } else { Ok(()) };
+                for warning in started.warning.into_iter().chain(older_holder) {
+                    self.warn(&warning).await?;
                 }
+                shown?;
             }
             ServiceAction::Remove => call_service(&service, service::Service::remove).await??,
             ServiceAction::Stop => call_service(&service, service::Service::stop).await??,
@@ -173,13 +178,17 @@ impl<'a> Control<'a> {
         joined.and(closed)
     }
 
-    async fn start(&self, service: &service::Service, installs: bool) -> Result<ServedPage, Failure> {
+    async fn start(&self, service: &service::Service, installs: bool) -> Result<upgrade::Started, Failure> {
         let is_new = call_service(service, |service| !service.is_running() && service.page().is_none()).await?;
         let attaches = is_new && running_node(&cli::config(self.args)).await.is_some();
-        let page =
-            call_service(service, if installs { service::Service::install } else { service::Service::start }).await??;
-        if let Err(problem) = call_service(service, service::Service::follow_move).await? {
-            self.notice(&problem.message);
+        let started = if installs {
+            let page = call_service(service, service::Service::install).await??;
+            upgrade::Started { page, notice: None, warning: None }
+        } else {
+            call_service(service, upgrade::start_newest).await??
+        };
+        if let Some(notice) = &started.notice {
+            self.notice(notice);
         }
         let idle = call_service(service, service::Service::idle_options).await?;
         if !idle.is_empty() {
@@ -195,7 +204,22 @@ impl<'a> Control<'a> {
                 report::command("service stop", self.args)
             ));
         }
-        Ok(page)
+        Ok(started)
+    }
+
+    /// Gives a notice that also reaches somebody who has clicked the icon.
+    async fn warn(&self, text: &str) -> Result<(), Failure> {
+        self.notice(text);
+        let has_reader = self.args.json || std::io::stderr().is_terminal();
+        if matches!(self.args.verb, Some(Verb::Open(_))) && !has_reader {
+            let text = visible(text).into_owned();
+            let show = move || {
+                alert::show(&text);
+                Ok(())
+            };
+            blocking(show).await?;
+        }
+        Ok(())
     }
 
     async fn show(&self, mut page: ServedPage) -> Result<(), Failure> {
