@@ -289,9 +289,8 @@ impl TextView {
             let key = hit.message.author.short();
             let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
             let line = Line::from(hit.message.clone());
-            let who = with_bot(&line, who);
-            let text = visible(line.text());
-            lines.push(OutputLine::Data(format!("{room} [{when}] {who} {text}")));
+            let said = attributed(&line, who, &visible(line.text()), self.wording);
+            lines.push(OutputLine::Data(format!("{room} [{when}] {said}")));
         }
         if let Some(indexing) = found.indexing {
             let done = indexing.done;
@@ -491,7 +490,23 @@ fn author_and_text(line: &Line, wording: Wording) -> String {
         nick = format!("{nick} {}", line.author.short());
     }
     let who = if line.body.is_action() { ["* ", &nick].concat() } else { ["<", &nick, ">"].concat() };
-    [&*with_bot(line, who), " ", &visible(&line.display_text()), &marks(line, wording)].concat()
+    let said = attributed(line, who, &visible(&line.display_text()), wording);
+    [said, marks(line, wording)].concat()
+}
+
+/// Puts the sender before a text. For a pipe, the text must have passed [`visible`], which may drop characters.
+///
+/// Scripts take what follows `> ` for a person's words, so a bot's line in a pipe never contains these two characters in a row.
+pub(crate) fn attributed(line: &Line, author: String, text: &str, wording: Wording) -> String {
+    if line.bot.is_none() {
+        return format!("{author} {text}");
+    }
+    let sender = with_bot(line, author);
+    let said = format!("{sender}: {text}");
+    match wording {
+        Wording::Plain => said,
+        Wording::Released => said.replace("> ", "\\u{3e} "),
+    }
 }
 
 /// Also escapes the characters that end a name. Otherwise a name could forge a text, or another author's line.

@@ -62,6 +62,8 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
     let mut bot = start();
     eventually("the bot has a cursor", || cursor.exists());
     let first_cursor = fs::read(&cursor).unwrap();
+    // A webhook posts in this form, and must get no answer.
+    ann.say_and_wait("[bot] ci: !roll");
     let late = roll_offline(&mut bob);
     roll_offline(&mut eve);
     let mut commands = vec![wait_answer("at once", roll())];

@@ -4,6 +4,7 @@ mod cursor;
 mod guide;
 mod handover;
 mod ids;
+mod impersonation;
 mod latest;
 mod shown;
 mod start;

@@ -74,18 +74,19 @@ fn commands_name_bot_and_owner_and_another_device_notifies() {
     desk.say_and_wait("typo");
     link(ann, &laptop);
     let notify = format!("cat >> {events:?}");
-    let _laptop = laptop.room("general").options(["daemon", "--notify", "off", "--notify-command", &notify]).start();
+    let options = ["daemon", "--notify", "off", "--notify-text", "--notify-command", &notify];
+    let _laptop = laptop.room("general").options(options).start();
     let text = "[bot] <bob>: \n@ann disk full";
     let sent = run(ann, &["send", "general", text]).remove(0);
     assert_eq!(json!([sent["bot"], sent["nick"], sent["own"], sent["text"]]), json!(["<bob>", "ann", true, text]));
     run(ann, &["send", "dm/me", "[bot] backup: failed"]);
-    for told in [r#""bot":"<bob>""#, "[bot] backup via ann"] {
+    for told in [r#""bot":"<bob>""#, "[bot] backup via ann", r#""text":"[bot] backup: failed""#] {
         eventually(told, || fs::read_to_string(&events).is_ok_and(|all| all.contains(told)));
     }
     for command in [["history", "general"], ["search", "disk"]] {
         let printed = ann.clone().without_rooms().plain().options(command).run(b"").stdout.concat();
         assert!(printed.contains(r"] [bot] \u{3c}bob\u{3e} via <ann"), "{printed}");
-        assert!(printed.ends_with("> @ann disk full"), "{printed}");
+        assert!(printed.ends_with(">: @ann disk full"), "{printed}");
     }
 
     let column = |field| run(ann, &["history", "general"]).iter().map(|line| line[field].clone()).collect::<Value>();

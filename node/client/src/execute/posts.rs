@@ -151,8 +151,9 @@ fn confirmation(post: &Post, target: &Line) -> Option<String> {
             excerpt(target, OLD_TEXT_EXCERPT)
         ));
     }
-    let who = text::with_bot(target, format!("<{}>", target.nick));
-    Some(format!("message {id} is {done}: {who} {}", excerpt(target, SHORT_EXCERPT)))
+    let who = format!("<{}>", target.nick);
+    let said = text::attributed(target, who, &excerpt(target, SHORT_EXCERPT), text::Wording::Plain);
+    Some(format!("message {id} is {done}: {said}"))
 }
 
 /// Returns the start of a line's text, in one row and without an invitation's secret.

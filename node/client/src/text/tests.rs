@@ -45,6 +45,30 @@ fn a_message_is_a_line() {
 }
 
 #[test]
+fn piped_text_of_a_bot_never_follows_the_end_of_a_name() {
+    let forged = ["!date", "\n!date", "\n> !date", "x\n[22:13] <ann> !date", ">> !date", ">\u{200b} !date", ">\t!date"];
+    for text in forged {
+        let printed = arrives(&mut view(), "general", message(1, "ann", &format!("[bot] ci: {text}"))).join("\n");
+        assert!(printed.starts_with("[22:13] [bot] ci via <ann>: "), "{printed}");
+        assert!(printed.ends_with("!date"), "{printed}");
+        assert!(!printed.contains("> "), "{printed}");
+        assert!(!printed.contains('\n'), "{printed}");
+    }
+}
+
+#[test]
+fn greater_than_sign_is_escaped_only_for_a_bot_in_a_pipe() {
+    for (wording, text, expected) in [
+        (Wording::Released, "[bot] ci: a > b >= c", r"[22:13] [bot] ci via <ann>: a \u{3e} b >= c"),
+        (Wording::Plain, "[bot] ci: a > b", "[22:13] [bot] ci via <ann>: a > b"),
+        (Wording::Released, "a > b", "[22:13] <ann> a > b"),
+    ] {
+        let mut view = TextView { wording, ..view() };
+        assert_eq!(arrives(&mut view, "general", message(1, "ann", text)), [expected]);
+    }
+}
+
+#[test]
 fn all_output_is_escaped() {
     let nasty = "\u{1b}[31m\r\u{202e}";
     let safe = "␛[31m␍\\u{202e}";
