@@ -6,11 +6,30 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  # GitHub sets CI=true. A test then fails if the machine lacks what it needs, instead of being skipped.
+  linux:
+    name: quick and slow tests, examples and lints (Linux)
+    runs-on: ubuntu-latest
+    container:
+      # The script needs root on Debian. A newer Rust would bring new lints.
+      image: rust:1.95-bookworm
+      # Tests make network namespaces, mount loop devices, and wait for the end of orphaned processes.
+      options: --privileged --init --volume /dev:/dev
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: rustup component add clippy rustfmt
+      - run: .ci/run
+
+  portable:
+    name: quick tests that do not need Linux (${{ matrix.os }})
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest, windows-latest]
+        os: [macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     steps:
@@ -18,8 +37,8 @@ jobs:
       - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
       - run: rustup update --no-self-update stable
-      # With CI=true, a test fails if the machine lacks something, such as network namespaces.
-      - run: CI=false CARGO_INCREMENTAL=0 cargo test --locked --no-fail-fast
+      # Tests that need Linux are listed as ignored.
+      - run: CARGO_INCREMENTAL=0 cargo test --locked --no-fail-fast
         shell: bash
 
   packages:

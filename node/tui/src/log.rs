@@ -172,12 +172,11 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
     fn lines_lost_to_a_full_disk_are_counted() {
         let directory = tempfile::tempdir().unwrap();
         let mut log = RotatingFile::open(directory.path()).unwrap();
-        let full = File::options().write(true).open("/dev/full");
-        // Not every system has this device.
-        let Ok(full) = full else { return };
+        let full = File::options().write(true).open("/dev/full").unwrap();
         let file = std::mem::replace(&mut log.file, full);
         log.write_all(b"one\n").unwrap();
         log.write_all(b"two\n").unwrap();

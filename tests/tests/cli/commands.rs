@@ -540,7 +540,7 @@ fn completes(shell: &Terminal, begun: &str, whole: &str) {
 
 #[test]
 fn bash_completes_commands_and_options() {
-    let shell = shell_with_completions("bash", &["source <(distchat completions bash)"]);
+    let shell = shell_with_completions("bash", &["eval \"$(distchat completions bash)\""]);
     completes(&shell, "distchat sen", "distchat send");
     completes(&shell, "distchat send general --wa", "distchat send general --wait");
 }

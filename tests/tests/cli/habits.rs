@@ -101,7 +101,9 @@ fn config_errors_name_file_line_and_cause() {
 fn tail_ends_when_its_reader_does() {
     let machine = Machine::loopback();
     run(&machine, &["send", "r", "hello"], b"");
-    let (code, stderr) = shell(&machine, "(timeout 60 distchat tail r -f; echo \"tail: $?\" >&2) | head -1");
+    // macOS has no `timeout`.
+    let line = "(perl -e 'alarm 60; exec @ARGV or die' distchat tail r -f; echo \"tail: $?\" >&2) | head -1";
+    let (code, stderr) = shell(&machine, line);
     assert!(code == Some(0) && stderr.contains("tail: 0"), "{stderr}");
 }
 

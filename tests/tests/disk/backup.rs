@@ -253,6 +253,7 @@ fn restore_verifies_the_history() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn full_disk_leaves_nothing_behind() {
     let Some(disk) = small_disk_or_skip(1 << 20) else { return };
     let BackupFixture { ann, file, new, .. } = BackupFixture::new();

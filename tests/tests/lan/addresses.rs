@@ -60,6 +60,7 @@ fn name_is_resolved_anew_at_each_redial() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn profiles_keep_their_ports_across_restarts() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     let [mut first, mut second] = ["first", "second"].map(|profile| lan.host(0).chat(profile).start());
@@ -116,6 +117,7 @@ fn remembered_address_expires_after_thirty_days() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn closed_port_is_reported_at_every_start() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     for _ in 0..10 {

@@ -11,6 +11,7 @@ use distchat_tests::{
 use crate::common::{ask_until, pair, texts};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn two_hosts_of_a_lan_need_nothing_but_the_room() {
     let Some(lan) = skip::lan_or_skip(2) else {
         return;

@@ -13,6 +13,7 @@ const YEAR_AHEAD: &str = "+365d";
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn one_clock_of_four_a_year_ahead_does_no_harm() {
     if !skip::clocks_or_skip() {
         return;
@@ -35,6 +36,7 @@ fn one_clock_of_four_a_year_ahead_does_no_harm() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn clocks_a_year_apart_keep_order_and_warn() {
     if !skip::clocks_or_skip() {
         return;
@@ -55,6 +57,7 @@ fn clocks_a_year_apart_keep_order_and_warn() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn a_laptop_that_woke_in_another_year_chats_normally_once_its_clock_is_set() {
     if !skip::clocks_or_skip() {
         return;
@@ -88,6 +91,7 @@ fn a_laptop_that_woke_in_another_year_chats_normally_once_its_clock_is_set() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn host_that_boots_behind_continues_its_chain() {
     if !skip::clocks_or_skip() {
         return;
@@ -111,6 +115,7 @@ fn host_that_boots_behind_continues_its_chain() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn delete_does_not_guess_after_a_clock_was_days_off() {
     if !skip::clocks_or_skip() {
         return;

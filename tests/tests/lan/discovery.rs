@@ -21,6 +21,7 @@ fn hosts_meet_by_broadcast_if_the_switch_drops_multicast() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn no_mdns_sends_no_discovery_packet() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     for host in 0..2 {
@@ -51,6 +52,7 @@ fn hosts_meet_on_a_lan_without_ipv4() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn two_subnets_on_one_link_meet() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     for host in 0..2 {

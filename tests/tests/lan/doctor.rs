@@ -329,6 +329,7 @@ fn empty_lan_is_reported() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn missing_network_is_reported() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     let found = Diagnosis::of(lan.host(0).chat("ann"));

@@ -78,6 +78,7 @@ fn three_hosts_converge_through_cuts_crashes_and_a_split() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn a_lossy_cable_only_slows() {
     let Some(lan) = skip::lan_or_skip(2) else {
         return;

@@ -86,6 +86,7 @@ fn hosts_hear_each_other_as_the_cables_allow() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn two_lans_do_not_meet() {
     let Some(lan) = skip::lan_or_skip(1) else {
         return;

@@ -31,6 +31,7 @@ fn history(chat: &Chat, count: usize) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn three_nodes_chat_survive_a_crash_and_catch_up() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let ann = start(&lan, 0, "ann");

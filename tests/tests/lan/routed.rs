@@ -45,6 +45,7 @@ fn room_on_two_subnets_outlives_the_node_that_joined_them() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn partner_behind_another_nat_is_present_through_a_daemon() {
     let Some(lan) = skip::lan_or_skip(5) else { return };
     for (host, router) in [(3, 1), (4, 2)] {

@@ -115,6 +115,7 @@ fn one_or_two_wrong_clocks_do_not_affect_two_right_ones() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn unset_clock_is_named_and_dates_nothing() {
     if !skip::clocks_or_skip() {
         return;
@@ -146,6 +147,7 @@ fn unset_clock_is_named_and_dates_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn command_with_an_unset_clock_learns_the_time_before_it_sends() {
     if !skip::clocks_or_skip() {
         return;

@@ -36,6 +36,7 @@ fn has_code(screen: &Screen) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn readme_command_and_hello_reach_another_host() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let readme = std::fs::read_to_string(workspace().join("README.md")).unwrap();

@@ -77,6 +77,7 @@ fn receipts_are_recovered_after_a_restart() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn wrong_clock_is_reported() {
     if !skip::clocks_or_skip() {
         return;

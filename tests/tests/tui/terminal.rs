@@ -1,13 +1,16 @@
 //! The program on a terminal. What is typed and said is on the screen, nothing that is said affects the terminal, and
 //! the terminal is restored. The layout of the screen is not tested here.
 
-use std::{fs::File, path::Path};
+use std::fs::File;
 
 use distchat_tests::{
     Chat, Color, Key, Machine, PATIENCE, Signal, Terminal, is_message, skip,
     tame::{Allowed, assert_tame},
 };
-use rustix::termios::{Action, tcflow};
+use rustix::{
+    process::{Pid, test_kill_process},
+    termios::{Action, tcflow},
+};
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
 use super::{COLUMNS, ROWS, SIZE, enter};
@@ -24,7 +27,8 @@ fn start(machine: &Machine, size: (u16, u16)) -> Terminal {
 }
 
 fn is_gone(pid: u32) -> bool {
-    !Path::new("/proc").join(pid.to_string()).exists()
+    let pid = Pid::from_raw(pid.try_into().unwrap()).unwrap();
+    test_kill_process(pid).is_err()
 }
 
 #[test]
@@ -121,6 +125,7 @@ fn without_colours_there_are_none() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn terminals_meet_on_a_lan() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let terminals = [0, 1].map(|host| start(lan.host(host), SIZE));

@@ -114,7 +114,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("distchat daemon --room general", ""),
     ("distchat config", ""),
     ("distchat config > config.toml", "write a file to start from"),
-    ("source <(distchat completions bash)", "add this line to ~/.bashrc"),
+    ("eval \"$(distchat completions bash)\"", "add this line to ~/.bashrc"),
     ("distchat completions fish > ~/.config/fish/completions/distchat.fish", ""),
     ("distchat doctor", ""),
     ("distchat doctor 192.168.1.20", "also test with that computer"),
