@@ -1,6 +1,7 @@
 //! Notifications without a window, and the inbox together with other features.
 
 mod desktop;
+mod history;
 
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 

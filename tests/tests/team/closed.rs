@@ -77,3 +77,20 @@ fn room_that_a_script_has_left_is_opened_from_the_list_of_rooms() {
     click(&window, "acme/general (closed)");
     wait_room(&window, GENERAL);
 }
+
+#[test]
+#[ignore = "slow"]
+fn mention_in_a_left_room_notifies_when_a_person_starts_the_chat() {
+    let machine = Machine::loopback();
+    let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
+    bob.say("hello");
+    ann.wait_text("hello");
+    // Release 0.6 leaves a room like this when a person closes it.
+    ann.send("/leave acme/general");
+    ann.wait_for("the leave", PATIENCE, |event| event["state"] == "left" && event["room"] == GENERAL);
+    ann.stop();
+    bob.say_and_wait("@ann look");
+
+    let window = Terminal::start(machine.chat("ann").room("lobby").options(["--notify", "bell"]), (120, 24));
+    wait_rings(&window, 1);
+}

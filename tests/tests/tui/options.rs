@@ -115,6 +115,7 @@ fn bot_rings_a_few_times_and_hides_nobody() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn slow_desktop_notifications_of_a_bot_hide_nobody() {
     let machine = Machine::loopback();
     // Each call lasts until cem's has come, or the chat has ended.
@@ -143,6 +144,7 @@ fn slow_desktop_notifications_of_a_bot_hide_nobody() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn mention_triggers_a_desktop_notification() {
     let machine = Machine::loopback();
     // A stand-in for the desktop's own program, which would need a desktop.

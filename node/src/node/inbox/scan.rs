@@ -356,6 +356,14 @@ impl Scan<'_> {
         Ok((InboxEntry { key, at_ms, mark }, is_news))
     }
 
+    /// Puts a closed room back on the user's list.
+    fn reopen(&self) {
+        let room = self.room.name();
+        if let Err(error) = self.scanner.state.change(StateChange::Joined(room.clone())) {
+            tracing::warn!(%room, %error, "the room stays closed, and only the inbox shows its message");
+        }
+    }
+
     /// Keeps the most pressing line of each author, and of their bots.
     fn notify(&mut self, line: Line) {
         let present_since_ms = self.scanner.started_ms.max(now_ms().saturating_sub(FUTURE_LIMIT_MS));
@@ -363,6 +371,13 @@ impl Scan<'_> {
         let is_stale_call = line.concern == Some(Concern::Here) && was_away;
         if !line.notifies || (is_stale_call && !self.notifies_of_all()) {
             return;
+        }
+        let is_closed = self.scanner.state.read().state.is_closed(self.room.name());
+        if is_closed {
+            if line.concern.is_none() {
+                return;
+            }
+            self.reopen();
         }
         let mut lines = std::mem::take(&mut self.to_notify);
         lines.push(line);

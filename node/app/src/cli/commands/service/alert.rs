@@ -7,7 +7,7 @@ use distchat_client::notify::desktop::APP_NAME_OPTION;
 use distchat_client::system::System;
 
 use super::{Service, ServiceAction, Verb};
-use crate::cli::args;
+use crate::cli::{args, bundle};
 
 const TITLE: &str = "DistributedChat";
 const MESSAGE_BOX: &str = "(New-Object -ComObject WScript.Shell).Popup($env:ALERT_TEXT, 0, 'DistributedChat', 16)";
@@ -15,12 +15,13 @@ const MESSAGE_BOX: &str = "(New-Object -ComObject WScript.Shell).Popup($env:ALER
 /// Shows the text on the desktop, if the icon or the system has started this process.
 pub(in crate::cli) fn if_unseen(text: &str) {
     // The command line alone decides, since the failure may be in the configuration file.
-    let line: Vec<_> = std::env::args_os().collect();
+    let line = bundle::command_line();
     let Ok(matches) = args::parse(&line) else { return };
     let Ok(args) = args::of(&matches) else { return };
     let has_terminal = std::io::stderr().is_terminal();
     let is_unseen = match args.verb {
-        // The launchers for the other systems show stderr themselves.
+        Some(Verb::Open(_)) if bundle::is_started_by_icon() => true,
+        // The launcher for Windows shows stderr itself.
         Some(
             Verb::Open(_) | Verb::Service(Service { action: Some(ServiceAction::Start(_) | ServiceAction::Stop) }),
         ) => System::CURRENT == System::Linux && !has_terminal && !args.json,
@@ -35,7 +36,7 @@ pub(in crate::cli) fn if_unseen(text: &str) {
 }
 
 /// Tries one tool after the other. If there is none, the text is still on stderr.
-fn show(text: &str) {
+pub(super) fn show(text: &str) {
     let line = format!("{TITLE}: {text}");
     let markup = text.replace('&', "&amp;").replace('<', "&lt;").replace('\\', r"\\");
     let script = "display alert (item 1 of argv) message (item 2 of argv)";

@@ -7,6 +7,7 @@ use std::io::IsTerminal;
 use std::net::SocketAddr;
 
 use clap::Args;
+use distchat_client::execute::receive_left_rooms;
 use distchat_client::exit::Failure;
 use distchat_client::files::blocking;
 use distchat_client::private::secret;
@@ -203,6 +204,9 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     }
     for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
         context.mention(report).await?;
+    }
+    if let Err(problem) = receive_left_rooms(&context.client).await {
+        context.mention(&problem.into()).await?;
     }
     // Rooms that are only remembered must not keep the page from starting.
     let must_open = chat.rooms_are_given || state.joined.is_empty();
