@@ -123,8 +123,11 @@ pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl
 /// Opens the first rooms of a chat, and reports the requests and invitations that wait.
 pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
     let mut outcome = open(node.clone(), rooms, nick, is_person).await;
-    if is_person && let Err(problem) = execute::receive_left_rooms(&node).await {
-        outcome.reports.push(problem.into());
+    if is_person {
+        match execute::receive_left_rooms(&node).await {
+            Ok(notice) => outcome.reports.extend(notice),
+            Err(problem) => outcome.reports.push(problem.into()),
+        }
     }
     outcome.reports.extend(outcome.current.as_ref().and_then(|room| execute::namesake_notice(&node, room)));
     outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));

@@ -121,6 +121,12 @@ fn has_read_past_unread_mark(field: &Field, ledger: &Ledger) -> bool {
     ledger.get(&mark).is_some() && Some(*read) > ledger.place(&mark)
 }
 
+/// Whether a room that is marked as closed is also joined. A device of 0.6 leaves the mark there when it joins.
+fn has_joined_closed_room(field: &Field, ledger: &Ledger) -> bool {
+    let Field::OffList(room) = field else { return false };
+    ledger.get(&Field::Joined(room.clone())).is_some()
+}
+
 /// The state, while it follows the ledger.
 pub(crate) struct Following<'a> {
     pub(crate) stored: &'a mut StoredState,
@@ -151,6 +157,9 @@ impl Following<'_> {
             (Field::TypingOff, off) => StateChange::Typing(off.is_none()),
             (Field::Joined(room), Some(_)) => StateChange::Joined(self.local_name(room)?),
             (Field::Joined(room), None) => StateChange::Left { room: self.local_name(room)?, messages: 0 },
+            (Field::OffList(room), mark) => {
+                StateChange::Closed { room: self.local_name(room)?, closed: mark.is_some() }
+            }
             (Field::Read(room), Some(Value::Key(key))) => {
                 StateChange::Read { room: self.local_name(room)?, up_to: *key }
             }
@@ -204,6 +213,9 @@ impl Follower for Following<'_> {
             values.extend(marks.unread_from.map(|from| (Field::Unread(room.clone()), Value::Key(from))));
             let level = LEVELS.into_iter().find(|(level, _)| *level == marks.notify);
             values.extend(level.map(|(_, value)| (Field::Notify(room.clone()), value)));
+            if marks.closed {
+                values.push((Field::OffList(room.clone()), Value::Set));
+            }
             if marks.left_at > 0 {
                 values.push((Field::LeftAt(room), Value::Number(marks.left_at)));
             }
@@ -217,7 +229,7 @@ impl Follower for Following<'_> {
 
     fn follow(&mut self, wanted: &FieldChanges<'_>, ledger: &Ledger) {
         for (field, value) in wanted {
-            let is_mark_outdated = has_read_past_unread_mark(field, ledger);
+            let is_mark_outdated = has_read_past_unread_mark(field, ledger) || has_joined_closed_room(field, ledger);
             let value = if is_mark_outdated && !field.is_position() { None } else { *value };
             let Some(change) = self.change(field, value) else { continue };
 

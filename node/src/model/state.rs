@@ -34,7 +34,7 @@ pub struct ProfileState {
 pub(crate) struct RoomMarks {
     pub(crate) read: Option<Key>,
     pub(crate) muted: BTreeSet<AuthorId>,
-    /// How many messages a conversation had when it was left, or a team's room when it was closed.
+    /// How many messages a conversation had when it was left.
     pub(crate) left_at: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     lifetime: Option<Lifetime>,
@@ -45,6 +45,8 @@ pub(crate) struct RoomMarks {
     pub(crate) unread_from: Option<Key>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) inbox_read: Option<Key>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) closed: bool,
 }
 
 impl RoomMarks {
@@ -84,13 +86,14 @@ pub enum StateChange {
     /// The user has chosen a name. In each room, the node posts it before the user's next message. A [`crate::Post::Nick`]
     /// that is posted later holds in its room.
     Nick(String),
-    /// A room is added to the end of [`ProfileState::joined`], unless it is there. This does not open it.
+    /// A room is added to the end of [`ProfileState::joined`], unless it is there, and is no longer
+    /// [closed](ProfileState::is_closed). This does not open it.
     Joined(RoomName),
     /// A room is removed from [`ProfileState::joined`]. [`crate::Node::leave_room`] does this, too.
     Left {
         /// The room.
         room: RoomName,
-        /// How many messages it has: see [`ProfileState::is_hidden`]. Any number but 0 [closes](ProfileState::is_closed) a team's room.
+        /// How many messages it has: see [`ProfileState::is_hidden`].
         messages: u64,
     },
     /// The user has read a room. The position only moves forwards. The same position again covers the lines that have
@@ -142,6 +145,14 @@ pub enum StateChange {
         /// The first unread line. `None` takes the mark back.
         from: Option<Key>,
     },
+    /// The user has [closed](ProfileState::is_closed) a team's room, which removes it from [`ProfileState::joined`]. This has no
+    /// effect on other rooms.
+    Closed {
+        /// The room.
+        room: RoomName,
+        /// `false` takes the mark back, without joining the room.
+        closed: bool,
+    },
 }
 
 impl StateChange {
@@ -152,6 +163,7 @@ impl StateChange {
             Self::Notify { room, .. } | Self::Unread { room, .. } | Self::InboxRead { room, .. } => Some(room),
             Self::Joined(room) | Self::Forgotten(room) | Self::Lifetime { room, .. } => Some(room),
             Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
+            Self::Closed { room, .. } => Some(room),
         }
     }
 }
@@ -241,8 +253,7 @@ impl ProfileState {
     /// Whether the user has taken a team's room off their list. The node goes on receiving it, and adds it to
     /// [`joined`](Self::joined) again when a line there concerns and notifies the user.
     pub fn is_closed(&self, room: &RoomName) -> bool {
-        let was_closed = room.team().is_some() && self.rooms.get(room).is_some_and(|marks| marks.left_at > 0);
-        was_closed && !self.joined.contains(room)
+        self.rooms.get(room).is_some_and(|marks| marks.closed)
     }
 
     /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
@@ -269,11 +280,18 @@ impl ProfileState {
                 if is_new {
                     self.joined.push(room.clone());
                 }
-                is_new
+                let was_closed = self.edit_marks(room, |marks| marks.closed = false);
+                is_new || was_closed
+            }
+            StateChange::Closed { room, .. } if room.team().is_none() => false,
+            StateChange::Closed { room, closed } => {
+                if *closed {
+                    self.unjoin(room);
+                }
+                self.edit_marks(room, |marks| marks.closed = *closed)
             }
             StateChange::Left { room, messages } => {
-                let can_come_back = room.is_conversation() || room.team().is_some();
-                let left_at = if can_come_back { *messages } else { 0 };
+                let left_at = if room.is_conversation() { *messages } else { 0 };
                 let was_joined = self.unjoin(room);
                 let has_new_mark = self.edit_marks(room, |marks| marks.left_at = marks.left_at.max(left_at));
                 was_joined || has_new_mark
@@ -362,22 +380,18 @@ mod tests {
 
     #[test]
     fn only_a_teams_room_is_closed_and_only_until_it_is_joined() {
-        let cases = [
-            ("acme/dev", 3, true),
-            ("acme/dev", 0, false),
-            ("p/dev", 3, false),
-            ("dm/bo", 3, false),
-            ("dev", 3, false),
-        ];
-        for (name, messages, is_closed) in cases {
+        for (name, is_closed) in [("acme/dev", true), ("p/dev", false), ("dm/bo", false), ("dev", false)] {
             let room = RoomName::parse_local(name).unwrap();
             let mut state = ProfileState::default();
-            for round in ["first", "second"] {
-                assert!(!state.is_closed(&room), "{name}, {round} time");
-                state.apply(&StateChange::Left { room: room.clone(), messages });
-                assert_eq!(state.is_closed(&room), is_closed, "{name}, {round} time");
-                state.apply(&StateChange::Joined(room.clone()));
-            }
+            state.apply(&StateChange::Joined(room.clone()));
+            state.apply(&StateChange::Closed { room: room.clone(), closed: true });
+            assert_eq!(state.is_closed(&room), is_closed, "{name}");
+            assert_eq!(state.joined.is_empty(), is_closed, "{name}");
+
+            state.apply(&StateChange::Joined(room.clone()));
+            assert!(!state.is_closed(&room), "{name} is joined");
+            state.apply(&StateChange::Left { room: room.clone(), messages: 3 });
+            assert!(!state.is_closed(&room), "{name} is left");
         }
     }
 }

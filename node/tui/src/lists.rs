@@ -43,8 +43,8 @@ pub(crate) enum ListContent {
     Lines(Vec<Line>),
     Files(Box<FileReport>),
     People(BTreeMap<AuthorId, String>),
-    /// All rooms of the user's teams.
-    TeamRooms(Vec<RoomName>),
+    /// All rooms of the user's teams, and whether the node receives each.
+    TeamRooms(Vec<(RoomName, bool)>),
     /// The list shows what the chat knows anyway.
     Known,
 }
@@ -85,7 +85,8 @@ pub(super) async fn fetch(
         }
         ListSource::Rooms if node.capabilities().teams => {
             let teams = node.teams().await?;
-            ListContent::TeamRooms(teams.into_iter().flat_map(|team| team.rooms).collect())
+            let rooms = teams.iter().flat_map(|team| &team.rooms);
+            ListContent::TeamRooms(rooms.map(|room| (room.clone(), node.room_info(room).is_some())).collect())
         }
         ListSource::Inbox | ListSource::Rooms | ListSource::People | ListSource::Person(_) => ListContent::Known,
     })

@@ -8,6 +8,8 @@ use crate::{
     tui::{click, enter, stop, wait_rings, wait_room},
 };
 
+const LEFT_NOTICE: &str = "you have left acme/general; mentions there do not reach you";
+
 /// Opens a window on the node of a chat, and closes `acme/general` in it.
 fn close_in_terminal(machine: &Machine, chat: &Chat) -> Terminal {
     let window = Terminal::start(machine.chat("ann").room("lobby").options(["--notify", "bell"]), (120, 24));
@@ -64,6 +66,32 @@ fn mention_in_a_closed_room_reaches_a_second_device_that_was_offline() {
 
 #[test]
 #[ignore = "slow"]
+fn room_forgotten_on_one_device_is_not_reopened_by_the_other() {
+    let machine = Machine::loopback();
+    let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
+    bob.say("hello");
+    ann.wait_text("hello");
+    let laptop = machine.chat("laptop");
+    link(ann.launch(), &laptop);
+    let laptop = laptop.start();
+    let is_received = |launch: &Launch| {
+        let listing = run_plain(launch, &["rooms", "--json"], "", 0);
+        let listing: Value = serde_json::from_str(listing.lines().next().unwrap()).unwrap();
+        listing["rooms"].as_array().unwrap().iter().any(|room| room["room"] == GENERAL && room["state"] == "open")
+    };
+    eventually("the laptop receives the room", || is_received(laptop.launch()));
+    run(laptop.launch(), &["forget", GENERAL, "--yes"]);
+    ann.wait_for("the leave", PATIENCE, |event| event["state"] == "left" && event["room"] == GENERAL);
+    ann.stop();
+
+    let window = Terminal::start(machine.chat("ann").room("lobby"), (120, 24));
+    window.wait_text(LEFT_NOTICE);
+    assert!(!is_received(ann.launch()));
+    assert!(!is_received(laptop.launch()));
+}
+
+#[test]
+#[ignore = "slow"]
 fn room_that_a_script_has_left_is_opened_from_the_list_of_rooms() {
     let machine = Machine::loopback();
     let [ann, _bob] = team_on(&machine, ["ann", "bob"]);
@@ -73,8 +101,9 @@ fn room_that_a_script_has_left_is_opened_from_the_list_of_rooms() {
 
     let window = Terminal::start(machine.chat("ann").room("lobby"), (120, 24));
     wait_room(&window, "lobby");
+    window.wait_text(LEFT_NOTICE);
     window.key(Key::Ctrl('k'));
-    click(&window, "acme/general (closed)");
+    click(&window, "acme/general (left, no mentions arrive)");
     wait_room(&window, GENERAL);
 }
 

@@ -3,38 +3,62 @@
 //! Colleagues expect to reach every member in every room of a team. So such a room only leaves the person's list, while the node
 //! goes on receiving it.
 
-use distchat_node::{RoomInfo, StateChange, TeamStanding};
+use distchat_node::{DeviceKind, NotifyLevel, RoomName, StateChange, TeamStanding};
 
 use super::run::Run;
+use crate::report::Report;
 use crate::rpc::{Client, Problem};
 
 /// Takes a room off the user's list. Returns false if the node is too old to remember that.
-pub(super) async fn close(run: &mut Run, info: RoomInfo) -> Result<bool, Problem> {
+pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<bool, Problem> {
     let node = run.node();
-    let room = info.name;
-    // A count of 0 would not close an empty room.
-    let messages = info.messages.max(1);
-    node.change_state(StateChange::Left { room: room.clone(), messages }).await?;
-
-    let state = node.profile_state().await?;
-    // A mention may have brought the room back already.
-    let is_remembered = state.is_closed(&room) || state.joined.contains(&room);
-    let effect = if is_remembered {
-        "mentions there still reach you"
+    let is_remembered = match node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await {
+        Ok(()) => true,
+        Err(problem) if problem.code == "node-too-old" => false,
+        Err(problem) => return Err(problem),
+    };
+    let level = node.profile_state().await?.notify_level(room);
+    let effect = if !is_remembered {
+        "is left; mentions there do not reach you, because an older distchat is running"
+    } else if level == NotifyLevel::None {
+        "is closed; mentions there go only to your inbox"
     } else {
-        "mentions there do not reach you, because an older distchat is running"
+        "is closed; mentions there still reach you"
     };
     let way_back =
         if run.policy().has_buttons() { "“Browse all rooms”".to_owned() } else { format!("/join {room}") };
-    run.notice(format!("{room} is closed; {effect}; {way_back} opens it")).await;
+    run.notice(format!("{room} {effect}; {way_back} opens it")).await;
     Ok(is_remembered)
 }
 
 /// Receives those rooms of teams again that release 0.6 or a script has left, and keeps them off the person's list.
-pub async fn receive_left_rooms(node: &Client) -> Result<(), Problem> {
-    // Another process may not have opened its rooms yet, so they would seem to be left.
-    if node.attached_to().is_some() {
-        return Ok(());
+/// Where that is not safe, it returns a notice that names them.
+pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem> {
+    let left = left_rooms(node).await?;
+    if left.is_empty() {
+        return Ok(None);
+    }
+    // The person may have forgotten the room on another device, which would then fetch it again.
+    let has_linked_devices = node.devices().await?.iter().any(|device| device.kind == DeviceKind::Linked);
+    // Another process decides for itself which rooms it opens.
+    let is_attached = node.attached_to().is_some();
+    if has_linked_devices || is_attached {
+        let names: Vec<&str> = left.iter().map(RoomName::as_str).collect();
+        let names = names.join(", ");
+        let text = format!("you have left {names}; mentions there do not reach you; `/join ROOM` opens a room again");
+        return Ok(Some(Report::Notice(text)));
+    }
+    for room in left {
+        node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await?;
+        node.open_room(&room).await?;
+    }
+    Ok(None)
+}
+
+/// Returns the rooms of the person's teams that the node stores, but does not receive.
+async fn left_rooms(node: &Client) -> Result<Vec<RoomName>, Problem> {
+    if !node.capabilities().teams {
+        return Ok(Vec::new());
     }
     let mut left = Vec::new();
     for team in node.teams().await? {
@@ -43,16 +67,12 @@ pub async fn receive_left_rooms(node: &Client) -> Result<(), Problem> {
         }
     }
     if left.is_empty() {
-        return Ok(());
+        return Ok(left);
     }
-    for stored in node.stored_rooms().await? {
-        // A forgotten room has no messages, and must not be fetched again.
-        if left.contains(&stored.name) && stored.messages > 0 {
-            node.change_state(StateChange::Left { room: stored.name.clone(), messages: stored.messages }).await?;
-            node.open_room(&stored.name).await?;
-        }
-    }
-    Ok(())
+    // A forgotten room has no messages, and must not be fetched again.
+    let stored_rooms = node.stored_rooms().await?;
+    left.retain(|room| stored_rooms.iter().any(|stored| stored.name == *room && stored.messages > 0));
+    Ok(left)
 }
 
 /// Tells people which rooms they have closed, and how to open one.
@@ -66,7 +86,8 @@ pub(super) async fn list(run: &mut Run) -> Result<(), Problem> {
     let mut closed = Vec::new();
     for team in &teams {
         for room in &team.rooms {
-            if state.is_closed(room) {
+            let is_received = node.room_info(room).is_some();
+            if is_received && state.is_closed(room) {
                 closed.push(room.as_str());
             }
         }

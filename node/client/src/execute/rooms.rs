@@ -87,10 +87,8 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
     let node = run.node();
     let name = run.named_or_current(named)?;
     let is_current = run.context.current.as_ref() == Some(&name);
-    let keeps_receiving = match node.room_info(&name) {
-        Some(info) if name.team().is_some() && run.policy().is_person() => closed::close(run, info).await?,
-        _ => false,
-    };
+    let can_close = name.team().is_some() && run.policy().is_person() && node.room_info(&name).is_some();
+    let keeps_receiving = if can_close { closed::close(run, &name).await? } else { false };
     if !keeps_receiving {
         match node.leave_room(name.clone()).await {
             // Another program has left it, or it has not been opened yet.

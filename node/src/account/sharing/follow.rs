@@ -120,7 +120,7 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
         (Field::Team(team), Some(Value::Text(alias))) => {
             step.account.teams.add(*team, alias);
         }
-        (Field::Closed(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_none()),
+        (Field::Left(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_none()),
         (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)
             if rooms.get(*room)?.team.is_some() => {}
         (Field::Member(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_some()),

@@ -59,7 +59,7 @@ fn add_values(entry: &RoomEntry, values: &mut Values) {
     // Each device gets these rooms from the roster.
     if entry.team.is_some() {
         if !entry.is_joined() {
-            values.push((Field::Closed(topic), Value::Set));
+            values.push((Field::Left(topic), Value::Set));
         }
         return;
     }

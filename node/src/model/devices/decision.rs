@@ -59,8 +59,9 @@ pub(crate) enum Field {
     Dismissed(Topic, Topic),
     /// What a device that is new to a team calls it, if it can.
     Team(distchat_crdt::team::TeamId),
-    /// Whether the user has left this room of a team.
-    Closed(Topic),
+    /// Whether the user has left this room of a team, so that it is not received.
+    #[serde(rename = "closed")]
+    Left(Topic),
     /// A subnet of a public room's home, behind the gateway with this hardware address.
     Home(Topic, Option<String>, String),
     Nick,
@@ -68,13 +69,15 @@ pub(crate) enum Field {
     Joined(RoomKey),
     Muted(RoomKey, AuthorId),
     Read(RoomKey),
-    /// How many messages a conversation had when it was left, or a team's room when it was closed.
+    /// How many messages a conversation had when it was left.
     LeftAt(RoomKey),
     /// 1 if all lines notify, and 0 if none does.
     Notify(RoomKey),
     /// The first line that is marked as unread.
     Unread(RoomKey),
     InboxRead(RoomKey),
+    /// Whether the user has closed this room of a team, which is still received.
+    OffList(RoomKey),
 }
 
 /// The file of the profile that holds a field.
@@ -89,7 +92,7 @@ impl Field {
     pub(crate) fn part(&self) -> ProfilePart {
         match self {
             Self::Home(..) => ProfilePart::Homes,
-            Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => ProfilePart::State,
+            Self::Nick | Self::TypingOff | Self::Joined(_) | Self::OffList(_) | Self::Muted(..) => ProfilePart::State,
             Self::Read(_) | Self::InboxRead(_) | Self::LeftAt(_) | Self::Notify(_) | Self::Unread(_) => {
                 ProfilePart::State
             }

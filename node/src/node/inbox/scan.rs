@@ -263,8 +263,12 @@ impl Scan<'_> {
         progress.pending = pending;
         self.has_news |= !added.is_empty();
         for line in unread {
-            if line.concern.is_none() || added.contains(&line.key) {
-                self.notify(line);
+            let is_new = line.concern.is_none() || added.contains(&line.key);
+            if is_new && self.should_notify(&line) {
+                if self.is_closed() {
+                    self.reopen();
+                }
+                self.queue_notification(line);
             }
         }
         Ok(())
@@ -356,6 +360,10 @@ impl Scan<'_> {
         Ok((InboxEntry { key, at_ms, mark }, is_news))
     }
 
+    fn is_closed(&self) -> bool {
+        self.scanner.state.read().state.is_closed(self.room.name())
+    }
+
     /// Puts a closed room back on the user's list.
     fn reopen(&self) {
         let room = self.room.name();
@@ -364,21 +372,19 @@ impl Scan<'_> {
         }
     }
 
-    /// Keeps the most pressing line of each author, and of their bots.
-    fn notify(&mut self, line: Line) {
+    /// In a closed room, only a line that concerns the user notifies.
+    fn should_notify(&self, line: &Line) -> bool {
         let present_since_ms = self.scanner.started_ms.max(now_ms().saturating_sub(FUTURE_LIMIT_MS));
         let was_away = line.key.time.millis() < present_since_ms;
         let is_stale_call = line.concern == Some(Concern::Here) && was_away;
         if !line.notifies || (is_stale_call && !self.notifies_of_all()) {
-            return;
+            return false;
         }
-        let is_closed = self.scanner.state.read().state.is_closed(self.room.name());
-        if is_closed {
-            if line.concern.is_none() {
-                return;
-            }
-            self.reopen();
-        }
+        line.concern.is_some() || !self.is_closed()
+    }
+
+    /// Keeps the most pressing line of each author, and of their bots.
+    fn queue_notification(&mut self, line: Line) {
         let mut lines = std::mem::take(&mut self.to_notify);
         lines.push(line);
         lines.sort_by_key(|line| (line.concern.is_none(), line.concern, Reverse(line.key)));

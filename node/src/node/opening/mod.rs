@@ -154,11 +154,7 @@ impl Opener {
             self.note_public(&alias, false).await;
         }
         if is_left {
-            // A count would keep a team's room off the user's list after a program has opened it again.
-            let messages = match &slot {
-                Some(slot) if alias.team().is_none() => slot.info().messages,
-                _ => 0,
-            };
+            let messages = slot.as_ref().map_or(0, |slot| slot.info().messages);
             // This fails if the state is full or the room unknown. The room is closed all the same.
             self.state.change(StateChange::Left { room: alias.clone(), messages }).ok();
         }

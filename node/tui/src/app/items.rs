@@ -131,10 +131,11 @@ impl App {
             items.push(Item::plain(text, Choice::Switch(room.name.clone())));
         }
         if let ListContent::TeamRooms(team_rooms) = content {
-            for name in team_rooms {
+            for (name, is_received) in team_rooms {
                 let is_listed = self.rooms.iter().any(|room| room.name == *name);
                 if !is_listed && fits(name.as_str(), filter) {
-                    let text = format!("{} (closed)", visible(name.as_str()));
+                    let label = if *is_received { "closed" } else { "left, no mentions arrive" };
+                    let text = format!("{} ({label})", visible(name.as_str()));
                     items.push(Item::plain(text, Choice::Run(Command::Join(name.clone()))));
                 }
             }

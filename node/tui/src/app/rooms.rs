@@ -33,7 +33,7 @@ impl App {
         let was_closed = change.room().is_some_and(|room| self.state.is_closed(room));
         self.state.apply(change);
         match change {
-            StateChange::Left { room, .. } if self.state.is_closed(room) => self.room_left(room),
+            StateChange::Closed { room, closed: true } => self.room_left(room),
             // The notification that follows needs the room.
             StateChange::Joined(room) if was_closed => self.open(room.clone()),
             _ => {}

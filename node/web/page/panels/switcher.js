@@ -4,7 +4,7 @@ import { isComposing } from "../composer/composer.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, byId, folded, h } from "../dom.js";
 import { knownPeople } from "../people/known.js";
-import { closedRooms } from "../teams/list.js";
+import { absenceLabel, closedRooms } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 import { badge, listedRooms } from "./sidebar.js";
 
@@ -34,8 +34,10 @@ export async function showSwitcher(chat) {
       detail: badge(room),
       go: () => chat.open(room.name),
     }));
-  for (const room of closedRooms(chat.rooms).filter((name) => name !== chat.room))
-    places.push({ name: room, detail: h("small", {}, "closed"), go: () => chat.command({ do: "join", room }) });
+  for (const room of closedRooms(chat.rooms).filter((name) => name !== chat.room)) {
+    const detail = h("small", {}, absenceLabel(room, chat.rooms));
+    places.push({ name: room, detail, go: () => chat.command({ do: "join", room }) });
+  }
   for (const name of ["Inbox", "Settings"]) places.push({ name, go: () => byId(`show-${name.toLowerCase()}`).click() });
 
   const input = h("input", {

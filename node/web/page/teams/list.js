@@ -61,6 +61,16 @@ export function closedRooms(rooms) {
 }
 
 /**
+ * Says why a team's room is not in the user's list, or nothing if it is.
+ * @type {(name: string, rooms: Room[]) => string}
+ */
+export function absenceLabel(name, rooms) {
+  const received = rooms.find((room) => room.name === name);
+  if (!received) return "left, no mentions arrive";
+  return received.closed ? "closed" : "";
+}
+
+/**
  * Says why the user cannot write in a room, or nothing if they can.
  * @type {(room: string) => string}
  */

@@ -3,19 +3,18 @@
 import { button, h, update } from "../dom.js";
 import { LIFETIMES } from "../words.js";
 import { form, historyField, nameField, options, row } from "./fields.js";
-import { isAdmin } from "./list.js";
+import { absenceLabel, isAdmin } from "./list.js";
 
 /** @import { Tab } from "./dialog.js" */
 /** @import { Button, Team } from "../types.js" */
 
 /** @type {Tab} */
 export function roomsTab(dialog, name) {
-  const isOpen = (/** @type {string} */ room) =>
-    dialog.chat.rooms.some((listed) => listed.name === room && !listed.closed);
+  const absence = (/** @type {string} */ room) => absenceLabel(room, dialog.chat.rooms);
   /** @type {(room: string, team: Team) => HTMLElement} */
   const entry = (room, team) => {
     const isArchived = team.archived.includes(room);
-    const facts = [isArchived && "archived", !isOpen(room) && "closed"].filter(Boolean).join(" · ");
+    const facts = [isArchived && "archived", absence(room)].filter(Boolean).join(" · ");
     /** @type {(label: string, pressed: Button) => HTMLElement} */
     const action = (label, pressed) => button(label, () => dialog.run(pressed), { "aria-label": `${label} ${room}` });
     return row(
@@ -39,7 +38,7 @@ export function roomsTab(dialog, name) {
   const show = (/** @type {Team} */ team) => {
     const { role, rooms, archived } = team;
     creation.hidden = !role;
-    update(list, [role, rooms, archived, rooms.map(isOpen)], () => rooms.map((listed) => entry(listed, team)));
+    update(list, [role, rooms, archived, rooms.map(absence)], () => rooms.map((listed) => entry(listed, team)));
   };
   return { element: h("div", { class: "stack" }, list, creation), show };
 }

@@ -87,6 +87,8 @@ pub(super) struct Watcher {
     relays: bool,
     /// With this, the client is told of the inbox, threads and notifications, and of the changes of state that go with them.
     inbox: bool,
+    /// Without this, the client is of release 0.6 at most, and learns only that a closed room is no longer joined.
+    closed: bool,
     /// With this and `lines`, the client first gets what was written since the node's start.
     from_start: bool,
     /// With this, the client gets what is written while the node stops.
@@ -128,6 +130,13 @@ impl Watcher {
         if is_alert_or_state && !self.alerts {
             return None;
         }
+        let update = match update {
+            Update::State(StateChange::Closed { room, closed: true }) if !self.closed => {
+                Update::State(StateChange::Left { room, messages: 0 })
+            }
+            Update::State(StateChange::Closed { .. }) if !self.closed => return None,
+            update => update,
+        };
         Some(FromNode::Update { update })
     }
 }
@@ -138,7 +147,7 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
         ("watch", _) => {
             json!({
                 "updates": true, "alerts": true, "lines": true, "presence": true, "relays": true, "inbox": true,
-                "to_end": true,
+                "to_end": true, "closed": true,
             })
         }
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
@@ -183,6 +192,20 @@ mod tests {
         let released = Watcher { updates: true, alerts: true, lines: true, presence: true, ..Watcher::default() };
         assert!(released.frame(update.clone()).is_none() && Watcher::default().frame(update.clone()).is_none());
         assert!(Watcher { relays: true, ..released }.frame(update).is_some());
+    }
+
+    #[test]
+    fn released_clients_get_a_closed_room_as_left() {
+        let room = RoomName::parse_local("acme/dev").unwrap();
+        let mark = |closed| StateChange::Closed { room: room.clone(), closed };
+        let told = |watcher: Watcher, closed| match watcher.frame(Update::State(mark(closed))) {
+            Some(FromNode::Update { update: Update::State(change) }) => Some(change),
+            _ => None,
+        };
+        let released = Watcher { updates: true, alerts: true, inbox: true, ..Watcher::default() };
+        assert_eq!(told(released, true), Some(StateChange::Left { room: room.clone(), messages: 0 }));
+        assert_eq!(told(released, false), None);
+        assert_eq!(told(Watcher { closed: true, ..released }, true), Some(mark(true)));
     }
 
     #[test]

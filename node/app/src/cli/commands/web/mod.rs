@@ -205,8 +205,10 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
         context.mention(report).await?;
     }
-    if let Err(problem) = receive_left_rooms(&context.client).await {
-        context.mention(&problem.into()).await?;
+    match receive_left_rooms(&context.client).await {
+        Ok(None) => {}
+        Ok(Some(notice)) => context.mention(&notice).await?,
+        Err(problem) => context.mention(&problem.into()).await?,
     }
     // Rooms that are only remembered must not keep the page from starting.
     let must_open = chat.rooms_are_given || state.joined.is_empty();
