@@ -80,7 +80,7 @@ fn commands_name_bot_and_owner_and_another_device_notifies() {
     let sent = run(ann, &["send", "general", text]).remove(0);
     assert_eq!(json!([sent["bot"], sent["nick"], sent["own"], sent["text"]]), json!(["<bob>", "ann", true, text]));
     run(ann, &["send", "dm/me", "[bot] backup: failed"]);
-    for told in [r#""bot":"<bob>""#, "[bot] backup via ann", r#""text":"[bot] backup: failed""#] {
+    for told in [r#""bot":"<bob>""#, "[bot] backup via ann", r#""text":"failed""#] {
         eventually(told, || fs::read_to_string(&events).is_ok_and(|all| all.contains(told)));
     }
     for command in [["history", "general"], ["search", "disk"]] {

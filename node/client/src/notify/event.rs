@@ -94,10 +94,7 @@ impl NotifyEvent {
             event["bot"] = bot.as_str().into();
         }
         if with_text {
-            // As in all other JSON, the prefix keeps a bot's text from passing for that of `nick`.
-            let mut whole_text = self.bot.as_ref().map(BotName::prefix).unwrap_or_default();
-            whole_text.push_str(&secret::hide(text));
-            event["text"] = whole_text.chars().take(MAX_TEXT).collect::<String>().into();
+            event["text"] = secret::hide(text).chars().take(MAX_TEXT).collect::<String>().into();
         }
         format!("{event}\n")
     }

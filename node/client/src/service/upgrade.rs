@@ -6,7 +6,7 @@ use distchat_node::Config;
 
 use super::folder::{Launch, RunOutcome};
 use super::version::Version;
-use super::{Holder, ServedPage, Service, failed, login, program, warn_unless_undone};
+use super::{Holder, ServedPage, Service, login, program, warn_unless_undone};
 use crate::exit::Failure;
 use crate::rpc::{Problem, running_version};
 
@@ -23,7 +23,7 @@ pub struct Started {
 pub fn start_newest(service: &Service) -> Result<Started, Failure> {
     let _turn = service.folder.turn()?;
     let Some(newer) = newer_program(service) else { return take_over(service) };
-    let notice = format!("the newer program {} is used instead of this one; to go back, delete it", newer.program);
+    let notice = format!("the newer program {} is used instead of this one", newer.program);
     let own = Launch { options: service.own.options.clone(), ..newer };
     match take_over(&Service { own, ..service.clone() }) {
         Ok(started) => Ok(Started { notice: Some(notice), ..started }),
@@ -81,8 +81,11 @@ fn take_over(service: &Service) -> Result<Started, Failure> {
             Ok(Started { page, notice: Some(notice), warning })
         }
         Err(Failure { message, code }) => {
-            put_back(service, replaced_entry.as_ref(), older);
-            Err(Failure { message: format!("the older program could not be replaced: {message}"), code })
+            let state = match put_back(service, replaced_entry.as_ref(), older) {
+                Ok(()) => "it runs again".to_owned(),
+                Err(failure) => format!("it does not start again either, so you may be offline: {}", failure.message),
+            };
+            Err(Failure { message: format!("the older program could not be replaced: {message}; {state}"), code })
         }
     }
 }
@@ -92,13 +95,14 @@ fn restart(service: &Service, start: impl Fn() -> Result<(), Problem>) -> Result
     service.await_page(start)
 }
 
-fn put_back(service: &Service, replaced_entry: Option<&Launch>, older: Launch) {
+/// The login entry goes back only to a program that comes up: the newer one may have upgraded the profile.
+fn put_back(service: &Service, replaced_entry: Option<&Launch>, older: Launch) -> Result<(), Failure> {
+    let previous = Service { own: older, ..service.clone() };
+    restart(&previous, || previous.spawn(&previous.own.options))?;
     if replaced_entry.is_some() {
         warn_unless_undone(service.store(replaced_entry));
     }
-    let previous = Service { own: older, ..service.clone() };
-    let restarted = restart(&previous, || previous.spawn(&previous.own.options));
-    warn_unless_undone(restarted.map(drop).map_err(|failure| failed(failure.message)));
+    Ok(())
 }
 
 /// Points the login entry at the service's own program, if it names an older or missing one. Returns what was replaced.

@@ -11,9 +11,12 @@ use super::{
     quoted::{is_in_word, quoted},
 };
 
-/// Names that often begin or end a clause as plain words.
-const EVERYDAY_WORDS: &str = "will may can mark bill hope grant chase drew sue pat rob art max min an do he so me you";
-/// Words after which any name is an address.
+/// Names that are often plain words, even with a capital: "Will it rain?"
+const EVERYDAY_WORDS: &str = "will may can hope an do he so me you";
+/// Names that are often plain words in lower case.
+const LOWER_CASE_WORDS: &str = "mark bill grant chase drew sue pat rob art max min";
+/// Words after which those names are plain words: "the bill", "in May".
+const ARTICLES_AND_PREPOSITIONS: &str = "the a my your in at to of";
 const GREETINGS: &str = "hi hey hello morning welcome bye thanks thx ty cheers congrats dear ping cc";
 /// Words after which a comma is often left out.
 const INTERJECTIONS: &str = "ok okay yes yeah yep no nope oh ah well so sorry lol you and";
@@ -54,19 +57,32 @@ fn is_address(text: &str, place: &Range<usize>) -> bool {
     let after = after.trim_start_matches([' ', '*']);
     let word_before = before.rsplit(|c| !is_in_word(c)).next().unwrap_or_default();
     let word_after = after.split(|c| !is_in_word(c)).next().unwrap_or_default();
-    if after.starts_with(':') || is_among(word_before, GREETINGS) {
-        return true;
-    }
     let begins_clause = word_before.is_empty();
     let ends_clause = word_after.is_empty();
-    if !is_among(name, EVERYDAY_WORDS) {
-        return begins_clause || ends_clause || is_among(word_before, INTERJECTIONS);
+    if after.starts_with(':') || (begins_clause && ends_clause) {
+        return true;
     }
-    if begins_clause {
-        return ends_clause || is_among(word_after, REQUESTS);
+    let is_greeted = is_among(word_before, GREETINGS);
+    let follows_opener = is_greeted || is_among(word_before, INTERJECTIONS);
+    let precedes_request = is_among(word_after, REQUESTS);
+    let has_capital = name.starts_with(char::is_uppercase);
+    let is_lower_case_word = !has_capital && is_among(name, LOWER_CASE_WORDS);
+
+    let may_be_word = is_lower_case_word || is_among(name, EVERYDAY_WORDS);
+    if !may_be_word {
+        // The first word may be a greeting in any language.
+        let earlier = before.trim_end_matches(is_in_word).trim_end_matches(' ');
+        let is_among_first_two = begins_clause || !earlier.ends_with(is_in_word);
+        return is_among_first_two || ends_clause || follows_opener || precedes_request;
     }
-    // Within a sentence, a capital tells the name from the word.
-    name.starts_with(char::is_uppercase) && (ends_clause || is_among(word_before, INTERJECTIONS))
+    if is_among(word_before, ARTICLES_AND_PREPOSITIONS) {
+        return false;
+    }
+    if ends_clause {
+        return has_capital || is_greeted || is_lower_case_word;
+    }
+    let is_request = precedes_request && (begins_clause || is_greeted);
+    is_request || (has_capital && follows_opener)
 }
 
 fn is_among(word: &str, list: &str) -> bool {
@@ -90,6 +106,8 @@ mod tests {
         check("Will", &["ask @will about it", "are you there Will?", "Will can you look", "ann and will: lunch"], 1);
         check("Will", &["[bot] ci: will, look", "> a quote\nwill, look", "it's \"odd, @will", "Willさん、見て"], 1);
         check("ann", &["ann try this", "try this ann", "ok ann try this", "danke ann 🎉", "请ann看"], 1);
+        check("Max", &["Max do you have a minute?", "are you there max?", "danke max", "hi max can you look"], 1);
+        check("ann", &["Hallo Ann kannst du schauen", "good afternoon Ann can you look", "btw ann it is red"], 1);
         check("小明", &["小明你好", "请小明看一下"], 1);
         check("@all", &["tell @all about \"@all\""], 1);
     }
@@ -98,6 +116,9 @@ mod tests {
     fn name_in_passing_or_in_a_quote_does_not_count() {
         check("Will", &["it will rain", "Will it rain?", "ok, will do", "yes, I will.", "it *will* rain"], 0);
         check("Will", &["`@will`", "> will: hi", "she wrote \"hi Will\"", "me@will.org", "will@example.org"], 0);
+        check("Will", &["thanks will do", "hey will it rain?"], 0);
+        check("May", &["due in May", "it may work"], 0);
+        check("Bill", &["pay the bill", "bill them for it"], 0);
         check("ann", &["I saw ann at lunch", "ann's car", "https://example.org/ann"], 0);
     }
 }

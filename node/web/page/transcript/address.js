@@ -12,7 +12,9 @@ const BLOCK = /```[^]*?```|^> .*/gmu;
 const PAIRS = ["``", '""', "“”", "„“", "«»", "»«", "「」", "『』"].map((pair) => `${pair[0]}[^${pair}\n]+${pair[1]}`);
 const QUOTATION = new RegExp(`(^|${GAP.source})(?:${PAIRS.join("|")}|['‘][^'‘’ \n]*['’])(?!${LETTER})`, "gu");
 
-const EVERYDAY_WORD = /^(will|may|can|mark|bill|hope|grant|chase|drew|sue|pat|rob|art|max|min|an|do|he|so|me|you)$/i;
+const EVERYDAY_WORD = /^(will|may|can|hope|an|do|he|so|me|you)$/i;
+const LOWER_CASE_WORD = /^(mark|bill|grant|chase|drew|sue|pat|rob|art|max|min)$/;
+const ARTICLE_OR_PREPOSITION = /^(the|a|my|your|in|at|to|of)$/i;
 const GREETING = /^(hi|hey|hello|morning|welcome|bye|thanks|thx|ty|cheers|congrats|dear|ping|cc)$/i;
 const INTERJECTION = /^(ok|okay|yes|yeah|yep|no|nope|oh|ah|well|so|sorry|lol|you|and)$/i;
 const REQUEST = /^(please|can|could|would|are|did|what|where|when|why|how)$/i;
@@ -37,12 +39,28 @@ function isAddress(before, name, after) {
   if (/^['’@]/.test(after) && firstWord(after.slice(1))) return false;
 
   const rest = after.replace(/^[ *]+/, "");
-  const wordBefore = lastWord(before.replace(/[ *]+$/, ""));
+  const start = before.replace(/[ *]+$/, "");
+  const wordBefore = lastWord(start);
   const wordAfter = firstWord(rest);
-  if (rest.startsWith(":") || GREETING.test(wordBefore)) return true;
-  if (!EVERYDAY_WORD.test(name)) return !wordBefore || !wordAfter || INTERJECTION.test(wordBefore);
-  if (!wordBefore) return !wordAfter || REQUEST.test(wordAfter);
-  return /^\p{Lu}/u.test(name) && (!wordAfter || INTERJECTION.test(wordBefore));
+  const beginsClause = !wordBefore;
+  const endsClause = !wordAfter;
+  if (rest.startsWith(":") || (beginsClause && endsClause)) return true;
+  const isGreeted = GREETING.test(wordBefore);
+  const followsOpener = isGreeted || INTERJECTION.test(wordBefore);
+  const precedesRequest = REQUEST.test(wordAfter);
+  const hasCapital = /^\p{Lu}/u.test(name);
+  const isLowerCaseWord = LOWER_CASE_WORD.test(name);
+
+  const mayBeWord = isLowerCaseWord || EVERYDAY_WORD.test(name);
+  if (!mayBeWord) {
+    const earlier = start.slice(0, start.length - wordBefore.length).replace(/ +$/, "");
+    const isAmongFirstTwo = beginsClause || !lastWord(earlier);
+    return isAmongFirstTwo || endsClause || followsOpener || precedesRequest;
+  }
+  if (ARTICLE_OR_PREPOSITION.test(wordBefore)) return false;
+  if (endsClause) return hasCapital || isGreeted || isLowerCaseWord;
+  const isRequest = precedesRequest && (beginsClause || isGreeted);
+  return isRequest || (hasCapital && followsOpener);
 }
 
 /** @type {(text: string, name: string) => boolean} */

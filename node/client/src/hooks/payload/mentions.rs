@@ -38,7 +38,18 @@ pub(super) fn resolve(marked: &str, link_names: bool) -> String {
             text.push_str(&silenced(piece));
         }
     }
+    if link_names && let Some(mention) = room_mention_in_block_quote(&text) {
+        return format!("{mention}\n{text}");
+    }
     text
+}
+
+/// Tools set off their alerts as block quotes, in which a receiver counts no mention.
+fn room_mention_in_block_quote(text: &str) -> Option<String> {
+    let unquoted_lines: Vec<&str> = text.lines().map(|line| line.trim_start_matches("> ")).collect();
+    let unquoted = unquoted_lines.join("\n");
+    let mut mentions = ROOM_WORDS.iter().map(|word| format!("@{word}"));
+    mentions.find(|mention| addressed(text, mention).is_empty() && !addressed(&unquoted, mention).is_empty())
 }
 
 /// Returns the explicit mentions that may stand in code, a quotation or a word, or after too many others.

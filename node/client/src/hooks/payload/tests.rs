@@ -128,6 +128,7 @@ fn explicit_mentions_stand_where_they_count() {
     ] {
         assert_eq!(posted(&json!({"attachments": [{"text": text}]})), [expect]);
     }
+    assert_eq!(posted(&json!({"text": "> @channel down", "link_names": true})), ["@channel\n> @channel down"]);
     let quote = json!({"type": "rich_text_quote", "elements": [{"type": "broadcast", "range": "here"}]});
     assert_eq!(posted(&json!({"blocks": [quote]})), ["@here\n> @here"]);
     assert_eq!(posted(&json!({"text": "<!here>", "blocks": [{"text": "@here"}]})), ["@here\n@°here"]);
