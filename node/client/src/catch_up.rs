@@ -45,7 +45,7 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
             _ if info.is_some_and(|info| info.state == RoomState::Paused) => {
                 "it is paused: it is full, or its history cannot be written"
             }
-            SyncState::InSync if since.elapsed() >= SETTLE_TIME => return Ok(()),
+            SyncState::InSync if since.elapsed() >= SETTLE_TIME => return wait_until_stored(node, name).await,
             SyncState::Alone if since.elapsed() >= alone && has_mail => return Ok(()),
             SyncState::Alone if since.elapsed() >= alone && !relays.is_empty() => {
                 "nobody else is online in it, and its relay sends nothing"
@@ -60,6 +60,14 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
             }
         };
         return Err(format!("{name} could not catch up, since {why}"));
+    }
+}
+
+/// A room is in sync before the peers' messages are on disk. Its fingerprint is answered only once they can be read.
+async fn wait_until_stored(node: &Client, name: &RoomName) -> Result<(), String> {
+    match node.fingerprint(name.clone()).await {
+        Ok(_) => Ok(()),
+        Err(problem) => Err(format!("{name} could not catch up, since {problem}")),
     }
 }
 

@@ -48,6 +48,10 @@ impl TipReader {
         for room in &team.team().rooms {
             let is_in_sync = self.rooms.is_in_sync(&room.name);
             for part in self.parts(&room.name, room.topic).await? {
+                // A room is in sync before the peers' messages are on disk.
+                if let Some((store, _)) = &part.stored {
+                    store.settle().await?;
+                }
                 for &author in authors {
                     let stored_tip = match &part.stored {
                         Some((store, number)) => store.reach(*number, author, until).await?,
