@@ -6,7 +6,7 @@ use distchat_crdt::{
     AuthorId, Key, MessageId, RoomId, RoomName, Timestamp, Topic,
     clock::FUTURE_LIMIT_MS,
     private::{self, Lifetime, Period},
-    team::{Action, Team},
+    team::{Action, Entry, Team},
 };
 
 use super::{
@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     account::{cut::Cut, rooms::Earlier},
-    model::{error::RoomError, secret::Secret},
+    model::{error::RoomError, inbox::NewsStart, secret::Secret},
     store::{PeriodId, RoomNo, Store, StoreError},
 };
 
@@ -208,19 +208,18 @@ impl super::Room {
         if self.name().is_conversation() { Ok(0) } else { self.shared.store.added_ms(names).await }
     }
 
-    /// Returns the time before which no mention is unread, because the user had not joined on any device. It is 0 if that is
-    /// not known.
-    pub(crate) async fn news_from_ms(&self) -> Result<u64, StoreError> {
+    pub(crate) async fn news_start(&self) -> Result<NewsStart, StoreError> {
         let device_joined_ms = self.joined_ms().await?;
         let account = self.shared.account();
         let team = account.teams.state(self.slot.access.lineage.team);
-        let user_joined_ms = match team.and_then(|team| member_since_ms(team, account.me)) {
-            Some(since_ms) => since_ms.min(device_joined_ms),
+        let user_joined_ms = match team.and_then(|team| first_join(team, account.me)) {
+            Some(join) => join.time_ms().min(device_joined_ms),
             None if self.may_have_joined_earlier() => 0,
             None => device_joined_ms,
         };
-        // The sender's clock may be slow.
-        Ok(user_joined_ms.saturating_sub(FUTURE_LIMIT_MS))
+        let invitation = team.and_then(|team| first_invitation(team, account.me));
+        let invited = invitation.map(|entry| (entry.author(), entry.time_ms()));
+        Ok(NewsStart { joined_ms: user_joined_ms, invited })
     }
 
     /// Whether the user may know the room from another device, or from before its history was lost.
@@ -231,12 +230,17 @@ impl super::Room {
     }
 }
 
-/// Returns when somebody founded a team, or first joined it.
-fn member_since_ms(team: &Team, member: AuthorId) -> Option<u64> {
-    let entry = team.log.iter().find(|entry| match entry.action() {
+/// Returns the entry by which somebody founded a team, or first joined it.
+fn first_join(team: &Team, member: AuthorId) -> Option<&Entry> {
+    team.log.iter().find(|entry| match entry.action() {
         Action::Found { .. } => entry.author() == member,
         Action::Join(claim) => claim.member == member,
         _ => false,
-    })?;
-    Some(entry.time_ms())
+    })
+}
+
+/// Returns the invitation with which somebody first joined a team.
+fn first_invitation(team: &Team, member: AuthorId) -> Option<&Entry> {
+    let Action::Join(claim) = first_join(team, member)?.action() else { return None };
+    team.invitations.get(&claim.invitation).map(|invite| &invite.entry)
 }

@@ -31,11 +31,12 @@ fn only_mentions_since_the_join_are_unread_also_on_a_later_device() {
     let machine = Machine::loopback();
     let mut ann = machine.chat("ann").clock("-2h").start();
     ann.ask("/team create acme", "joined");
-    for text in ["@all one", "@all two", "@here three"] {
+    for text in ["@all one", "@here three"] {
         run(ann.launch(), &["send", GENERAL, text, "--linger", "0"]);
     }
     ann.stop();
     ann.restart_as(|launch| launch.clock("-1h"));
+    run(ann.launch(), &["send", GENERAL, "@all just before the invitation", "--linger", "0"]);
 
     let mut bob = machine.chat("bob").clock("-1h").start();
     bob.ask(&format!("/accept {}", invite(&ann)), "joined");

@@ -71,7 +71,7 @@ async fn each_reason_concerns_the_user_and_the_sender_sees_it() {
     other.hear(&user).await;
     other.reply(own, "answer").await;
     other.reply(root, "after").await;
-    other.room.post_texts(&["@all", "@here", "first of all", "@first"], None).await.unwrap();
+    other.room.post_texts(&["@all", "@here", "the very first of all", "@first"], None).await.unwrap();
     assert_eq!(other.room.lines(Page::Newest(1)).await.unwrap()[0].mentions[0].authors, [user.node.author()]);
     user.hear(&other).await;
     let lines = user.room.lines(Page::Newest(9)).await.unwrap();
@@ -103,6 +103,22 @@ async fn inbox_and_badge_leave_out_quotes_and_names_in_passing() {
     user.hear(&other).await;
     assert_eq!(user.inbox().await, ["*[bot] ci: will, look", "*hi Will"]);
     assert_eq!(user.node.unread(user.room.name()).await.unwrap().mentions, 2);
+}
+
+#[tokio::test]
+async fn bare_first_name_counts_until_a_namesake_comes() {
+    let user = User::new("Will Smith").await;
+    let other = User::new("other").await;
+    other.room.post_texts(&["Will, look", "hi Will", "cc Will", "it will rain"], None).await.unwrap();
+    user.hear(&other).await;
+    let expected = ["*Will, look", "*cc Will", "*hi Will"];
+    assert_eq!(user.inbox().await, expected);
+    assert_eq!(user.node.unread(user.room.name()).await.unwrap().mentions, 3);
+
+    let namesake = User::new("Will Jones").await;
+    namesake.say("thanks, Will").await;
+    user.hear(&namesake).await;
+    assert_eq!(user.inbox().await, expected);
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 pub(crate) mod names;
 
-use distchat_crdt::{AuthorId, Key, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomName, clock::FUTURE_LIMIT_MS};
 use serde::{Deserialize, Serialize};
 
 use super::{line::Line, text::address::addressed};
@@ -78,10 +78,32 @@ pub struct Thread {
     pub truncated: bool,
 }
 
+/// The time before which no mention is unread, because the user had not joined on any device.
+#[derive(Default)]
+pub(crate) struct NewsStart {
+    /// 0 if it is not known.
+    pub(crate) joined_ms: u64,
+    /// Who has invited the user to the team, and when by their own clock.
+    pub(crate) invited: Option<(AuthorId, u64)>,
+}
+
+impl NewsStart {
+    /// Returns that time by a sender's clock, which may be slow. Only the inviter's is known.
+    pub(crate) fn ms_for(&self, sender: AuthorId) -> u64 {
+        let earliest_ms = self.joined_ms.saturating_sub(FUTURE_LIMIT_MS);
+        match self.invited {
+            Some((inviter, invited_ms)) if inviter == sender => invited_ms.clamp(earliest_ms, self.joined_ms),
+            _ => earliest_ms,
+        }
+    }
+}
+
 /// The user, as one room knows them.
 pub(crate) struct Recipient<'a> {
     pub(crate) author: AuthorId,
     pub(crate) nick: &'a str,
+    /// `None` if somebody else in the room has it, too.
+    pub(crate) first_name: Option<&'a str>,
     pub(crate) in_conversation: bool,
     pub(crate) level: NotifyLevel,
 }
@@ -128,5 +150,21 @@ impl Recipient<'_> {
     fn is_named_in(&self, line: &Line) -> bool {
         line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
             || !addressed(line.text(), self.nick).is_empty()
+            || self.first_name.is_some_and(|name| !addressed(line.text(), name).is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn invitation_bounds_only_the_inviters_lines_and_never_passes_the_join() {
+        let inviter = AuthorId([1; 32]);
+        for (invited_ms, expected_ms) in [(990_000, 990_000), (5, 880_000), (2_000_000, 1_000_000)] {
+            let start = NewsStart { joined_ms: 1_000_000, invited: Some((inviter, invited_ms)) };
+            assert_eq!(start.ms_for(inviter), expected_ms);
+            assert_eq!(start.ms_for(AuthorId([2; 32])), 880_000);
+        }
     }
 }

@@ -8,14 +8,20 @@ use super::{Concern, Mention};
 use crate::model::{
     guest::GuestId,
     limits::MAX_NICK,
-    text::{fold, links::links, mention::continues_word, quoted::quoted},
+    text::{
+        address::{SILENT_AT, begins_compound},
+        fold,
+        links::links,
+        mention::continues_word,
+        quoted::quoted,
+    },
 };
 
 /// How many `@`s of a text are looked up, and how many namesakes one lists.
 const MAX_MENTIONS: usize = 64;
 
 /// Returns the meaning of a mention of the whole room. `@channel` and `@everyone` are what other chats call `@all`.
-pub(super) fn room_mention(typed: &str) -> Option<Concern> {
+pub(crate) fn room_mention(typed: &str) -> Option<Concern> {
     match &*typed.to_ascii_lowercase() {
         "@all" | "@channel" | "@everyone" => Some(Concern::All),
         "@here" => Some(Concern::Here),
@@ -59,7 +65,7 @@ impl Names {
         // The `@` counts as a letter here, so that the one in a mail address begins no word.
         let word_starts = places.filter(|(before, _)| !before.ends_with(|c| continues_word(c, Some('a'))));
         for (before, rest) in word_starts.take(MAX_MENTIONS) {
-            if ignored.iter().any(|range| range.contains(&before.len())) {
+            if rest.starts_with(SILENT_AT) || ignored.iter().any(|range| range.contains(&before.len())) {
                 continue;
             }
             if let Some(mention) = self.longest_mention(rest)
@@ -71,8 +77,17 @@ impl Names {
         found
     }
 
+    /// Whether this name would reach the author after an `@`.
+    pub(crate) fn reaches(&self, name: &str, author: AuthorId) -> bool {
+        self.authors_called(&fold(name)).is_some_and(|authors| authors.contains(&author))
+    }
+
     /// Returns everybody who has this whole name, or else the only author whose name contains it as a word.
     fn authors_called(&self, name: &str) -> Option<&BTreeSet<AuthorId>> {
+        // Invisible characters fold to nothing, which is also the name of a user without one.
+        if name.is_empty() {
+            return None;
+        }
         if let Some(authors) = self.whole.get(name) {
             return Some(authors);
         }
@@ -85,9 +100,7 @@ impl Names {
         for (at, last) in text.char_indices().skip(1).take(MAX_NICK) {
             let (typed, rest) = text.split_at_checked(at + last.len_utf8())?;
             let is_for_room = room_mention(typed).is_some();
-            // `@all-hands` is one word.
-            let next = if is_for_room { rest.strip_prefix('-').unwrap_or(rest) } else { rest };
-            if next.starts_with(|c| continues_word(c, Some(last))) {
+            if rest.starts_with(|c| continues_word(c, Some(last))) || begins_compound(typed, rest) {
                 continue;
             }
             let name = fold(typed.get(1..)?);
@@ -108,11 +121,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn silenced_or_invisible_name_reaches_nobody() {
+        for nick in ["", "All Might", "Bo ."] {
+            let names = Names::of([(AuthorId([0; 32]), nick)]);
+            assert!(names.mentions("@\u{2060}all @\u{200b}x @\u{fe0f}").is_empty(), "{nick:?}");
+        }
+    }
+
+    #[test]
     fn only_unambiguous_names_count() {
         let nicks = ["First Last", "Twin One", "Twin Two", "Zoë", "田中 太郎", "Short", "Short Long", "First (guest)"];
         let names = Names::of((0..).map(|number| AuthorId([number; 32])).zip(nicks));
         type Expected = (&'static str, &'static [u8]);
-        let cases: [(&str, &[Expected]); 16] = [
+        let cases: [(&str, &[Expected]); 19] = [
             ("@first, look", &[("@first", &[0])]),
             ("(@Last) and @First Last!", &[("@Last", &[0]), ("@First Last", &[0])]),
             ("@twin", &[]),
@@ -128,6 +149,9 @@ mod tests {
             ("never write \"@all\", '@here' or “hi @zoe”", &[]),
             ("> @all lunch\n@zoe come", &[("@zoe", &[3])]),
             ("it`s \"late @all, isn`t it", &[("@all", &[])]),
+            ("npm i @here/maps", &[]),
+            ("@zoe/@short", &[("@zoe", &[3]), ("@short", &[5])]),
+            ("@here/@all", &[("@here", &[]), ("@all", &[])]),
             ("@all-hands @allow @", &[]),
         ];
         for (text, expected) in cases {

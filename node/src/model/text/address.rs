@@ -10,7 +10,10 @@ use super::{
     mention::mentioned,
     quoted::{is_in_word, quoted},
 };
+use crate::model::inbox::names::room_mention;
 
+/// An `@` with a word joiner, which a hook writes where it means nobody.
+pub(crate) const SILENT_AT: &str = "@\u{2060}";
 /// Names that are often plain words, even with a capital: "Will it rain?"
 const EVERYDAY_WORDS: &str = "will may can hope an do he so me you";
 /// Names that are often plain words in lower case.
@@ -36,10 +39,28 @@ pub fn addressed(text: &str, name: &str) -> Vec<Range<usize>> {
     found
 }
 
+/// Returns the first word of a longer name, unless it is an initial, an abbreviated title or an article.
+pub(crate) fn first_name(nick: &str) -> Option<&str> {
+    let (first, _) = nick.split_once(char::is_whitespace)?;
+    let is_abbreviated = first.chars().count() < 2 || first.ends_with('.');
+    let is_word = first.starts_with(char::is_alphabetic);
+    let is_name = is_word && !is_abbreviated && !is_among(first, ARTICLES_AND_PREPOSITIONS);
+    is_name.then_some(first)
+}
+
+/// Whether a mention of the room only begins a longer word, such as `@all-hands` or the package `@here/maps`.
+pub(crate) fn begins_compound(typed: &str, after: &str) -> bool {
+    let goes_on = after.strip_prefix(['-', '/']).is_some_and(|rest| rest.starts_with(is_in_word));
+    goes_on && room_mention(typed).is_some()
+}
+
 fn is_address(text: &str, place: &Range<usize>) -> bool {
     let before = text.get(..place.start).unwrap_or_default();
     let name = text.get(place.clone()).unwrap_or_default();
     let after = text.get(place.end..).unwrap_or_default();
+    if before.ends_with(SILENT_AT) || begins_compound(name, after) {
+        return false;
+    }
     if name.starts_with('@') || before.ends_with('@') {
         let is_mail_address = before.trim_end_matches('@').ends_with(is_in_word);
         return !is_mail_address;
@@ -120,5 +141,16 @@ mod tests {
         check("May", &["due in May", "it may work"], 0);
         check("Bill", &["pay the bill", "bill them for it"], 0);
         check("ann", &["I saw ann at lunch", "ann's car", "https://example.org/ann"], 0);
+        check("@here", &["npm i @here/maps", "@here-now"], 0);
+        check("Channel", &["@\u{2060}channel"], 0);
+    }
+
+    #[test]
+    fn first_name_is_no_initial_title_or_article() {
+        assert_eq!(first_name("Will Smith"), Some("Will"));
+        assert_eq!(first_name("田中 太郎"), Some("田中"));
+        for nick in ["", "Will", "J Smith", "Dr. Who", "The Boss", ":) Bo"] {
+            assert_eq!(first_name(nick), None, "{nick}");
+        }
     }
 }

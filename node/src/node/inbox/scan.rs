@@ -17,11 +17,14 @@ use tokio::sync::Mutex;
 use crate::{
     model::{
         error::RoomError,
-        inbox::{Concern, NotifyLevel, names::Names},
+        inbox::{Concern, NewsStart, NotifyLevel, names::Names},
         kinds::KindRole,
         line::Line,
         state::{StateChange, preceding},
-        text::{address::addressed, bot::BotName},
+        text::{
+            address::{addressed, first_name},
+            bot::BotName,
+        },
         update::{EventHub, Update},
     },
     node::{state::UserState, wiring::Wiring},
@@ -115,7 +118,8 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
     let nick = room.info().nick.unwrap_or_default();
     let in_conversation = room.name().is_conversation();
     let names = Names::of([(user, &*nick)]);
-    let lowercase_nick = nick.to_lowercase();
+    let first_name = first_name(&nick).map(str::to_owned);
+    let lowercase_start = first_name.as_ref().unwrap_or(&nick).to_lowercase();
     move |&Logged { key, kind, own, arrived_ms, body, .. }| {
         let names_user = |text: &[u8]| {
             let text = str::from_utf8(text).unwrap_or_default();
@@ -123,8 +127,10 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
                 Some((_, said)) if kind != kind::ACTION => said,
                 _ => text,
             };
-            let may_have_nick = !text.is_ascii() || text.to_ascii_lowercase().contains(&lowercase_nick);
-            !names.mentions(text).is_empty() || (may_have_nick && !addressed(text, &nick).is_empty())
+            let may_have_nick = !text.is_ascii() || text.to_ascii_lowercase().contains(&lowercase_start);
+            let mut own_names = first_name.iter().chain([&nick]);
+            let is_addressed = may_have_nick && own_names.any(|name| !addressed(text, name).is_empty());
+            is_addressed || !names.mentions(text).is_empty()
         };
         let is_by_user = own && !BotName::is_in(kind, body);
         if is_by_user {
@@ -219,11 +225,11 @@ impl Scan<'_> {
         let lines = self.room.lines_at(chosen.keys().copied().collect()).await?;
         let mut undecided = Vec::new();
         let mut joined_ms = 0;
-        let mut news_from_ms = 0;
+        let mut news_start = NewsStart::default();
         if !chosen.is_empty() {
             undecided = self.undecided(part, &chosen, &lines).await?;
             joined_ms = self.room.joined_ms().await?;
-            news_from_ms = self.room.news_from_ms().await?;
+            news_start = self.room.news_start().await?;
         }
         let is_history = |key: Key| key.time.millis().saturating_add(FUTURE_LIMIT_MS) < joined_ms;
         undecided.retain(|entry| !is_history(entry.key) && age_ms(entry) < PENDING_MS);
@@ -237,8 +243,9 @@ impl Scan<'_> {
             if line.future {
                 continue;
             }
-            let (mut entry, is_unread) = self.entry(&line, candidate, is_history(line.key))?;
-            if line.key.time.millis() < news_from_ms {
+            let predates_user = line.key.time.millis() < news_start.ms_for(line.author);
+            let (mut entry, is_unread) = self.entry(&line, candidate, predates_user || is_history(line.key))?;
+            if predates_user {
                 entry.mark = Mark::Read;
             }
             let concerns_user = line.concern.is_some();

@@ -160,8 +160,8 @@ impl UserState {
         let count_after = if position.is_some() { Some(Key::MIN) } else { None };
         let mut unread = Unread::among(&lines, count_after, &room.info());
         if unread.mentions > 0 {
-            let news_from_ms = room.news_from_ms().await?;
-            lines.retain(|line| line.key.time.millis() >= news_from_ms);
+            let news_start = room.news_start().await?;
+            lines.retain(|line| line.key.time.millis() >= news_start.ms_for(line.author));
             unread.mentions = Unread::among(&lines, count_after, &room.info()).mentions;
         }
         Ok(unread)

@@ -14,6 +14,7 @@ use crate::{
     model::{
         inbox::{Recipient, names::Names},
         line::Line,
+        text::address::{addressed, first_name},
     },
     store::{StoreError, threads::Forest},
 };
@@ -35,12 +36,16 @@ pub(super) async fn fold(
         None => slot.info().nick,
     };
     let nick = nick.unwrap_or_default();
-    let may_have_mentions = lines.iter().any(|line| line.text().contains('@'));
+    // The room's names are read only if a line needs them.
+    let used_first_name =
+        first_name(&nick).filter(|name| lines.iter().any(|line| !addressed(line.text(), name).is_empty()));
+    let may_have_mentions = used_first_name.is_some() || lines.iter().any(|line| line.text().contains('@'));
     let names = if may_have_mentions { names(reader, view, &nick).await? } else { Names::default() };
 
     let author = shared.signer.author();
     let level = shared.state.read().state.notify_level(&slot.name);
-    let user = Recipient { author, nick: &nick, in_conversation: slot.name.is_conversation(), level };
+    let first_name = used_first_name.filter(|name| names.reaches(name, author));
+    let user = Recipient { author, nick: &nick, first_name, in_conversation: slot.name.is_conversation(), level };
     let first_own_lines = forest.first_lines(author);
     for line in lines {
         line.mentions = names.mentions(line.text());

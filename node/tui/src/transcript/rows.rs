@@ -256,6 +256,12 @@ impl Look<'_> {
         if line.concerns(self.own_nick) {
             names.push(self.own_nick);
         }
+        // Only the node knows whether the first name is unambiguous.
+        let has_at_mention = line.mentions.iter().any(|mention| mention.authors.contains(&self.own));
+        let is_bare_mention = line.concern == Some(Concern::Mention) && !has_at_mention;
+        if is_bare_mention && distchat_node::addressed(line.text(), self.own_nick).is_empty() {
+            names.extend(self.own_nick.split_whitespace().next());
+        }
         let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);
         if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
             pieces.push((marks(line, Wording::Plain), self.theme.dim));

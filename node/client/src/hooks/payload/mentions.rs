@@ -68,7 +68,8 @@ fn overlooked(marked: &str) -> BTreeSet<&str> {
                 let is_code = backticks % 2 == 1;
                 let is_quoted = is_quote || (first_quotation..last_quotation).contains(&index);
                 let follows_mention = before.is_empty() && index > 1;
-                let is_in_word = follows_mention || before.ends_with(is_letter) || continues_word(after);
+                let begins_path = after.strip_prefix('/').is_some_and(|rest| rest.starts_with(is_letter));
+                let is_in_word = follows_mention || begins_path || before.ends_with(is_letter) || continues_word(after);
                 let is_in_italics = before.ends_with('_') || after.starts_with('_');
                 if is_code || is_quoted || is_in_word || is_in_italics || at_signs >= MAX_MENTIONS {
                     found.insert(piece);
