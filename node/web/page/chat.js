@@ -21,7 +21,7 @@ import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
 import { isBy, senderOf, textOf } from "./sender.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
-import { followTeams, isListed, loadTeams, teamNameOf } from "./teams/list.js";
+import { followTeams, isListed, loadTeams, siblingRoom, teamNameOf } from "./teams/list.js";
 import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
@@ -175,7 +175,10 @@ export class Chat {
     this.#transcript?.close();
     this.#transcript = position && new Transcript(this.reader(), position, isWatched);
     if (key) this.#transcript?.jump(key);
-    if (!room) byId("log").replaceChildren();
+    if (!room) {
+      byId("log").replaceChildren();
+      byId("log").dataset.start = "Choose a room from your list, or “Join or create a room”.";
+    }
     byId("topic").textContent = "";
     this.#composer.open(room);
     this.typing.open(room);
@@ -207,7 +210,7 @@ export class Chat {
 
   /** @type {(room: string, title: string, output: Output) => void} */
   #show(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
-    if (entered || (left && room === this.room)) this.open(entered ?? "");
+    if (entered || (left && room === this.room)) this.open(entered ?? siblingRoom(room, this.rooms) ?? "");
     const texts = advice === null ? notices : [advice, ...notices];
     if (hits.length)
       void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));

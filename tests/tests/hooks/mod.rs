@@ -28,12 +28,17 @@ fn address(url: &str) -> &str {
 
 /// Returns the whole response, from its status on.
 fn post(url: &str, body: &str) -> String {
+    post_as(url, "application/json", body.as_bytes())
+}
+
+fn post_as(url: &str, content_type: &str, body: &[u8]) -> String {
     let path = url.splitn(4, '/').last().unwrap();
     let length = body.len();
     let mut stream = TcpStream::connect(address(url)).unwrap();
     let mut response = String::new();
-    write!(stream, "POST /{path} HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}")
+    write!(stream, "POST /{path} HTTP/1.0\r\nContent-Type: {content_type}\r\nContent-Length: {length}\r\n\r\n")
         .unwrap();
+    stream.write_all(body).unwrap();
     stream.read_to_string(&mut response).unwrap();
     response.split_off("HTTP/1.0 ".len())
 }
@@ -57,6 +62,19 @@ fn wait_listening(url: &str) {
         assert!(Instant::now() < deadline, "nothing listens on {url}");
         thread::sleep(Duration::from_millis(20));
     }
+}
+
+#[test]
+fn hook_reads_a_declared_charset_or_refuses_it() {
+    let ann = Machine::loopback().chat("ann");
+    let _daemon = ann.clone().options(["daemon"]).start();
+    let url = add(&ann, "builds", "ci");
+    let body = b"{\"text\":\"\xc4\xe0\"}";
+    let refusal = post_as(&url, "application/json; charset=cp437", body);
+    assert!(refusal.starts_with("400"), "{refusal}");
+    assert!(refusal.contains("\"cp437\" is not supported"), "{refusal}");
+    assert!(post_as(&url, "application/json; charset=windows-1251", body).starts_with("200"));
+    assert_eq!(texts(&ann, "builds"), ["[bot] ci: Да"]);
 }
 
 #[test]

@@ -59,6 +59,13 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.click("Close this room");
     bob.wait_hidden(listed);
     bob.click("Browse all rooms");
+    bob.click_text_in("dialog li", "design-team/general");
+    bob.wait_line("before Bob");
+    bob.wait_hidden("#rooms li .entry:not([data-id])");
+    bob.click("Close this room");
+    bob.wait_hidden(listed);
+    bob.wait_any("#log[data-start^='Choose a room']");
+    bob.click("Browse all rooms");
     bob.click("Open design-team/general");
     bob.wait_line("before Bob");
     bob.wait_hidden("#rooms li .entry:not([data-id])");
@@ -77,6 +84,14 @@ fn team_is_created_joined_and_managed_by_mouse() {
     assert_accessible(&mut ann);
     see(&mut bob, "dialog", "Create an invitation");
     bob.click("Rooms");
+    bob.fill_labelled("room’s name", "Ops");
+    bob.click("Create the room");
+    bob.wait_text_in("#room-name", "design-team/ops");
+
+    // Closing a room leads to another one of its team.
+    bob.click("Close this room");
+    bob.wait_text_in("#room-name", "design-team/general");
+    bob.click("Browse all rooms");
     bob.fill_labelled("room’s name", "Dev");
     bob.select("Disappearing", "1d");
     bob.click("Create the room");

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use axum::Router;
 use axum::body::Body;
-use axum::extract::Path;
-use axum::http::{StatusCode, header::RETRY_AFTER};
+use axum::extract::{Path, Request};
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use distchat_node::{MAX_BODY, MAX_DIRECT_BODY, Move, Node, Room, RoomError, RoomName};
@@ -75,7 +76,8 @@ impl Endpoint {
     }
 
     pub(super) fn router(self: Arc<Self>, node: Node) -> Router {
-        let answer = post(async move |Path(token): Path<String>, body: Body| self.answer(&node, &token, body).await);
+        let answer =
+            post(async move |Path(token): Path<String>, request: Request| self.answer(&node, &token, request).await);
         let answer = answer.fallback(async || (StatusCode::METHOD_NOT_ALLOWED, "a webhook takes only POST"));
         let routes = Router::new().route("/hooks/{token}", answer.clone()).route("/hooks/{token}/", answer);
         routes.fallback(async || (StatusCode::NOT_FOUND, HookError::Unknown.to_string()))
@@ -96,8 +98,8 @@ impl Endpoint {
         Ok(room)
     }
 
-    async fn answer(&self, node: &Node, token: &str, body: Body) -> Response {
-        let Err(refusal) = self.post(node, token, body).await else {
+    async fn answer(&self, node: &Node, token: &str, request: Request) -> Response {
+        let Err(refusal) = self.post(node, token, request).await else {
             // With any other body, Alertmanager repeats the alert.
             return "ok".into_response();
         };
@@ -107,12 +109,14 @@ impl Endpoint {
         (refusal.status, refusal.retry_after.map(|seconds| [(RETRY_AFTER, seconds)]), refusal.cause).into_response()
     }
 
-    async fn post(&self, node: &Node, token: &str, body: Body) -> Result<(), HookRefusal> {
+    async fn post(&self, node: &Node, token: &str, request: Request) -> Result<(), HookRefusal> {
+        let (head, body) = request.into_parts();
         let body = tokio::time::timeout(BODY_TIMEOUT, receive(body)).await;
         let body =
             body.map_err(|_| HookRefusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))??;
         let hook = self.admit(token, body.len())?;
-        let text = payload::read(&body).map_err(|why| HookRefusal::new(StatusCode::BAD_REQUEST, why))?;
+        let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+        let text = payload::read(&body, content_type).map_err(|why| HookRefusal::new(StatusCode::BAD_REQUEST, why))?;
         if hook.target.display_name(node).is_private() {
             // Another device may have removed somebody meanwhile.
             node.await_devices().await;

@@ -61,6 +61,17 @@ export function closedRooms(rooms) {
 }
 
 /**
+ * Returns another listed room of a room's team, in which the user can write, and whose messages last as long.
+ * @type {(name: string, rooms: Room[]) => string | undefined}
+ */
+export function siblingRoom(name, rooms) {
+  const ofTeam = findTeam(teamNameOf(name))?.rooms ?? [];
+  const lifetime = rooms.find((room) => room.name === name)?.lifetime;
+  const others = rooms.filter(isListed).filter((room) => room.name !== name && ofTeam.includes(room.name));
+  return others.find((room) => room.lifetime === lifetime && !whyReadOnly(room.name))?.name;
+}
+
+/**
  * Says why a team's room is not in the user's list, or nothing if it is.
  * @type {(name: string, rooms: Room[]) => string}
  */

@@ -17,9 +17,13 @@ export function roomsTab(dialog, name) {
     const facts = [isArchived && "archived", absence(room)].filter(Boolean).join(" · ");
     /** @type {(label: string, pressed: Button) => HTMLElement} */
     const action = (label, pressed) => button(label, () => dialog.run(pressed), { "aria-label": `${label} ${room}` });
+    /** @type {Button} */
+    const open = { do: "join", room };
+    // The keyboard needs only one stop for opening a room.
+    const title = button(h("bdi", {}, room), () => dialog.run(open), { class: "room-title", tabindex: -1 });
     return row(
-      [h("bdi", {}, room), h("small", {}, facts)],
-      action("Open", { do: "join", room }),
+      [title, h("small", {}, facts)],
+      action("Open", open),
       isAdmin(team) && action(isArchived ? "Unarchive" : "Archive", { do: "archive", room, archived: !isArchived }),
     );
   };

@@ -7,7 +7,7 @@ const MAX: usize = 300;
 
 /// A text stays in proportion to its payload. Its parts fit, are all the bot's, and lack nothing.
 pub(super) fn run(bytes: &[u8]) {
-    let Ok(text) = read(bytes) else { return };
+    let Ok(text) = read(bytes, None) else { return };
     assert!(!text.trim().is_empty() && text.len() <= 8 * bytes.len());
     let bot: BotName = "ci".parse().unwrap();
     let parts = split(&bot, &text, MAX);

@@ -4,16 +4,17 @@ use serde_json::Value;
 
 use super::{Invalid, charset, lenient};
 
-pub(super) fn json(body: &[u8]) -> Result<Value, Invalid> {
-    let text = charset::decode(body);
+pub(super) fn json(body: &[u8], declared: Option<&str>) -> Result<Value, Invalid> {
+    let text = charset::decode(body, declared)?;
     let text = unquoted(text.trim_ascii());
     let payload = if text.starts_with('{') {
         lenient::parse(text)?
     } else if text.starts_with("--") {
-        let field = multipart_payload(body.trim_ascii_start()).ok_or(Invalid::Format)?;
-        lenient::parse(&charset::decode(&field))?
+        let part = multipart_payload(body.trim_ascii_start()).ok_or(Invalid::Format)?;
+        let declared = part.charset.or(declared);
+        lenient::parse(&charset::decode(&part.content, declared)?)?
     } else {
-        form_payload(text)?
+        form_payload(text, declared)?
     };
     if payload.is_object() { Ok(payload) } else { Err(Invalid::Format) }
 }
@@ -23,8 +24,13 @@ fn unquoted(text: &str) -> &str {
     text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text)
 }
 
+struct Part<'a> {
+    content: Vec<u8>,
+    charset: Option<&'a str>,
+}
+
 /// Returns the field `payload` of a multipart form, whose first line is the boundary.
-fn multipart_payload(form: &[u8]) -> Option<Vec<u8>> {
+fn multipart_payload(form: &[u8]) -> Option<Part<'_>> {
     let lines: Vec<&[u8]> = form.split_inclusive(|byte| *byte == b'\n').collect();
     let boundary = lines.first()?.trim_ascii_end();
     for part in lines.split(|line| line.starts_with(boundary)) {
@@ -33,7 +39,9 @@ fn multipart_payload(form: &[u8]) -> Option<Vec<u8>> {
         if headers.iter().copied().any(names_payload) {
             let content = content.concat();
             // The last line break belongs to the boundary.
-            return Some(content.strip_suffix(b"\r\n").unwrap_or(&content).to_vec());
+            let content = content.strip_suffix(b"\r\n").unwrap_or(&content).to_vec();
+            let charset = headers.iter().filter_map(|header| str::from_utf8(header).ok()).find_map(charset::declared);
+            return Some(Part { content, charset });
         }
     }
     None
@@ -44,9 +52,9 @@ fn names_payload(header: &[u8]) -> bool {
     header.split(';').any(|parameter| matches!(parameter.trim(), "name=payload" | "name=\"payload\""))
 }
 
-fn form_payload(form: &str) -> Result<Value, Invalid> {
+fn form_payload(form: &str, declared: Option<&str>) -> Result<Value, Invalid> {
     let field = form.split('&').find_map(|field| field.strip_prefix("payload=")).ok_or(Invalid::Format)?;
-    let field = charset::decode(&percent_decoded(field.as_bytes()));
+    let field = charset::decode(&percent_decoded(field.as_bytes()), declared)?;
     // Shell scripts often do not encode the form, so that an `&` in the text seems to end it.
     let unencoded = || lenient::parse(form.strip_prefix("payload=")?).ok();
     match lenient::parse(&field) {

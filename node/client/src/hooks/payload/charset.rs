@@ -1,23 +1,53 @@
-//! Tells a payload's encoding from its bytes, because scripts seldom declare it, or declare it wrongly.
+//! Tells a payload's encoding. Its bytes count first, because scripts seldom declare a charset, or declare a wrong one.
 
-/// The characters from 0x80 on, where Windows-1252 differs from Latin-1.
-const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-pub(super) fn decode(bytes: &[u8]) -> String {
+use super::Invalid;
+
+/// Returns the charset that a `Content-Type` header names.
+pub(super) fn declared(content_type: &str) -> Option<&str> {
+    let mut parameters = content_type.split(';').filter_map(|parameter| parameter.split_once('='));
+    let (_, value) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
+    let label = value.trim().trim_matches(['"', '\'']);
+    (!label.is_empty()).then_some(label)
+}
+
+pub(super) fn decode(bytes: &[u8], declared: Option<&str>) -> Result<String, Invalid> {
+    let (text, _) = encoding_of(bytes, declared)?.decode_with_bom_removal(bytes);
+    Ok(text.into_owned())
+}
+
+fn encoding_of(bytes: &[u8], declared: Option<&str>) -> Result<&'static Encoding, Invalid> {
+    if let Some(encoding) = evident_encoding(bytes) {
+        return Ok(encoding);
+    }
+    if let Some(label) = declared {
+        let encoding = encoding_named(label).ok_or_else(|| Invalid::Charset(label.to_owned()))?;
+        // Tools declare these whatever they send.
+        let is_default = [UTF_8, UTF_16LE, UTF_16BE, WINDOWS_1252].contains(&encoding);
+        if !is_default {
+            return Ok(encoding);
+        }
+    }
+    Ok(if is_mostly_utf8(bytes) { UTF_8 } else { WINDOWS_1252 })
+}
+
+fn evident_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
+    if let Some((encoding, _)) = Encoding::for_bom(bytes) {
+        return Some(encoding);
+    }
     // A payload begins with an ASCII character, which has a zero byte in UTF-16.
     match bytes {
-        [0xef, 0xbb, 0xbf, rest @ ..] => String::from_utf8_lossy(rest).into_owned(),
-        [0xff, 0xfe, rest @ ..] | rest @ [_, 0, ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] | rest @ [0, _, ..] => utf16(rest, u16::from_be_bytes),
-        _ if is_mostly_utf8(bytes) => String::from_utf8_lossy(bytes).into_owned(),
-        _ => bytes.iter().copied().map(windows_1252).collect(),
+        [_, 0, ..] => Some(UTF_16LE),
+        [0, _, ..] => Some(UTF_16BE),
+        _ => str::from_utf8(bytes).is_ok().then_some(UTF_8),
     }
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
-    let (pairs, _) = bytes.as_chunks::<2>();
-    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
-    String::from_utf16_lossy(&units)
+/// Scripts also write `latin-1` for the standard's `latin1`.
+fn encoding_named(label: &str) -> Option<&'static Encoding> {
+    let joined = label.replace(['-', '_'], "");
+    [label.as_bytes(), joined.as_bytes()].into_iter().find_map(Encoding::for_label_no_replacement)
 }
 
 /// A log that was cut within a character is still UTF-8, and two Latin-1 characters can be valid UTF-8 by chance.
@@ -25,9 +55,4 @@ fn is_mostly_utf8(bytes: &[u8]) -> bool {
     let valid = bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|c| !c.is_ascii());
     let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty());
     valid.count() >= invalid.count()
-}
-
-fn windows_1252(byte: u8) -> char {
-    let special = byte.checked_sub(0x80).and_then(|index| WINDOWS_1252.chars().nth(usize::from(index)));
-    special.unwrap_or(char::from(byte))
 }

@@ -23,6 +23,8 @@ pub use self::split::split;
 pub enum Invalid {
     #[error(r#"the body must be a JSON object such as {{"text": "hello"}}, or a form with one in `payload`"#)]
     Format,
+    #[error("the charset {0:?} is not supported; send the body in UTF-8")]
+    Charset(String),
     #[error("the payload is not valid JSON: {0}")]
     Json(#[from] serde_json::Error),
     #[error("`{0}` must be {1}")]
@@ -32,8 +34,8 @@ pub enum Invalid {
 }
 
 /// Returns the message in a request's body.
-pub fn read(body: &[u8]) -> Result<String, Invalid> {
-    let payload = body::json(body)?;
+pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> {
+    let payload = body::json(body, content_type.and_then(charset::declared))?;
     check_types(&payload)?;
 
     let lead = text(&payload["text"]);

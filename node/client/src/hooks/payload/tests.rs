@@ -51,7 +51,7 @@ fn payloads_become_readable_texts() {
             "- *a* ❌",
         ),
     ] {
-        assert_eq!(read(body.as_bytes()).unwrap(), expect);
+        assert_eq!(read(body.as_bytes(), None).unwrap(), expect);
     }
 }
 
@@ -67,7 +67,7 @@ fn refusal_names_the_cause() {
         (r#"{"text":"a","blocks":"b"}"#, "`blocks` must"),
         (r#"{"text":" ","content":"a"}"#, "no text"),
     ] {
-        assert!(read(body.as_bytes()).unwrap_err().to_string().contains(cause), "{body}");
+        assert!(read(body.as_bytes(), None).unwrap_err().to_string().contains(cause), "{body}");
     }
 }
 
@@ -80,7 +80,7 @@ fn split_keeps_lines_and_code_whole() {
 
 /// Returns the messages of a payload, with `°` for the word joiner.
 fn posted(payload: &Value) -> Vec<String> {
-    let text = read(payload.to_string().as_bytes()).unwrap();
+    let text = read(payload.to_string().as_bytes(), None).unwrap();
     let parts = split(&"ci".parse().unwrap(), &text, 300);
     parts.iter().map(|part| part.strip_prefix("[bot] ci: ").unwrap().replace('\u{2060}', "°")).collect()
 }
@@ -124,11 +124,16 @@ fn explicit_mentions_stand_where_they_count() {
         ("\"ask <@U1|Ann Lee>\"", "@Ann Lee\n\"ask @Ann Lee\""),
         ("```\n<!here>\n```", "@here\n```\n@here\n```"),
         ("<@ann><@bob>", "@bob\n@ann@bob"),
+        ("<!here>-now", "@here\n@here-now"),
+        ("it's down, <@ann>, isn't it", "it's down, @ann, isn't it"),
+        ("fix @all <!here>", "fix @°all @here"),
         ("_<!here>_", "@here\n_@here_"),
     ] {
         assert_eq!(posted(&json!({"attachments": [{"text": text}]})), [expect]);
     }
     assert_eq!(posted(&json!({"text": "> @channel down", "link_names": true})), ["@channel\n> @channel down"]);
+    let crowd = "@a ".repeat(64);
+    assert_eq!(posted(&json!({"text": format!("{crowd}<!here>")})), [format!("@here\n{crowd}@here")]);
     let quote = json!({"type": "rich_text_quote", "elements": [{"type": "broadcast", "range": "here"}]});
     assert_eq!(posted(&json!({"blocks": [quote]})), ["@here\n> @here"]);
     assert_eq!(posted(&json!({"text": "<!here>", "blocks": [{"text": "@here"}]})), ["@here\n@°here"]);
@@ -152,6 +157,33 @@ fn colour_shows_as_a_circle() {
 }
 
 #[test]
+fn declared_charset_counts_unless_the_body_is_utf8() {
+    let cases: [(&str, &[u8], &str); 9] = [
+        ("charset=windows-1251", b"\xc4\xe0", "Да"),
+        ("Charset=\"KOI8-R\"; a=b", b"\xe4\xc1", "Да"),
+        // The second byte is a backslash in ASCII.
+        ("charset=Shift_JIS", b"\x95\x5c", "表"),
+        ("charset=latin-1", b"\xe9", "é"),
+        ("charset=utf-8", b"\xe9", "é"),
+        ("charset=ISO-8859-1", "Да".as_bytes(), "Да"),
+        ("charset=ISO-8859-1", b"\xc3\xa9\xc3", "é\u{fffd}"),
+        ("charset=windows-1251", "Да".as_bytes(), "Да"),
+        ("charset=unknown", "Да".as_bytes(), "Да"),
+    ];
+    for (parameter, text, expect) in cases {
+        let content_type = format!("text/plain; {parameter}");
+        let json = [b"{\"text\":\"", text, b"\"}"].concat();
+        let form = json.iter().fold("payload=".to_owned(), |form, byte| format!("{form}%{byte:02x}"));
+        let head =
+            format!("--b\r\nContent-Disposition: form-data; name=payload\r\nContent-Type: {content_type}\r\n\r\n");
+        let multipart = [head.as_bytes(), &json, b"\r\n--b--\r\n"].concat();
+        assert_eq!(read(&json, Some(&content_type)).unwrap(), expect, "{parameter}");
+        assert_eq!(read(form.as_bytes(), Some(&content_type)).unwrap(), expect, "{parameter}");
+        assert_eq!(read(&multipart, None).unwrap(), expect, "{parameter}");
+    }
+}
+
+#[test]
 fn encodings_are_read_in_json_and_in_forms() {
     let json = r#"{"text":"Grüße, 5 €"}"#;
     let mut bodies = vec![b"{\"text\":\"Gr\xfc\xdfe, 5 \x80\"}".to_vec()];
@@ -166,8 +198,8 @@ fn encodings_are_read_in_json_and_in_forms() {
         let multipart = [head.as_bytes(), &body, b"\r\n--b--\r\n"].concat();
         let form = body.iter().fold("payload=".to_owned(), |form, byte| format!("{form}%{byte:02x}"));
         for body in [body, multipart, form.into_bytes()] {
-            assert_eq!(read(&body).unwrap(), "Grüße, 5 €", "{body:?}");
+            assert_eq!(read(&body, None).unwrap(), "Grüße, 5 €", "{body:?}");
         }
     }
-    assert_eq!(read(b"{\"text\":\"\xc3\xa9\xc3\"}").unwrap(), "é\u{fffd}");
+    assert_eq!(read(b"{\"text\":\"\xc3\xa9\xc3\"}", None).unwrap(), "é\u{fffd}");
 }
