@@ -3,7 +3,7 @@
 //! A mention in Slack's own form is *explicit*, and stands between two marks until the whole text is rendered. Any other `@all`
 //! may come from a commit message or a log. It gets a word joiner, which is not shown, and with which no release takes it for `@all`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{addressed, is_unspaced, links};
 
@@ -11,7 +11,6 @@ use distchat_node::{addressed, is_unspaced, links};
 const MARK: char = '\u{fdd0}';
 const SILENT_AT: &str = "@\u{2060}";
 const ROOM_WORDS: [&str; 4] = ["all", "channel", "everyone", "here"];
-const QUOTATION_MARKS: &str = "\"'“”„‘’‚«»‹›「」『』";
 /// How many `@`s of a message a receiver looks up.
 const MAX_MENTIONS: usize = 64;
 
@@ -26,17 +25,22 @@ pub(super) fn without_marks(text: &str) -> String {
 
 /// Returns the text to post. Explicit mentions that a receiver could overlook are repeated on a first line.
 pub(super) fn resolve(marked: &str, link_names: bool) -> String {
-    let mut text = overlooked(marked).into_iter().collect::<Vec<_>>().join(" ");
-    if !text.is_empty() {
-        text.push('\n');
-    }
+    let mut text = String::new();
+    let mut first_places = BTreeMap::new();
     for (index, piece) in marked.split(MARK).enumerate() {
         let is_explicit = index % 2 == 1;
+        if is_explicit {
+            first_places.entry(piece).or_insert(text.len());
+        }
         if is_explicit || link_names {
             text.push_str(piece);
         } else {
             text.push_str(&silenced(piece));
         }
+    }
+    let repeated = overlooked(&text, first_places).join(" ");
+    if !repeated.is_empty() {
+        text = format!("{repeated}\n{text}");
     }
     if link_names && let Some(mention) = room_mention_in_block_quote(&text) {
         return format!("{mention}\n{text}");
@@ -52,38 +56,23 @@ fn room_mention_in_block_quote(text: &str) -> Option<String> {
     mentions.find(|mention| addressed(text, mention).is_empty() && !addressed(&unquoted, mention).is_empty())
 }
 
-/// Returns the explicit mentions that may stand in code, a quotation or a word, or after too many others.
-fn overlooked(marked: &str) -> BTreeSet<&str> {
-    let mut found = BTreeSet::new();
-    let mut backticks = 0;
-    let mut at_signs = 0;
-    for line in marked.lines() {
-        let is_quote = line.trim_start().starts_with('>');
-        let pieces: Vec<&str> = line.split(MARK).collect();
-        let first_quotation = pieces.iter().copied().position(has_quotation_mark).unwrap_or(0);
-        let last_quotation = pieces.iter().copied().rposition(has_quotation_mark).unwrap_or(0);
-        for (index, piece) in pieces.iter().copied().enumerate() {
-            let is_explicit = index % 2 == 1;
-            if is_explicit && let Some([before, _, after]) = pieces.get(index - 1..=index + 1) {
-                let is_code = backticks % 2 == 1;
-                let is_quoted = is_quote || (first_quotation..last_quotation).contains(&index);
-                let follows_mention = before.is_empty() && index > 1;
-                let begins_path = after.strip_prefix('/').is_some_and(|rest| rest.starts_with(is_letter));
-                let is_in_word = follows_mention || begins_path || before.ends_with(is_letter) || continues_word(after);
-                let is_in_italics = before.ends_with('_') || after.starts_with('_');
-                if is_code || is_quoted || is_in_word || is_in_italics || at_signs >= MAX_MENTIONS {
-                    found.insert(piece);
-                }
-            }
-            backticks += piece.matches('`').count();
-            at_signs += piece.matches('@').count();
+/// Returns the mentions that do not count at their place: in code, a quotation or a word, or after too many others.
+fn overlooked<'a>(text: &str, places: BTreeMap<&'a str, usize>) -> Vec<&'a str> {
+    let lookup_end = text.match_indices('@').nth(MAX_MENTIONS).map_or(text.len(), |(at, _)| at);
+    let mut found = Vec::new();
+    for (mention, start) in places {
+        let is_looked_up = start < lookup_end;
+        if !is_looked_up || !counts_at(text, mention, start) {
+            found.push(mention);
         }
     }
     found
 }
 
-fn has_quotation_mark(text: &str) -> bool {
-    text.contains(|c| QUOTATION_MARKS.contains(c))
+fn counts_at(text: &str, mention: &str, start: usize) -> bool {
+    let place = start..start + mention.len();
+    let after = text.get(place.end..).unwrap_or_default();
+    addressed(text, mention).contains(&place) && !continues_word(after)
 }
 
 fn is_letter(c: char) -> bool {
