@@ -52,7 +52,7 @@ enum Slot {
     FailUntil = 3,
     Counted = 4,
     Failed = 5,
-    SyncDelayMs = 6,
+    CommitDelayMs = 6,
 }
 
 /// The disk of one machine's data directory.
@@ -121,9 +121,9 @@ impl FaultyDisk {
         self.fail(operations, DiskError::None, 0, 0);
     }
 
-    /// Makes each sync take this many milliseconds longer.
-    pub fn delay_syncs(&self, delay_ms: u64) {
-        self.set(Slot::SyncDelayMs, delay_ms);
+    /// Makes each commit of a database take this many milliseconds longer.
+    pub fn delay_commits(&self, delay_ms: u64) {
+        self.set(Slot::CommitDelayMs, delay_ms);
     }
 
     /// Ends all failures.

@@ -9,7 +9,7 @@
  *   3  the first that does not fail any more
  *   4  how many operations there were (written here)
  *   5  how many of them failed (written here)
- *   6  how many milliseconds each sync is delayed
+ *   6  how many milliseconds each sync of SQLite's write-ahead log is delayed
  *
  * FAULTS_TRACE is a file to which all changes are appended, each behind a header of four 64-bit numbers: what, on which
  * open file or how, where, and how many bytes follow. What the program says on its standard output is among them. */
@@ -43,6 +43,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 /* The number of the open file, or 0 if it is none of ours; negative if its changes are not written down. */
 static long files[MOST_FDS];
 static long last_file;
+static char is_log[MOST_FDS];
 
 #define REAL(type, name, ...)                                              \
     static type (*real)(__VA_ARGS__);                                      \
@@ -130,6 +131,7 @@ static int opened(const char *path, int flags, mode_t mode) {
         size_t length = strlen(path);
         /* Shared memory is nothing that lasts. */
         int shared = length > 4 && strcmp(path + length - 4, "-shm") == 0;
+        is_log[fd] = length > 4 && strcmp(path + length - 4, "-wal") == 0;
         last_file++;
         files[fd] = shared ? -last_file : last_file;
         if (!shared) {
@@ -240,7 +242,7 @@ TRUNCATE_LIKE(ftruncate64)
             return real(fd);                                               \
         if (fails(CHANGES))                                                \
             return -1;                                                     \
-        if (control && control[6])                                         \
+        if (control && control[6] && is_log[fd])                           \
             usleep(control[6] * 1000);                                     \
         pthread_mutex_lock(&lock);                                         \
         int done = real(fd);                                               \

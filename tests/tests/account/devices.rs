@@ -28,7 +28,7 @@ fn device_that_was_off_writes_to_the_new_room_or_not_at_all() {
     wait_event(&eve, "moved_on");
     // The news of the move is merged well before it is on this disk.
     let Some(disk) = skip::faulty_disk_or_skip(lan.host(1)) else { return };
-    disk.delay_syncs(100);
+    disk.delay_commits(200);
     let desk = disk.under(desk);
     // A post waits only 2.5 seconds for news of a move, so none of that time is spent on discovery.
     let address = |chat: &Chat| format!("/ip4/{}/tcp/{}", lan.address(0), tcp(chat).port());
