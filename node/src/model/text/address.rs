@@ -19,7 +19,7 @@ const EVERYDAY_WORDS: &str = "will may can hope an do he so me you";
 /// Names that are often plain words in lower case.
 const LOWER_CASE_WORDS: &str = "mark bill grant chase drew sue pat rob art max min";
 /// Words after which those names are plain words: "the bill", "in May".
-const ARTICLES_AND_PREPOSITIONS: &str = "the a my your in at to of";
+const ARTICLES_AND_PREPOSITIONS: &str = "the a my your in at of";
 const GREETINGS: &str = "hi hey hello morning welcome bye thanks thx ty cheers congrats dear ping cc";
 /// Words after which a comma is often left out.
 const INTERJECTIONS: &str = "ok okay yes yeah yep no nope oh ah well so sorry lol you and";
@@ -103,7 +103,7 @@ fn is_address(text: &str, place: &Range<usize>) -> bool {
         return has_capital || is_greeted || is_lower_case_word;
     }
     let is_request = precedes_request && (begins_clause || is_greeted);
-    is_request || (has_capital && follows_opener)
+    is_request || (has_capital && follows_opener) || (is_lower_case_word && is_greeted)
 }
 
 fn is_among(word: &str, list: &str) -> bool {
@@ -128,6 +128,8 @@ mod tests {
         check("Will", &["[bot] ci: will, look", "> a quote\nwill, look", "it's \"odd, @will", "Willさん、見て"], 1);
         check("ann", &["ann try this", "try this ann", "ok ann try this", "danke ann 🎉", "请ann看"], 1);
         check("Max", &["Max do you have a minute?", "are you there max?", "danke max", "hi max can you look"], 1);
+        check("Max", &["hey max the build is red", "cc max for review"], 1);
+        check("Will", &["over to Will"], 1);
         check("ann", &["Hallo Ann kannst du schauen", "good afternoon Ann can you look", "btw ann it is red"], 1);
         check("小明", &["小明你好", "请小明看一下"], 1);
         check("@all", &["tell @all about \"@all\""], 1);

@@ -2,7 +2,7 @@
 
 import { button, byId, h, update } from "../dom.js";
 import { shownCount } from "../attention/positions.js";
-import { closedRooms, isListed, teamNameOf, teams } from "../teams/list.js";
+import { closedRooms, isListed, teamNameOf, teams, whyReadOnly } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -46,6 +46,8 @@ export function showRooms(chat) {
   const entries = listedRooms(chat);
   const archived = teams.flatMap((team) => team.archived);
   const teamsWithMore = closedRooms(rooms).map(teamNameOf);
+  const writable = teams.flatMap((team) => team.rooms).filter((name) => !whyReadOnly(name));
+  const left = writable.filter((name) => !rooms.some((room) => room.name === name));
   // A room may be listed before its team.
   const labels = new Map(rooms.flatMap(({ name }) => teamNameOf(name) ?? []).map((team) => [team, "Team ›"]));
   for (const team of teams) labels.set(team.name, teamLabel(team));
@@ -70,12 +72,14 @@ export function showRooms(chat) {
     heading.append(h("small", {}, labels.get(team)));
     const items = entries.filter(({ name }) => teamNameOf(name) === team).map(entry);
     if (teamsWithMore.includes(team)) {
-      const browse = button(h("small", {}, "Browse all rooms"), () => openTeam(team, "Rooms"), { class: "entry" });
+      const leftCount = left.filter((name) => teamNameOf(name) === team).length;
+      const label = leftCount > 0 ? `Browse all rooms (you miss mentions in ${leftCount})` : "Browse all rooms";
+      const browse = button(h("small", {}, label), () => openTeam(team, "Rooms"), { class: "entry" });
       items.push(h("li", {}, browse));
     }
     return [h("h2", { class: "team-name" }, heading), h("ul", {}, ...items)];
   };
-  update(byId("rooms"), [entries, current, [...labels], archived, teamsWithMore], () => [
+  update(byId("rooms"), [entries, current, [...labels], archived, teamsWithMore, left], () => [
     ...[...labels.keys()].sort().flatMap(group),
     ...Object.entries(SECTIONS).flatMap(([kind, title]) => {
       const items = entries.filter((room) => room.kind === kind && !teamNameOf(room.name)).map(entry);

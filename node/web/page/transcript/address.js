@@ -14,7 +14,7 @@ const QUOTATION = new RegExp(`(^|${GAP.source})(?:${PAIRS.join("|")}|['â€˜][^'â€
 
 const EVERYDAY_WORD = /^(will|may|can|hope|an|do|he|so|me|you)$/i;
 const LOWER_CASE_WORD = /^(mark|bill|grant|chase|drew|sue|pat|rob|art|max|min)$/;
-const ARTICLE_OR_PREPOSITION = /^(the|a|my|your|in|at|to|of)$/i;
+const ARTICLE_OR_PREPOSITION = /^(the|a|my|your|in|at|of)$/i;
 const GREETING = /^(hi|hey|hello|morning|welcome|bye|thanks|thx|ty|cheers|congrats|dear|ping|cc)$/i;
 const INTERJECTION = /^(ok|okay|yes|yeah|yep|no|nope|oh|ah|well|so|sorry|lol|you|and)$/i;
 const REQUEST = /^(please|can|could|would|are|did|what|where|when|why|how)$/i;
@@ -60,7 +60,7 @@ function isAddress(before, name, after) {
   if (ARTICLE_OR_PREPOSITION.test(wordBefore)) return false;
   if (endsClause) return hasCapital || isGreeted || isLowerCaseWord;
   const isRequest = precedesRequest && (beginsClause || isGreeted);
-  return isRequest || (hasCapital && followsOpener);
+  return isRequest || (hasCapital && followsOpener) || (isLowerCaseWord && isGreeted);
 }
 
 /** @type {(text: string, name: string) => boolean} */

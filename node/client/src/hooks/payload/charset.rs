@@ -1,6 +1,6 @@
 //! Tells a payload's encoding. Its bytes count first, because scripts seldom declare a charset, or declare a wrong one.
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Encoding, ISO_2022_JP, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 use super::Invalid;
 
@@ -18,6 +18,10 @@ pub(super) fn decode(bytes: &[u8], declared: Option<&str>) -> Result<String, Inv
 }
 
 fn encoding_of(bytes: &[u8], declared: Option<&str>) -> Result<&'static Encoding, Invalid> {
+    // This charset has seven bits, so it always passes for UTF-8.
+    if bytes.is_ascii() && declared.and_then(encoding_named) == Some(ISO_2022_JP) {
+        return Ok(ISO_2022_JP);
+    }
     if let Some(encoding) = evident_encoding(bytes) {
         return Ok(encoding);
     }
@@ -55,4 +59,15 @@ fn is_mostly_utf8(bytes: &[u8]) -> bool {
     let valid = bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|c| !c.is_ascii());
     let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty());
     valid.count() >= invalid.count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn declared_charset_of_seven_bits_is_not_taken_for_utf8() {
+        let text = decode(b"\x1b$BF|K\\\x1b(B", Some("ISO-2022-JP")).unwrap();
+        assert_eq!(text, "日本");
+    }
 }
