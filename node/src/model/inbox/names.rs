@@ -9,7 +9,7 @@ use crate::model::{
     guest::GuestId,
     limits::MAX_NICK,
     text::{
-        address::{SILENT_AT, begins_compound},
+        address::{SILENT_AT, begins_compound, is_room_mention},
         fold,
         links::links,
         mention::continues_word,
@@ -22,11 +22,10 @@ const MAX_MENTIONS: usize = 64;
 
 /// Returns the meaning of a mention of the whole room. `@channel` and `@everyone` are what other chats call `@all`.
 pub(crate) fn room_mention(typed: &str) -> Option<Concern> {
-    match &*typed.to_ascii_lowercase() {
-        "@all" | "@channel" | "@everyone" => Some(Concern::All),
-        "@here" => Some(Concern::Here),
-        _ => None,
+    if typed.eq_ignore_ascii_case("@here") {
+        return Some(Concern::Here);
     }
+    is_room_mention(typed).then_some(Concern::All)
 }
 
 /// The people of a room, by their folded names and by each word of those.
@@ -99,7 +98,7 @@ impl Names {
         let mut longest = None;
         for (at, last) in text.char_indices().skip(1).take(MAX_NICK) {
             let (typed, rest) = text.split_at_checked(at + last.len_utf8())?;
-            let is_for_room = room_mention(typed).is_some();
+            let is_for_room = is_room_mention(typed);
             if rest.starts_with(|c| continues_word(c, Some(last))) || begins_compound(typed, rest) {
                 continue;
             }

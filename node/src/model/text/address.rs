@@ -10,7 +10,6 @@ use super::{
     mention::mentioned,
     quoted::{is_in_word, quoted},
 };
-use crate::model::inbox::names::room_mention;
 
 /// An `@` with a word joiner, which a hook writes where it means nobody.
 pub(crate) const SILENT_AT: &str = "@\u{2060}";
@@ -51,7 +50,11 @@ pub(crate) fn first_name(nick: &str) -> Option<&str> {
 /// Whether a mention of the room only begins a longer word, such as `@all-hands` or the package `@here/maps`.
 pub(crate) fn begins_compound(typed: &str, after: &str) -> bool {
     let goes_on = after.strip_prefix(['-', '/']).is_some_and(|rest| rest.starts_with(is_in_word));
-    goes_on && room_mention(typed).is_some()
+    goes_on && is_room_mention(typed)
+}
+
+pub(crate) fn is_room_mention(typed: &str) -> bool {
+    is_among(typed, "@all @channel @everyone @here")
 }
 
 fn is_address(text: &str, place: &Range<usize>) -> bool {
