@@ -146,6 +146,15 @@ pub(crate) fn wait_counted(what: &str, counted: &AtomicUsize, wanted: usize) {
     }
 }
 
+/// Waits until the hostile peers have made `wanted` connections. That takes as long as the machine needs, so only a
+/// standstill fails.
+#[track_caller]
+pub(crate) fn wait_connections(what: &str, counted: &AtomicUsize, wanted: usize) {
+    for count in 1..=wanted {
+        wait_counted(what, counted, count);
+    }
+}
+
 /// Waits until one of the node's own counters has reached `enough`. Returns its value.
 #[track_caller]
 pub(crate) fn wait_counter(chat: &Chat, name: &str, enough: usize) -> u64 {

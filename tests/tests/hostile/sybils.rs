@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use super::liars::a_tree_without_end;
 use crate::{
     common::heavy,
-    hostile::{Scene, agree, meanwhile, meanwhile_on, talk, tcp, wait_counted},
+    hostile::{Scene, agree, meanwhile, meanwhile_on, talk, tcp, wait_connections},
 };
 
 const ADDRESSES: u8 = 20;
@@ -62,7 +62,7 @@ fn honest_peer_syncs_among_a_thousand_sybils() {
     let tried = AtomicUsize::new(0);
     let entered = AtomicUsize::new(0);
     meanwhile(besiege(node, |n| Ipv4Addr::new(127, 0, 1, n + 1), &tried, &entered), || {
-        wait_counted("have entered", &entered, ALL / 2);
+        wait_connections("have entered", &entered, ALL / 2);
         talk(&bob, &ann, "during the siege", 200);
         // Bob was away, and says something before he is connected to anybody.
         bob.stop();
@@ -71,7 +71,7 @@ fn honest_peer_syncs_among_a_thousand_sybils() {
         ann.wait_text("said before anybody was met");
         talk(&ann, &bob, "and back", 100);
         agree(&ann, &bob);
-        wait_counted("have tried", &tried, ALL);
+        wait_connections("have tried", &tried, ALL);
         eprintln!("{entered:?} of {tried:?} have entered");
         talk(&bob, &ann, "among all of them", 100);
         agree(&ann, &bob);
@@ -97,12 +97,12 @@ fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
     let tried = AtomicUsize::new(0);
     let entered = AtomicUsize::new(0);
     meanwhile_on(&lan, 2, besiege(tcp(&ann), own, &tried, &entered), || {
-        wait_counted("have entered", &entered, ALL / 2);
+        wait_connections("have entered", &entered, ALL / 2);
         bob.restart();
         ann.wait_text("said alone 299");
         agree(&ann, &bob);
         talk(&bob, &ann, "during the siege", 200);
-        wait_counted("have tried", &tried, ALL);
+        wait_connections("have tried", &tried, ALL);
         eprintln!("{entered:?} of {tried:?} have entered");
         talk(&ann, &bob, "among all of them", 100);
         agree(&ann, &bob);
