@@ -81,7 +81,9 @@ fn room_forgotten_on_one_device_is_not_reopened_by_the_other() {
     };
     eventually("the laptop receives the room", || is_received(laptop.launch()));
     run(laptop.launch(), &["forget", GENERAL, "--yes"]);
-    ann.wait_for("the leave", PATIENCE, |event| event["state"] == "left" && event["room"] == GENERAL);
+    // The other device leaves at its next start. A later decision shows that it knows of this one.
+    laptop.ask("/private later", "joined");
+    ann.wait_for("the later room", PATIENCE, |event| event["state"] == "open" && event["room"] == "p/later");
     ann.stop();
 
     let window = Terminal::start(machine.chat("ann").room("lobby"), (120, 24));
