@@ -19,10 +19,7 @@ use tokio::{
 
 use crate::{
     common::heavy,
-    hostile::{
-        GOAL, GROWTH, Memory, Scene, Waits, meanwhile, meanwhile_on, talk, tcp, wait_connections, wait_counted,
-        wait_counter,
-    },
+    hostile::{GOAL, GROWTH, Memory, Scene, Waits, meanwhile, meanwhile_on, talk, tcp, wait_counted, wait_counter},
 };
 
 fn wait_error(chat: &Chat, word: &str) {
@@ -297,7 +294,7 @@ fn ten_thousand_connections_of_a_stranger_keep_nobody_out() {
         let bob = lan.host(1).chat("bob").room("general").start();
         bob.wait_peers(1);
         talk(&bob, &ann, "during the siege", 1000);
-        wait_connections("connections were tried", &tried, MANY);
+        wait_counted("connections were tried", &tried, MANY);
         talk(&bob, &ann, "and after that", 100);
         eprintln!("{let_in:?} of {tried:?} were let in");
         assert!(gauge::fds(pid) < 400, "{} files", gauge::fds(pid));
@@ -379,11 +376,11 @@ fn silent_connections_do_not_block_peers() {
         join_all(all).await;
     };
     meanwhile_on(&lan, 2, flood, || {
-        wait_connections("connections were opened", &opened, 1000);
+        wait_counted("connections were opened", &opened, 1000);
         let bob = start(1, "bob");
         bob.wait_peers(1);
         talk(&bob, &ann, "during the siege", 200);
-        wait_connections("connections were opened", &opened, MANY);
+        wait_counted("connections were opened", &opened, MANY);
         talk(&ann, &bob, "and after that", 100);
         assert!(gauge::fds(ann.pid()) < 400, "{} files", gauge::fds(ann.pid()));
     });
