@@ -24,6 +24,14 @@ struct TcpConnection {
     lifeline: Weak<CancellationToken>,
 }
 
+impl TcpConnection {
+    /// Compares only the IP address and the port. The socket of a link-local IPv6 connection also names its interface (the
+    /// scope id), but callers take `remote` from a multiaddr, which does not.
+    fn leads_to(&self, remote: SocketAddr) -> bool {
+        self.remote.ip() == remote.ip() && self.remote.port() == remote.port()
+    }
+}
+
 /// Makes a stream fail when its connection is cut.
 #[derive(Debug)]
 pub(super) struct Lifeline {
@@ -46,10 +54,7 @@ impl Teardown {
     /// Returns this machine's end of the newest connection to a remote address.
     pub(crate) fn local_end(&self, remote: SocketAddr) -> Option<IpAddr> {
         let connections = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        // A multiaddr has no scope id.
-        let newest = connections
-            .iter()
-            .rfind(|connection| connection.remote.ip() == remote.ip() && connection.remote.port() == remote.port())?;
+        let newest = connections.iter().rfind(|connection| connection.leads_to(remote))?;
         Some(newest.local)
     }
 
@@ -60,7 +65,7 @@ impl Teardown {
 
     /// Cuts the connections to a remote address that its peer has left.
     pub(crate) fn cut_to(&self, remote: SocketAddr) {
-        self.cut(|connection| connection.remote == remote);
+        self.cut(|connection| connection.leads_to(remote));
     }
 
     fn cut(&self, should_cut: impl Fn(&TcpConnection) -> bool) {
@@ -107,5 +112,13 @@ mod tests {
         drop(lifelines);
         let _last = connections.note(ip(1), (ip(2), 1).into());
         assert_eq!(connections.0.lock().unwrap().len(), 1);
+    }
+
+    #[tokio::test]
+    async fn link_local_connection_is_cut_without_its_scope_id() {
+        let connections = Teardown::default();
+        let mut lifeline = connections.note("fe80::1".parse().unwrap(), "[fe80::2%3]:7650".parse().unwrap());
+        connections.cut_to("[fe80::2]:7650".parse().unwrap());
+        assert!(poll_fn(|cx| lifeline.poll_cut(cx)).now_or_never().is_some());
     }
 }
