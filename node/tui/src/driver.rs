@@ -110,8 +110,8 @@ impl Chat {
         Self {
             events: node.events().await,
             view: View::new(node.clone()),
-            memory_writer: MemoryWriter::new(app.memory.clone()),
-            memory: app.memory.clone(),
+            memory_writer: MemoryWriter::new(app.remembered.memory().clone()),
+            memory: app.remembered.memory().clone(),
             outbox,
             node,
             app,
@@ -175,7 +175,7 @@ impl Chat {
             self.events.next().await
         };
         let log = self.logs.lines.as_mut().map(mpsc::Receiver::recv);
-        let takes_keys = !self.app.entering || self.last_key_at.elapsed() >= TYPE_AHEAD_TIMEOUT;
+        let takes_keys = !self.app.room_switch.is_pending() || self.last_key_at.elapsed() >= TYPE_AHEAD_TIMEOUT;
         let mut next_frame = Some(self.drawn + FRAME_INTERVAL);
         tokio::select! {
             biased;
@@ -206,7 +206,7 @@ impl Chat {
             Some(()) = OptionFuture::from(self.leaving.as_mut()) => return Ok(false),
         }
         self.app.want();
-        self.view.show(self.app.current.as_ref());
+        self.view.show(self.app.rooms.current_name());
         if self.lines_to_copy.is_none() {
             self.frame_due = self.frame_due.into_iter().chain(next_frame).min();
         }
@@ -215,7 +215,7 @@ impl Chat {
 
     fn tick(&mut self) {
         if self.outbox.is_empty() {
-            self.app.sharing = false;
+            self.app.may_be_sharing = false;
         }
         self.app.tick();
         self.view.poll();
@@ -230,7 +230,7 @@ impl Chat {
     /// While the user is alone in the current room, finds out where the peers are and whether the relays work.
     fn look_for_others(&mut self) {
         let is_alone_for_long = self.solitude.is_long(&self.node);
-        let has_peers = self.app.peers > 0;
+        let has_peers = self.app.node.peers > 0;
         let Some(room) = self.app.room_mut() else { return };
         let lacks_relay = room.relays.as_ref().is_some_and(|relays| !relays.iter().any(mailbox::is_connected));
         room.suggests_doctor = is_alone_for_long && lacks_relay;
@@ -254,7 +254,7 @@ impl Chat {
 
     fn take_events(&mut self, first: Notification) {
         let begun = Instant::now();
-        self.app.capabilities = self.node.capabilities();
+        self.app.node.capabilities = self.node.capabilities();
         self.on_notification(first);
         // Tokio's cooperative budget would end the batch much too early. If the events end here, the next step notices.
         while let Some(Some(event)) = tokio::task::unconstrained(self.events.next()).now_or_never() {
@@ -271,7 +271,7 @@ impl Chat {
         match notification {
             Notification::Update(update) => self.app.update(update),
             Notification::Gone => {
-                self.app.second_window = None;
+                self.app.hints.second_window = None;
                 self.app.error_notice("the other distchat on this computer has stopped; reconnecting")
             }
             Notification::Back => {
@@ -282,7 +282,7 @@ impl Chat {
     }
 
     fn answer(&self, request: IoRequest) -> BoxFuture<'static, Option<EffectResult>> {
-        effects::answer(self.node.clone(), self.app.current.clone(), request).boxed()
+        effects::answer(self.node.clone(), self.app.rooms.current_name().cloned(), request).boxed()
     }
 
     fn draw(&mut self) -> std::io::Result<()> {
@@ -302,8 +302,8 @@ impl Chat {
             self.rooms_updated = Instant::now();
             return self.app.set_status(self.node.rooms(), self.node.peers().len(), now);
         }
-        let current = self.app.current.as_ref().and_then(|name| self.node.room_info(name));
-        self.app.set_status(current.into_iter().collect(), self.app.peers, now);
+        let current = self.app.rooms.current_name().and_then(|name| self.node.room_info(name));
+        self.app.set_status(current.into_iter().collect(), self.app.node.peers, now);
     }
 
     fn take_result(&mut self, done: Option<EffectResult>) {
@@ -335,7 +335,7 @@ impl Chat {
     }
 
     fn event(&mut self, event: Event) -> std::io::Result<()> {
-        if !self.app.entering {
+        if !self.app.room_switch.is_pending() {
             self.last_key_at = Instant::now();
         }
         if self.lines_to_copy.is_some() && matches!(event, Event::Key(_)) {
@@ -380,7 +380,7 @@ impl Chat {
                     self.app.done(EffectResult::NotPosted { room, post, why });
                 }
                 Effect::Post { room, post } => self.outbox.post(0, room, post),
-                Effect::Command(command) => self.outbox.command(self.app.current.clone(), command),
+                Effect::Command(command) => self.outbox.command(self.app.rooms.current_name().cloned(), command),
                 Effect::WillNotify(key) => {
                     if matches!(self.options.notify, Notify::Desktop) {
                         self.pending.push(self.answer(IoRequest::Notified(key)));
@@ -394,9 +394,9 @@ impl Chat {
                     self.frame_due = Some(Instant::now());
                 }
                 Effect::LeaveNow => return Ok(false),
-                Effect::Leave if self.app.leaving => return Ok(false),
+                Effect::Leave if self.app.is_quitting => return Ok(false),
                 Effect::Leave => {
-                    self.app.leaving = true;
+                    self.app.is_quitting = true;
                     self.outbox.transfers.leave();
                     if !self.outbox.transfers.is_empty() {
                         self.app.notice("a file is still being shared or saved; Ctrl-C leaves at once");
@@ -404,7 +404,7 @@ impl Chat {
                 }
             }
         }
-        if self.app.leaving && self.leaving.is_none() && self.outbox.is_empty() {
+        if self.app.is_quitting && self.leaving.is_none() && self.outbox.is_empty() {
             self.leaving = Some(self.outbox.linger(self.options.session.linger));
         }
         Ok(true)

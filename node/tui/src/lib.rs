@@ -13,7 +13,10 @@ mod input;
 mod lists;
 mod log;
 mod notices;
+mod remembered;
 mod room;
+mod room_list;
+mod room_switch;
 pub mod terminal;
 #[cfg(test)]
 mod tests;
@@ -59,9 +62,9 @@ pub async fn run(
         options.theme = ThemeChoice::None;
     }
     let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
-    app.login = distchat_client::profile::login_name();
-    app.second_window = options.session.second_window.take();
-    let is_first_window = app.second_window.is_none();
+    app.hints.login = distchat_client::profile::login_name();
+    app.hints.second_window = options.session.second_window.take();
+    let is_first_window = app.hints.second_window.is_none();
     if is_first_window && let Some(text) = &options.session.attached {
         app.notice(text);
     }

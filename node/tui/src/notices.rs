@@ -10,6 +10,26 @@ const MAX_NOTICES: usize = 200;
 const SHOWN_MS: u64 = 12_000;
 const ERROR_SHOWN_MS: u64 = 36_000;
 
+/// What the chat tells its user at the start.
+#[derive(Default)]
+pub(super) struct StartHints {
+    is_dismissed: bool,
+    /// The name that a user without one gets with their first message.
+    pub(super) login: Option<String>,
+    /// What to say while another chat of the same profile runs the node.
+    pub(super) second_window: Option<String>,
+}
+
+impl StartHints {
+    pub(super) fn are_shown(&self) -> bool {
+        !self.is_dismissed
+    }
+
+    pub(super) fn dismiss(&mut self) {
+        self.is_dismissed = true;
+    }
+}
+
 /// A notice.
 #[derive(Clone, Debug)]
 pub(super) struct Notice {

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use distchat_client::memory::Memory;
 use distchat_node::{
     Change, Key, Line, Member, MessageId, NotifyLevel, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic,
     StateChange, Timestamp, Unread,
@@ -301,12 +300,6 @@ impl RoomView {
     /// Whether the user has seen the unread divider, or there is nothing below it.
     pub(super) fn is_done_with_divider(&self) -> bool {
         self.unread_divider.is_none_or(|divider| self.seen_divider == Some(divider) || self.transcript.is_last(divider))
-    }
-
-    pub(super) fn remember(&self, memory: &mut Memory) {
-        let room = memory.rooms.entry(self.name.as_str().to_owned()).or_default();
-        room.draft = self.draft.clone();
-        room.selected = self.selected;
     }
 
     /// Takes the reading position from the profile's state.

@@ -90,7 +90,7 @@ impl App {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
             let DeferredNotification { room: name, line, .. } = due;
-            let is_unread_in_room = self.room_named(&name).is_some_and(|room| {
+            let is_unread_in_room = self.rooms.named_mut(&name).is_some_and(|room| {
                 let is_late_and_unread = line.delay.is_some() && room.unread > 0;
                 room.read < Some(line.key) || is_late_and_unread
             });
@@ -101,7 +101,7 @@ impl App {
     }
 
     fn notify_of_now(&mut self, name: &RoomName, line: &Line) {
-        let Some(room) = self.room_named(name) else { return };
+        let Some(room) = self.rooms.named_mut(name) else { return };
         let title = format!("{} in {}", room.names.called(line), visible(name.as_str()));
         if self.alerts.throttle.admits(line.author, line.bot.is_some(), self.now) {
             let text = visible_start(&line.display_text(), NOTIFICATION_CHARS);
@@ -126,7 +126,7 @@ impl App {
         let asked_before = std::mem::take(&mut self.alerts.asked);
         for alert in alerts.iter().filter(|alert| alert.is_new) {
             let subject = (alert.title, alert.room.clone());
-            let is_on_screen = alert.room.is_none() || alert.room == self.current;
+            let is_on_screen = alert.room.is_none() || alert.room.as_ref() == self.rooms.current_name();
             if asked_before.contains(&subject) {
                 self.alerts.asked.push(subject);
             } else if is_on_screen {

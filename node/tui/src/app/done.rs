@@ -70,7 +70,7 @@ impl App {
         match done {
             EffectResult::Loaded { room, number, result } => self.transcript_loaded(&room, number, result),
             EffectResult::PositionReported { room: name, is_saved } => {
-                let Some(room) = self.room_named(&name) else { return };
+                let Some(room) = self.rooms.named_mut(&name) else { return };
                 room.is_saving = false;
                 // A count from the old position would make the chat read the same lines, and save, again and again.
                 if is_saved {
@@ -80,26 +80,26 @@ impl App {
             EffectResult::View(ViewChange::Counted(count)) => {
                 // The chat's own count is more accurate than an outdated one.
                 if !count.is_outdated
-                    && let Some(room) = self.room_named(&count.room)
+                    && let Some(room) = self.rooms.named_mut(&count.room)
                 {
                     room.take_count(count.unread);
                 }
             }
             EffectResult::State(state) => {
-                for room in &mut self.rooms {
+                for room in self.rooms.iter_mut() {
                     room.follow(&state);
                 }
-                self.note_lifetimes();
-                self.state = state;
+                self.remembered.note_lifetimes(&self.node.state);
+                self.node.state = state;
                 self.inbox.reload.is_stale = true;
             }
             EffectResult::Fetched(room, fetched) => {
                 let now = self.now;
-                if let Some(room) = self.room_named(&room) {
+                if let Some(room) = self.rooms.named_mut(&room) {
                     room.take(fetched, now);
                 }
             }
-            EffectResult::Contacts(contacts) => self.contacts = contacts,
+            EffectResult::Contacts(contacts) => self.node.contacts = contacts,
             EffectResult::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
             EffectResult::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             EffectResult::Ran { from, outcome } => {
@@ -144,9 +144,9 @@ impl App {
     fn transcript_loaded(&mut self, name: &RoomName, number: u64, result: Result<Loaded, Problem>) {
         // A room that is not open any more leaves the screen by itself.
         let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
-        let is_looking = self.focused && self.current.as_ref() == Some(name);
+        let is_looking = self.focused && self.rooms.is_current(name);
         let now = self.now;
-        if let Some(room) = self.room_named(name) {
+        if let Some(room) = self.rooms.named_mut(name) {
             room.loaded(number, result.ok(), now);
             if is_looking && room.transcript.is_following() {
                 room.read_all();
@@ -158,35 +158,32 @@ impl App {
     }
 
     fn open_next_room(&mut self) {
-        if let Some(room) = self.unopened.pop_front() {
+        if let Some(room) = self.rooms.take_next_to_open() {
             self.request(IoRequest::Open(room));
         }
     }
 
     /// Takes the result of the last command that was under way. This ends an attempt to enter a private room.
     pub(crate) fn last_command_done(&mut self, outcome: &Outcome) {
-        let was_entering = std::mem::take(&mut self.entering);
         let has_succeeded =
             !outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
-        if was_entering && has_succeeded {
-            self.is_in_unintended_room = false;
-        }
+        self.room_switch.end(has_succeeded);
     }
 
     /// Gives the user back a text that could not be sent, and selects what it answers, unless another text is being
     /// typed.
     fn not_posted(&mut self, name: &RoomName, mut post: Post, why: &str) {
         let text = slash::line(&post);
-        let is_current = self.current.as_ref() == Some(name);
-        if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name) {
-            let is_input_empty = if is_current { self.editor.is_empty() } else { room.draft.is_empty() };
+        let is_current = self.rooms.is_current(name);
+        if let Some(room) = self.rooms.named_mut(name) {
+            let is_input_empty = if is_current { self.input.editor.is_empty() } else { room.draft.is_empty() };
             if is_input_empty {
                 // Newer messages may have come, and the text must not answer one of them.
                 if let Some(target) = post.target_mut() {
                     room.selected = Some(*target);
                 }
                 if is_current {
-                    self.editor.insert(&text);
+                    self.input.editor.insert(&text);
                 } else {
                     room.draft = text;
                 }
@@ -197,9 +194,7 @@ impl App {
 
     /// Shows a report about a private room or a contact, if plain text does not suit it. Returns false for others.
     fn show_private(&mut self, private: &PrivateReport) -> bool {
-        for room in &mut self.rooms {
-            room.names_stale = true;
-        }
+        self.rooms.mark_names_stale();
         let (mut lines, note) = private.text("/");
         let note = note.unwrap_or_default();
         lines.extend([String::new(), visible(&note).into_owned()]);
@@ -226,7 +221,7 @@ impl App {
     /// Whether a report is about a move of the room on the screen, whose transcript already shows the move.
     pub(super) fn is_shown_in_transcript(&self, report: &Report) -> bool {
         let Report::Private(PrivateReport::MovedOn(moved)) = report else { return false };
-        self.current.as_ref() == Some(&moved.room) && !moved.is_rival
+        self.rooms.is_current(&moved.room) && !moved.is_rival
     }
 
     /// Shows a report that is not shown as its text. Returns false for others.
@@ -239,7 +234,7 @@ impl App {
             Report::Lines { room, page, lines } if !lines.is_empty() => {
                 self.open_list(ListSource::Lines(room.clone(), page.clone()), ListContent::Lines(lines.clone()));
             }
-            Report::Thread { room, thread } if self.current.as_ref() == Some(room) => self.open_thread(thread.key),
+            Report::Thread { room, thread } if self.rooms.is_current(room) => self.open_thread(thread.key),
             Report::Private(private) => return self.show_private(private),
             // On a screen of its own, the secret can be copied, and does not stay among the notices.
             Report::Device(DeviceReport::Code(code)) => {
@@ -273,20 +268,20 @@ impl App {
 
         if let Some(closed) = &outcome.closed {
             let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
-            if has_failed && self.current.as_ref() == Some(closed) {
+            if has_failed && self.rooms.is_current(closed) {
                 self.return_from_failed_join();
             }
             self.close(closed);
         }
         // A conversation that has got another alias has closed under the old one.
-        let has_moved = outcome.entered.is_some() && from.as_ref().is_some_and(|from| self.room_named(from).is_none());
+        let has_moved = outcome.entered.is_some() && from.as_ref().is_some_and(|from| !self.rooms.contains(from));
         // There was no event if another program has opened the room.
-        if let Some(entered) = outcome.entered.filter(|entered| self.room_named(entered).is_none()) {
+        if let Some(entered) = outcome.entered.filter(|entered| !self.rooms.contains(entered)) {
             self.open(entered);
         }
         // If the user has gone to another room in the meantime, they stay there.
         if let Some(current) = &outcome.current
-            && (self.current == from || has_moved)
+            && (self.rooms.current_name() == from.as_ref() || has_moved)
         {
             self.switch(current);
         }
@@ -323,10 +318,10 @@ impl App {
     }
 
     fn return_from_failed_join(&mut self) {
-        let Some(previous) = self.came_from.take() else { return };
-        if self.room_named(&previous).is_some() {
+        let Some(previous) = self.room_switch.take_way_back() else { return };
+        if self.rooms.contains(&previous) {
             self.switch(&previous);
-            self.is_in_unintended_room = true;
+            self.room_switch.doubt_room();
         }
     }
 }

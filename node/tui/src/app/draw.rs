@@ -86,8 +86,8 @@ impl MouseMap {
 
 /// Calls `f` with the transcript of the current room, and with how its messages look.
 pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Transcript, &Look<'_>) -> T) -> Option<T> {
-    let App { rooms, current, clock, theme, own, .. } = app;
-    let room = rooms.iter_mut().find(|room| Some(&room.name) == current.as_ref())?;
+    let App { rooms, clock, theme, own, .. } = app;
+    let room = rooms.current_mut()?;
     let own_nick = room.own_nick().to_owned();
     let thread = room.thread.as_ref().map(|thread| thread.key);
     let no_notes = Notes::default();
@@ -114,7 +114,7 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
 pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     app.refresh_list();
     let area = frame.area();
-    let wrapped_input = app.editor.wrapped(usize::from(area.width).saturating_sub(columns(PROMPT)));
+    let wrapped_input = app.input.editor.wrapped(usize::from(area.width).saturating_sub(columns(PROMPT)));
     let input_rows = wrapped_input.rows.len().clamp(1, MAX_INPUT_ROWS);
     let hints = [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, false));
     let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.error));
@@ -245,7 +245,7 @@ fn draw_input(buffer: &mut Buffer, area: Rect, text: &WrappedInput, rows: usize,
 }
 
 fn draw_warnings(buffer: &mut Buffer, remaining: &mut Rect, app: &App) {
-    let alerts = app.alerts.rows(app.current.as_ref());
+    let alerts = app.alerts.rows(app.rooms.current_name());
     for text in [status::nearby(app), status::future(app)].into_iter().flatten().chain(alerts) {
         let row = cut_bottom(remaining, 1);
         buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
@@ -377,18 +377,18 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
 
 /// Returns the first room to show in a list of `rows` rows, so that the current room is visible.
 fn first_room(app: &App, rows: usize) -> usize {
-    let current = app.rooms.iter().position(|room| Some(&room.name) == app.current.as_ref()).unwrap_or(0);
+    let current = app.rooms.current_index().unwrap_or(0);
     (current + 1).saturating_sub(rows)
 }
 
 fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     let first = first_room(app, area.height.into());
     for ((number, room), y) in app.rooms.iter().enumerate().skip(first).zip(area.top()..area.bottom()) {
-        let is_current = Some(&room.name) == app.current.as_ref();
+        let is_current = app.rooms.is_current(&room.name);
         let marks = status::marks(room);
         let number = if number < NUMBERED_ROOMS { format!("{} ", number + 1) } else { "  ".to_owned() };
         let name_width = usize::from(area.width).saturating_sub(number.len() + columns(&marks));
-        let name = room_labels::label(&room.name, app.room_names(), name_width);
+        let name = room_labels::label(&room.name, app.rooms.names(), name_width);
         let name_style = if is_current { app.theme.strong } else { room_name_style(room, &app.theme) };
         let line = Line::from(vec![
             Span::styled(number, app.theme.dim),
@@ -477,7 +477,7 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
     let line = status::line(app, narrow, with_audience);
     buffer.set_line(area.x, area.y, &line, right - area.x);
     let help_column = right.saturating_sub(HELP.len() as u16);
-    if app.shows_start_hints && usize::from(help_column) > line.width() {
+    if app.hints.are_shown() && usize::from(help_column) > line.width() {
         buffer.set_string(help_column, area.y, HELP, Style::new());
     }
 }

@@ -34,7 +34,7 @@ impl App {
     pub(super) fn own_revision(&mut self, room: &RoomName, revision: &Revision) {
         let mut old = self.written.remove(revision.to);
         self.written.add(revision.to, &revision.text);
-        if let Some(room) = self.room_named(room) {
+        if let Some(room) = self.rooms.named_mut(room) {
             old.extend(room.transcript.entries().get(&revision.to).map(|line| line.body.text().to_owned()));
         }
         old.retain(|text| *text != revision.text);
@@ -47,16 +47,13 @@ impl App {
 
     /// Removes the matching lines from the input history, the drafts and the input.
     pub(super) fn erase(&mut self, should_erase: impl Fn(&str) -> bool) {
-        self.history.erase(&should_erase);
-        let remembered = self.memory.rooms.values_mut().map(|room| &mut room.draft);
+        self.input.erase(&should_erase);
+        let remembered = self.remembered.drafts_mut();
         let open = self.rooms.iter_mut().map(|room| &mut room.draft);
         for draft in remembered.chain(open) {
             if should_erase(draft.as_str()) {
                 draft.clear();
             }
-        }
-        if should_erase(&self.editor.text()) {
-            self.editor.take();
         }
     }
 }

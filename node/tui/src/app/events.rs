@@ -37,11 +37,11 @@ impl App {
 
     fn change(&mut self, name: &RoomName, change: Change) {
         self.list_follows(name, &change);
-        if let Some(thread) = self.room_named(name).and_then(|room| room.thread.as_mut()) {
+        if let Some(thread) = self.rooms.named_mut(name).and_then(|room| room.thread.as_mut()) {
             thread.follow(&change);
         }
         let user = self.own;
-        match (change, self.room_named(name)) {
+        match (change, self.rooms.named_mut(name)) {
             (Change::Added(line), _) => self.added(name, line),
             (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
                 Some(held) => *held = line,
@@ -67,12 +67,12 @@ impl App {
             }
             PrivateReport::Replaced { room, .. } => {
                 // Enter must not send what was typed for the old key.
-                let is_typing = self.current.as_ref() == Some(room) && !self.editor.text().is_empty();
-                if room.is_conversation() && is_typing && !self.entering {
+                let is_typing = self.rooms.is_current(room) && !self.input.editor.text().is_empty();
+                if room.is_conversation() && is_typing && !self.room_switch.is_pending() {
                     let warning = format!("{text}.\nCheck what you have typed before you send it.");
                     self.ask(Some(room.clone()), Question::new("new key", warning));
                 }
-                if let Some(room) = self.room_named(room) {
+                if let Some(room) = self.rooms.named_mut(room) {
                     room.topic = None;
                     room.selected = None;
                     room.names_stale = true;
@@ -94,7 +94,7 @@ impl App {
             Event::Message { .. } | Event::Reacted { .. } | Event::Receipt { .. } => {}
             Event::Topic { room, topic } => {
                 let now = self.now;
-                if let Some(room) = self.room_named(&room)
+                if let Some(room) = self.rooms.named_mut(&room)
                     && room.topic.as_ref().is_none_or(|known| known.key <= topic.key)
                     && topic.key < room.horizon()
                 {
@@ -104,17 +104,15 @@ impl App {
                 }
             }
             Event::Peer { .. } => {
-                for room in &mut self.rooms {
-                    room.names_stale = true;
-                }
+                self.rooms.mark_names_stale();
             }
             Event::Synced { room, .. } | Event::Named { room, .. } => {
-                if let Some(room) = self.room_named(&room) {
+                if let Some(room) = self.rooms.named_mut(&room) {
                     room.names_stale = true;
                 }
             }
             Event::ClockOff { offset_ms } => {
-                self.clock_off = Some(offset_ms);
+                self.node.clock_offset_ms = Some(offset_ms);
                 self.error_notice(&report::clock_off(offset_ms));
             }
             Event::Forked { room, author } => {
@@ -131,7 +129,7 @@ impl App {
 
     pub(super) fn refresh_rooms(&mut self) {
         self.list_reload.is_stale = true;
-        for room in &mut self.rooms {
+        for room in self.rooms.iter_mut() {
             room.refresh();
             room.names_stale = true;
         }
@@ -139,7 +137,8 @@ impl App {
     }
 
     fn who(&mut self, room: &RoomName, author: AuthorId) -> String {
-        let nick = self.room_named(room).and_then(|room| room.names.get(&author).map(|member| member.nick.clone()));
+        let nick =
+            self.rooms.named_mut(room).and_then(|room| room.names.get(&author).map(|member| member.nick.clone()));
         match nick {
             Some(nick) if nick != author.short() => {
                 format!("{} ({})", visible_start(&nick, NICK_CHARS), author.short())
@@ -149,14 +148,14 @@ impl App {
     }
 
     fn room_event(&mut self, name: RoomName, state: RoomState) {
-        if self.state.is_closed(&name) && self.room_named(&name).is_none() {
+        if self.node.state.is_closed(&name) && !self.rooms.contains(&name) {
             return;
         }
         match state {
             // The room is listed once it has something new.
-            RoomState::Open if name.is_conversation() && self.room_named(&name).is_none() => {}
+            RoomState::Open if name.is_conversation() && !self.rooms.contains(&name) => {}
             RoomState::Open => {
-                let info = self.room_named(&name).and_then(|room| room.info.as_ref());
+                let info = self.rooms.named_mut(&name).and_then(|room| room.info.as_ref());
                 if info.is_some_and(|info| info.state == RoomState::Paused) {
                     self.notice(&format!("{name} is no longer paused"));
                 }
@@ -165,7 +164,7 @@ impl App {
             RoomState::Restarted => {
                 self.open(name.clone());
                 let now = self.now;
-                if let Some(room) = self.room_named(&name) {
+                if let Some(room) = self.rooms.named_mut(&name) {
                     room.note(Note::Restarted, now);
                 }
                 self.notice(&format!("{name} crashed and was restarted; nothing was lost"));
@@ -184,9 +183,10 @@ impl App {
     /// Another window may have left the room on the screen. The user is warned, because their next message
     /// would go to another room.
     pub(super) fn room_left(&mut self, name: &RoomName) {
-        let is_unexpected = !self.entering && self.room().is_some_and(|room| room.name == *name && !room.is_leaving);
+        let is_unexpected =
+            !self.room_switch.is_pending() && self.room().is_some_and(|room| room.name == *name && !room.is_leaving);
         self.close(name);
-        if is_unexpected && let Some(current) = &self.current {
+        if is_unexpected && let Some(current) = &self.rooms.current_name().cloned() {
             let warning = format!("{name} was closed; you are now in {}", audience(current));
             self.error_notice(&warning);
         }
@@ -197,12 +197,12 @@ impl App {
         if message.is_by_user() {
             self.written.add(message.key, message.body.text());
         }
-        let looking = self.focused && self.current.as_ref() == Some(name);
-        let notifies = !self.capabilities.inbox && !looking;
-        if name.is_conversation() && self.room_named(name).is_none() {
+        let looking = self.focused && self.rooms.is_current(name);
+        let notifies = !self.node.capabilities.inbox && !looking;
+        if name.is_conversation() && !self.rooms.contains(name) {
             self.open(name.clone());
         }
-        let Some(room) = self.room_named(name) else { return };
+        let Some(room) = self.rooms.named_mut(name) else { return };
         if message.future && !message.own {
             return room.hold(message);
         }

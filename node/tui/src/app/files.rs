@@ -38,25 +38,25 @@ impl App {
             room.pause = None;
             room.transcript.follow();
             room.selected = None;
-            self.sharing = true;
+            self.may_be_sharing = true;
         }
         self.effects.push(Effect::Command(Command::File(action)));
     }
 
     /// Offers to share a path that was dropped. It stays a text otherwise: the user may only want to mention it.
     pub(super) fn offer_to_share(&mut self) {
-        if paths::is_dropped(&self.editor.text()) {
+        if paths::is_dropped(&self.input.editor.text()) {
             self.notice("to share this file, press Tab and Enter");
         }
     }
 
     /// Handles Tab if the input has a path or the name of a file. Returns whether it has.
     pub(super) fn complete_file(&mut self) -> bool {
-        let text = self.editor.text();
-        let before = self.editor.before_cursor().to_owned();
+        let text = self.input.editor.text();
+        let before = self.input.editor.before_cursor().to_owned();
         if paths::is_dropped(&text) {
             self.dismiss_notices();
-            self.editor.replace(&format!("/share {text}"));
+            self.input.editor.replace(&format!("/share {text}"));
             return true;
         }
         let Some((command, typed)) = before.split_once(' ') else { return false };
@@ -79,12 +79,12 @@ impl App {
     pub(super) fn completed(&mut self, before: &str, from: usize, candidates: Vec<String>) {
         let is_only = candidates.len() == 1;
         if let Some(mut completion) = Completion::among(candidates, before.len() - from)
-            && self.editor.before_cursor() == before
+            && self.input.editor.before_cursor() == before
         {
             let (replaced_bytes, candidate) = completion.step(false);
-            self.editor.replace_before(replaced_bytes, &candidate);
+            self.input.editor.replace_before(replaced_bytes, &candidate);
             // A single candidate ends the completion, so that the next Tab looks into that folder.
-            self.completion = if is_only { None } else { Some(completion) };
+            self.input.completion = if is_only { None } else { Some(completion) };
         }
     }
 }

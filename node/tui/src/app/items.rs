@@ -80,7 +80,7 @@ impl App {
     }
 
     pub(super) fn has_expired(&self, room: &RoomName, key: Key) -> bool {
-        self.state.lifetime(room).is_some_and(|lifetime| key.time.millis() + lifetime.millis() <= self.now)
+        self.node.state.lifetime(room).is_some_and(|lifetime| key.time.millis() + lifetime.millis() <= self.now)
     }
 
     /// Returns the item of a message, in which the words of a search are marked.
@@ -120,7 +120,7 @@ impl App {
         let mut rooms: Vec<_> = self.rooms.iter().filter(|room| fits(room.name.as_str(), filter)).collect();
         rooms.sort_by_cached_key(|room| {
             let label = fold(room.name.label());
-            let is_other = Some(&room.name) != self.current.as_ref();
+            let is_other = !self.rooms.is_current(&room.name);
             let is_exact = label == typed || fold(room.name.as_str()) == typed;
             Reverse((is_exact, label.starts_with(&typed), is_other, room.mentions > 0, room.has_news()))
         });
@@ -132,7 +132,7 @@ impl App {
         }
         if let ListContent::TeamRooms(team_rooms) = content {
             for (name, is_received) in team_rooms {
-                let is_listed = self.rooms.iter().any(|room| room.name == *name);
+                let is_listed = self.rooms.contains(name);
                 if !is_listed && fits(name.as_str(), filter) {
                     let label = if *is_received { "closed" } else { "left, no mentions arrive" };
                     let text = format!("{} ({label})", visible(name.as_str()));
@@ -140,9 +140,9 @@ impl App {
                 }
             }
         }
-        for contact in &self.contacts {
+        for contact in &self.node.contacts {
             let is_match = contact.standing == Standing::Accepted && fits(contact.room.as_str(), filter);
-            if is_match && self.rooms.iter().all(|room| room.name != contact.room) {
+            if is_match && !self.rooms.contains(&contact.room) {
                 let join = Command::Join(contact.room.clone());
                 items.push(Item::plain(visible(contact.room.as_str()), Choice::Run(join)));
             }

@@ -67,16 +67,16 @@ impl App {
         let control = key.modifiers.contains(KeyModifiers::CONTROL);
         let alt = key.modifiers.contains(KeyModifiers::ALT);
         let shift = key.modifiers.contains(KeyModifiers::SHIFT);
-        let completing = self.completion.take();
+        let completing = self.input.completion.take();
         match (key.code, control, alt) {
-            (KeyCode::Char('c'), true, false) if self.editor.is_empty() => self.effects.push(Effect::LeaveNow),
+            (KeyCode::Char('c'), true, false) if self.input.editor.is_empty() => self.effects.push(Effect::LeaveNow),
             (KeyCode::Char('c'), true, false) => {
-                self.editor.clear();
+                self.input.editor.clear();
                 self.notice("cleared; Ctrl-Z restores it, Ctrl-C again leaves");
             }
-            (KeyCode::Char('d'), true, false) if self.editor.is_empty() => self.effects.push(Effect::Leave),
+            (KeyCode::Char('d'), true, false) if self.input.editor.is_empty() => self.effects.push(Effect::Leave),
             (KeyCode::Char('l'), true, false) => self.effects.push(Effect::Redraw),
-            (KeyCode::Char('k'), true, false) if self.editor.is_at_end() => {
+            (KeyCode::Char('k'), true, false) if self.input.editor.is_at_end() => {
                 self.open_list(ListSource::Rooms, ListContent::Known)
             }
             (KeyCode::Char('i'), false, true) => self.open_inbox(),
@@ -85,12 +85,12 @@ impl App {
             (KeyCode::Char('p'), false, true) => {
                 self.open_person(self.room().and_then(RoomView::selected_line).map(|line| line.author))
             }
-            (KeyCode::Enter, false, false) if self.editor.has_open_fence() => {
-                self.editor.insert("\n");
+            (KeyCode::Enter, false, false) if self.input.editor.has_open_fence() => {
+                self.input.editor.insert("\n");
                 self.notice("in a block of code, Enter starts a new line; three backticks end the block");
             }
             (KeyCode::Enter, false, false) if !shift => self.enter(),
-            (KeyCode::Enter, ..) | (KeyCode::Char('j'), true, false) => self.editor.insert("\n"),
+            (KeyCode::Enter, ..) | (KeyCode::Char('j'), true, false) => self.input.editor.insert("\n"),
             (KeyCode::Tab, ..) => self.complete(completing, false),
             (KeyCode::BackTab, ..) => self.complete(completing, true),
             (KeyCode::Esc, ..) => self.escape(),
@@ -114,23 +114,9 @@ impl App {
             (KeyCode::Char('e'), false, true) => self.go_to_earlier(),
             (KeyCode::Char('l'), false, true) => self.show_for_copying(),
             (KeyCode::Char('o'), false, true) => self.show_links(self.room().and_then(|room| room.selected)),
-            (KeyCode::Up, false, false) if self.editor.is_in_first_line() => {
-                if let Some(line) = self.history.older(&self.editor.text()) {
-                    self.editor.replace(line);
-                }
-            }
-            (KeyCode::Down, false, false) if self.editor.is_in_last_line() => {
-                if let Some(line) = self.history.newer() {
-                    self.editor.replace(&line);
-                }
-            }
-            _ => {
-                let before = self.editor.text();
-                self.editor.key(key);
-                if before != self.editor.text() {
-                    self.history.leave();
-                }
-            }
+            (KeyCode::Up, false, false) if self.input.editor.is_in_first_line() => self.input.recall_older(),
+            (KeyCode::Down, false, false) if self.input.editor.is_in_last_line() => self.input.recall_newer(),
+            _ => self.input.edit(key),
         }
     }
 
@@ -253,10 +239,11 @@ impl App {
                 return;
             }
         }
-        self.completion = under_way.or_else(|| Completion::start(self.editor.before_cursor(), &self.vocabulary()));
-        if let Some(completion) = &mut self.completion {
+        self.input.completion =
+            under_way.or_else(|| Completion::start(self.input.editor.before_cursor(), &self.vocabulary()));
+        if let Some(completion) = &mut self.input.completion {
             let (replaced_bytes, candidate) = completion.step(backwards);
-            self.editor.replace_before(replaced_bytes, &candidate);
+            self.input.editor.replace_before(replaced_bytes, &candidate);
         }
     }
 
@@ -311,7 +298,7 @@ impl App {
     pub(crate) fn paste(&mut self, text: &str) {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let text = text.strip_suffix('\n').unwrap_or(&text);
-        self.completion = None;
+        self.input.completion = None;
         for asked in &mut self.questions {
             asked.at = 0;
         }
@@ -326,7 +313,7 @@ impl App {
         }
         let went_to_filter = self.edit_filter(|filter| filter.push_str(text));
         if !went_to_filter {
-            self.editor.insert(text);
+            self.input.editor.insert(text);
             self.offer_to_share();
         }
     }

@@ -168,7 +168,7 @@ impl App {
             Some(Choice::Switch(room)) => self.switch(&room),
             Some(Choice::Open(source)) => self.open_list(source, ListContent::Known),
             Some(Choice::Run(command)) => self.command(command),
-            Some(Choice::Ask(question)) => self.ask(self.current.clone(), question),
+            Some(Choice::Ask(question)) => self.ask(self.rooms.current_name().cloned(), question),
             Some(Choice::More) => {
                 match &mut list.source {
                     ListSource::Search { pages, .. } => {

@@ -21,11 +21,10 @@ mod thread;
 mod typed;
 mod typing;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use distchat_client::clock::Clock;
 use distchat_client::command::Command;
-use distchat_client::memory::Memory;
 use distchat_client::rpc::Capabilities;
 use distchat_client::text::TextView;
 use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
@@ -37,12 +36,13 @@ use self::inbox::InboxView;
 use self::popup::Popup;
 use self::question::OpenQuestion;
 use self::typing::Typing;
-use super::input::completion::Completion;
-use super::input::editor::Editor;
-use super::input::history::InputHistory;
+use super::input::Input;
 use super::lists::{ListSource, Reload};
-use super::notices::Notices;
+use super::notices::{Notices, StartHints};
+use super::remembered::Remembered;
 use super::room::RoomView;
+use super::room_list::RoomList;
+use super::room_switch::RoomSwitch;
 use super::theme::Theme;
 use super::transcript::Load;
 
@@ -128,63 +128,66 @@ pub(super) enum Effect {
     LeaveNow,
 }
 
-/// The state of the chat.
-pub(super) struct App {
-    pub(super) own: AuthorId,
-    pub(super) theme: Theme,
-    pub(super) clock: Clock,
-    pub(super) rooms: Vec<RoomView>,
-    pub(super) current: Option<RoomName>,
-    /// What the node can do. If the node has no inbox, the chat decides which lines notify.
+/// What the node has last told about itself.
+pub(super) struct NodeFacts {
     pub(super) capabilities: Capabilities,
     /// How many peers are connected.
     pub(super) peers: usize,
-    pub(super) editor: Editor,
-    pub(super) history: InputHistory,
-    pub(super) completion: Option<Completion>,
-    pub(super) popup: Option<Popup>,
+    /// How far its clock is ahead of the others', if that is worth telling.
+    clock_offset_ms: Option<i64>,
+    contacts: Vec<Contact>,
+    state: ProfileState,
+}
+
+impl Default for NodeFacts {
+    fn default() -> Self {
+        Self {
+            capabilities: Capabilities::ALL,
+            peers: 0,
+            clock_offset_ms: None,
+            contacts: Vec::new(),
+            state: ProfileState::default(),
+        }
+    }
+}
+
+/// The state of the chat.
+pub(super) struct App {
+    own: AuthorId,
+    pub(super) node: NodeFacts,
+    pub(super) rooms: RoomList,
+    pub(super) room_switch: RoomSwitch,
+    inbox: InboxView,
+    alerts: Alerts,
+    typing: Typing,
+
+    pub(super) input: Input,
+    pub(super) remembered: Remembered,
+    written: RecentTexts,
+
+    popup: Option<Popup>,
+    /// For the list in the popup. A load may outlast its popup.
+    list_reload: Reload,
     /// The first one is on the screen, in place of the popup.
     questions: VecDeque<OpenQuestion>,
-    pub(super) notices: Notices,
-    /// Whether the hints for the start are shown. Ends when the user dismisses the notices.
-    pub(super) shows_start_hints: bool,
-    /// The name that a user without one gets with their first message.
-    pub(super) login: Option<String>,
-    /// What to say while another chat of the same profile runs the node.
-    pub(super) second_window: Option<String>,
-    /// How far the own clock is ahead of the others', in milliseconds, if that is worth telling.
-    pub(super) clock_off: Option<i64>,
-    /// Whether members are shown where there is room for them.
-    pub(super) show_members: bool,
-    /// Whether the terminal has the focus, as far as it reports that.
-    pub(super) focused: bool,
-    pub(super) leaving: bool,
-    pub(super) mouse_map: MouseMap,
-    /// A copy of the node's state, as its updates tell it.
-    state: ProfileState,
-    /// The rooms that are still to be opened at the start, one after the other.
-    unopened: VecDeque<RoomName>,
-    /// The drafts, including those of rooms that are not open.
-    pub(super) memory: Memory,
-    /// The rooms that have had a lifetime in this run. The profile's state loses the lifetime when a room is forgotten.
-    forgetting: BTreeSet<RoomName>,
-    pub(super) text: TextView,
-    /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
-    pub(super) entering: bool,
-    /// Whether the user has tried to enter a private room, and is still in this one.
-    is_in_unintended_room: bool,
-    /// The room from which `/join` has switched, before it was known whether the other one can be opened.
-    came_from: Option<RoomName>,
-    /// Whether a share may be under way, which has no line yet.
-    pub(super) sharing: bool,
-    written: RecentTexts,
-    pub(super) contacts: Vec<Contact>,
-    alerts: Alerts,
-    inbox: InboxView,
-    list_reload: Reload,
-    typing: Typing,
+    notices: Notices,
+    pub(super) hints: StartHints,
     /// Whether the user was told what an edit leaves behind.
-    pub(super) knows_that_copies_stay: bool,
+    knows_that_copies_stay: bool,
+
+    pub(super) theme: Theme,
+    clock: Clock,
+    text: TextView,
+    /// Whether members are shown if the screen is wide enough.
+    show_members: bool,
+    /// Whether the terminal has the focus, as far as it reports that.
+    focused: bool,
+    pub(super) mouse_map: MouseMap,
+
+    /// Whether the user has asked to end the chat.
+    pub(super) is_quitting: bool,
+    /// Whether the outbox may be sharing a file, which has no line yet.
+    pub(super) may_be_sharing: bool,
     /// The time of the last [`Self::set_status`], in milliseconds since 1970.
     now: u64,
     pub(super) effects: Vec<Effect>,
@@ -195,85 +198,64 @@ impl App {
     pub(super) fn new(own: AuthorId, theme: Theme, clock: Clock, now: u64) -> Self {
         Self {
             own,
+            node: NodeFacts::default(),
+            rooms: RoomList::default(),
+            room_switch: RoomSwitch::default(),
+            inbox: InboxView::default(),
+            alerts: Alerts::default(),
+            typing: Typing::default(),
+            input: Input::default(),
+            remembered: Remembered::default(),
+            written: RecentTexts::default(),
+            popup: None,
+            list_reload: Reload::default(),
+            questions: VecDeque::new(),
+            notices: Notices::default(),
+            hints: StartHints::default(),
+            knows_that_copies_stay: false,
             theme,
             text: TextView::new(clock.clone()),
             clock,
-            rooms: Vec::new(),
-            current: None,
-            capabilities: Capabilities::ALL,
-            peers: 0,
-            editor: Editor::default(),
-            history: InputHistory::default(),
-            completion: None,
-            popup: None,
-            questions: VecDeque::new(),
-            notices: Notices::default(),
-            shows_start_hints: true,
-            login: None,
-            second_window: None,
-            clock_off: None,
             show_members: true,
             focused: true,
-            leaving: false,
             mouse_map: MouseMap::default(),
-            state: ProfileState::default(),
-            unopened: VecDeque::new(),
-            memory: Memory::default(),
-            forgetting: BTreeSet::new(),
-            entering: false,
-            is_in_unintended_room: false,
-            came_from: None,
-            sharing: false,
-            written: RecentTexts::default(),
-            contacts: Vec::new(),
-            alerts: Alerts::default(),
-            inbox: InboxView::default(),
-            list_reload: Reload::default(),
-            typing: Typing::default(),
-            knows_that_copies_stay: false,
+            is_quitting: false,
+            may_be_sharing: false,
             now,
             effects: Vec::new(),
         }
     }
 
+    /// Returns the room on the screen.
     pub(super) fn room(&self) -> Option<&RoomView> {
-        let current = self.current.as_ref()?;
-        self.rooms.iter().find(|room| room.name == *current)
+        self.rooms.current()
     }
 
     pub(super) fn room_mut(&mut self) -> Option<&mut RoomView> {
-        let current = self.current.as_ref()?;
-        self.rooms.iter_mut().find(|room| room.name == *current)
-    }
-
-    fn room_names(&self) -> impl Iterator<Item = &RoomName> + Clone {
-        self.rooms.iter().map(|room| &room.name)
-    }
-
-    pub(super) fn room_named(&mut self, name: &RoomName) -> Option<&mut RoomView> {
-        self.rooms.iter_mut().find(|room| room.name == *name)
+        self.rooms.current_mut()
     }
 
     /// Takes over the current state of rooms and peers from the library. `now` is in milliseconds since 1970.
     pub(super) fn set_status(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
         self.now = now;
-        self.peers = peers;
-        self.alerts.has_own_room = infos.iter().any(|info| self.state.is_notes(&info.name));
+        self.node.peers = peers;
+        self.alerts.has_own_room = infos.iter().any(|info| self.node.state.is_notes(&info.name));
         // There may be thousands of rooms. Both lists nearly always have the same order, so the next index is tried first.
         let mut at = 0;
         let mut due = Vec::new();
         for info in infos {
             if self.rooms.get(at).is_none_or(|room| room.name != info.name) {
-                at = self.rooms.iter().position(|room| room.name == info.name).unwrap_or(self.rooms.len());
+                at = self.rooms.index_of(&info.name).unwrap_or(self.rooms.len());
             }
             // Another program that uses the node may have opened it.
-            if at == self.rooms.len() && !self.state.is_hidden(&info) {
+            if at == self.rooms.len() && !self.node.state.is_hidden(&info) {
                 self.open(info.name.clone());
             }
+            let is_current = self.rooms.is_current(&info.name);
             if let Some(room) = self.rooms.get_mut(at) {
                 // The status bar counts the members, so they must not wait for the next tick.
                 let peer_count_changed = room.info.as_ref().map_or(0, |known| known.peers) != info.peers;
-                if peer_count_changed && self.current.as_ref() == Some(&room.name) {
+                if peer_count_changed && is_current {
                     self.effects.push(Effect::Request(IoRequest::Members(room.name.clone())));
                 }
                 room.info = Some(info);
@@ -288,7 +270,7 @@ impl App {
         for (room, message) in due {
             self.added(&room, message);
         }
-        if self.current.is_none() {
+        if self.rooms.current_name().is_none() {
             self.switch_to(0);
         }
         self.read_shown();
@@ -320,7 +302,7 @@ impl App {
 
     /// Hides the notices.
     pub(super) fn dismiss_notices(&mut self) {
-        self.shows_start_hints = false;
+        self.hints.dismiss();
         self.notices.dismiss();
     }
 
@@ -338,10 +320,11 @@ impl App {
         let in_first_load =
             self.rooms.iter().filter(|room| !room.transcript.is_loaded() && room.transcript.is_loading());
         let mut free_slots = MAX_FIRST_LOADS.saturating_sub(in_first_load.count());
+        let current = self.rooms.current_name().cloned();
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
-            self.effects.extend(room.report_position(&self.state));
+            self.effects.extend(room.report_position(&self.node.state));
 
-            let is_current = Some(&room.name) == self.current.as_ref();
+            let is_current = Some(&room.name) == current.as_ref();
             let is_first_load = !room.transcript.is_loaded();
             let may_preload = is_first_load && free_slots > 0 && !room.transcript.is_loading();
             if !is_current && !may_preload {

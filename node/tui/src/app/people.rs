@@ -70,18 +70,18 @@ impl App {
     }
 
     pub(super) fn person_items(&self, author: AuthorId) -> Vec<Item> {
-        let Some(room) = &self.current else { return Vec::new() };
+        let Some(room) = self.rooms.current_name() else { return Vec::new() };
         let key = || author.to_string();
         let Ok(conversation) = RoomName::direct(&key()) else { return Vec::new() };
 
         let run = |text: &str, command| Item::plain(visible(text), Choice::Run(command));
-        let mute = if self.state.is_muted(room, author) {
+        let mute = if self.node.state.is_muted(room, author) {
             run("unmute in this room", Command::Unmute(key()))
         } else {
             run("mute in this room", Command::Mute(Some(key())))
         };
         let is_blocked =
-            self.contacts.iter().any(|contact| contact.author == author && contact.standing == Standing::Blocked);
+            self.node.contacts.iter().any(|contact| contact.author == author && contact.standing == Standing::Blocked);
         let block = if is_blocked {
             run("unblock", Command::Private(PrivateAction::Unblock(key())))
         } else {

@@ -47,10 +47,10 @@ impl App {
             KeyCode::Up | KeyCode::BackTab => asked.at = at.saturating_sub(1),
             KeyCode::Down => asked.at = last.min(at + 1),
             // If the input has text, Tab was meant to complete that, and must not select an answer.
-            KeyCode::Tab if self.editor.is_empty() => asked.at = (at + 1) % (last + 1),
+            KeyCode::Tab if self.input.editor.is_empty() => asked.at = (at + 1) % (last + 1),
             _ => {
                 asked.at = CANCEL;
-                self.editor.key(key);
+                self.input.editor.key(key);
             }
         }
         true
@@ -62,13 +62,13 @@ impl App {
         let is_confirmation = question.line.is_empty() && !question.answers.is_empty();
         let Some(answer) = at.checked_sub(1).and_then(|at| question.answers.into_iter().nth(at)) else {
             // Whoever has typed "yes" must not believe that it is done.
-            if is_confirmation && !self.editor.is_empty() {
+            if is_confirmation && !self.input.editor.is_empty() {
                 self.notice("cancelled: nothing was done; the arrow keys choose an answer");
             }
             return self.give_back(room.as_ref(), &question.line);
         };
         match &room {
-            Some(name) if self.room_named(name).is_none() => {
+            Some(name) if !self.rooms.contains(name) => {
                 return self.error_notice(&format!("{name} is not open any more, so nothing was done"));
             }
             Some(name) => self.switch(name),
@@ -83,15 +83,15 @@ impl App {
     /// Returns a line that was not carried out to the input of its room. A text that is there already stays, and the
     /// line is then in the input history.
     pub(super) fn give_back(&mut self, room: Option<&RoomName>, line: &str) {
-        let is_current = room.is_none() || room == self.current.as_ref();
-        if is_current && self.editor.is_empty() {
-            return self.editor.insert(line);
+        let is_current = room.is_none() || room == self.rooms.current_name();
+        if is_current && self.input.editor.is_empty() {
+            return self.input.editor.insert(line);
         }
-        match room.and_then(|name| self.room_named(name)) {
+        match room.and_then(|name| self.rooms.named_mut(name)) {
             Some(room) if !is_current && room.draft.is_empty() => line.clone_into(&mut room.draft),
             _ if line.is_empty() => {}
             _ => {
-                self.history.add(line, room.or(self.current.as_ref()));
+                self.input.history.add(line, room.or(self.rooms.current_name()));
                 self.notice("cancelled: nothing was sent; Up brings your message back");
             }
         }

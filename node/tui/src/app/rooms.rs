@@ -3,7 +3,6 @@
 use distchat_client::command::Command;
 use distchat_client::memory::Memory;
 use distchat_client::session::SessionOptions;
-use distchat_client::slash::has_secret;
 use distchat_node::{Key, RoomName, StateChange};
 
 use super::{App, Effect, IoRequest, popup::Popup};
@@ -13,15 +12,13 @@ use crate::room::{Pause, RoomView};
 
 impl App {
     pub(super) fn open(&mut self, name: RoomName) {
-        match self.room_named(&name) {
+        match self.rooms.named_mut(&name) {
             // What was requested while the room was down may have failed.
             Some(room) => room.refresh(),
             None => {
-                let memory = self.memory.rooms.get(name.as_str()).cloned().unwrap_or_default();
                 let mut room = RoomView::new(name);
-                room.draft = memory.draft;
-                room.selected = memory.selected;
-                room.follow(&self.state);
+                self.remembered.recall(&mut room);
+                room.follow(&self.node.state);
                 self.rooms.push(room);
             }
         }
@@ -29,17 +26,19 @@ impl App {
 
     /// Takes a change that any front end has made.
     pub(super) fn state_changed(&mut self, change: &StateChange) {
-        self.note_lifetimes();
-        let was_closed = change.room().is_some_and(|room| self.state.is_closed(room));
-        self.state.apply(change);
+        self.remembered.note_lifetimes(&self.node.state);
+        let was_closed = change.room().is_some_and(|room| self.node.state.is_closed(room));
+        self.node.state.apply(change);
         match change {
             StateChange::Closed { room, closed: true } => self.room_left(room),
             // The notification that follows needs the room.
             StateChange::Joined(room) if was_closed => self.open(room.clone()),
             _ => {}
         }
-        if let Some(room) = self.rooms.iter_mut().find(|room| Some(&room.name) == change.room()) {
-            room.follow(&self.state);
+        if let Some(name) = change.room()
+            && let Some(room) = self.rooms.named_mut(name)
+        {
+            room.follow(&self.node.state);
             if matches!(change, StateChange::Muted { .. }) {
                 room.refresh();
                 self.list_reload.is_stale = true;
@@ -49,61 +48,54 @@ impl App {
 
     /// Drops the copies of what has expired in the rooms that forget. Their transcripts are reloaded by the node's events.
     pub(super) fn drop_expired(&mut self) {
-        for (name, lifetime) in self.state.lifetimes() {
+        for (name, lifetime) in self.node.state.lifetimes() {
             let is_over = |key: Key| key.time.millis() + lifetime.millis() <= self.now;
-            self.history.expire(name, lifetime, self.now);
-            if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name) {
+            self.input.history.expire(name, lifetime, self.now);
+            if let Some(room) = self.rooms.named_mut(name) {
                 room.topic.take_if(|topic| is_over(topic.key));
                 room.notes.drop_topics(is_over);
             }
         }
     }
 
-    /// Records which rooms have a lifetime, so that what is typed in them is not saved.
-    pub(super) fn note_lifetimes(&mut self) {
-        self.forgetting.extend(self.state.lifetimes().map(|(room, _)| room.clone()));
-    }
-
     /// Saves a room as joined, so that later starts open it. Another program may have opened it, perhaps only to read it.
     pub(super) fn join(&mut self, name: &RoomName) {
-        if !self.state.joined.contains(name) {
+        if !self.node.state.joined.contains(name) {
             self.request(IoRequest::ChangeState(StateChange::Joined(name.clone())));
         }
     }
 
     /// Returns the reading positions that the node does not know yet.
     pub(crate) fn unsaved_positions(&self) -> Vec<StateChange> {
-        self.rooms.iter().filter_map(|room| room.unsaved_position(&self.state)).collect()
+        self.rooms.iter().filter_map(|room| room.unsaved_position(&self.node.state)).collect()
     }
 
     /// Removes a room that is no longer open, and remembers it for the next time.
     pub(super) fn close(&mut self, name: &RoomName) {
-        let Some(at) = self.rooms.iter().position(|room| room.name == *name) else { return };
-        let mut room = self.rooms.remove(at);
-        let was_current = self.current.as_ref() == Some(name);
+        let was_current = self.rooms.is_current(name);
+        let Some(mut room) = self.rooms.remove(name) else { return };
         if was_current {
-            self.current = None;
-            room.draft = self.editor.take();
+            room.draft = self.input.editor.take();
         }
-        room.remember(&mut self.memory);
-        if let Some(position) = room.unsaved_position(&self.state) {
+        self.remembered.keep(&room);
+        if let Some(position) = room.unsaved_position(&self.node.state) {
             self.request(IoRequest::ChangeState(position));
         }
-        if was_current && let Some(room) = self.rooms.last().map(|room| room.name.clone()) {
+        if was_current && let Some(room) = self.rooms.iter().next_back().map(|room| room.name.clone()) {
             self.switch(&room);
         }
     }
 
     /// Restores what the previous run remembered. Must be called before any room is open.
     pub(crate) fn remember(&mut self, memory: Memory) {
-        self.history = InputHistory::new(memory.typed.clone());
-        self.memory = memory;
+        self.input.history = InputHistory::new(memory.typed.clone());
+        self.remembered.restore(memory);
     }
 
     /// Lists the first rooms, and returns the one to open before all others. Whatever is typed from now on is meant for it.
     pub(crate) fn begin(&mut self, options: &SessionOptions) -> Vec<RoomName> {
-        let rooms = options.first_rooms(&self.state);
-        let last = if options.rooms_are_given { None } else { self.memory.current.as_deref() };
+        let rooms = options.first_rooms(&self.node.state);
+        let last = if options.rooms_are_given { None } else { self.remembered.memory().current.as_deref() };
         let current = rooms.iter().find(|room| Some(room.as_str()) == last).or(rooms.first()).cloned();
         for room in &rooms {
             self.open(room.clone());
@@ -112,37 +104,25 @@ impl App {
         if let Some(room) = &current {
             self.switch(room);
         }
-        self.unopened = rooms.into_iter().filter(|room| Some(room) != current.as_ref()).collect();
+        let others = rooms.into_iter().filter(|room| Some(room) != current.as_ref());
+        self.rooms.open_later(others.collect());
         current.into_iter().collect()
     }
 
     /// Returns what the next run should remember.
     pub(crate) fn memory(&mut self) -> &Memory {
-        for room in &self.rooms {
-            room.remember(&mut self.memory);
-        }
-        if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
-            current.draft = self.editor.text();
-        }
-        self.note_lifetimes();
-        let forgets = |name: &str| self.forgetting.iter().any(|room| room.as_str() == name);
-        for (name, room) in &mut self.memory.rooms {
-            if has_secret(&room.draft) || forgets(name) {
-                room.draft.clear();
-            }
-        }
-        self.memory.current = self.current.as_ref().map(ToString::to_string);
-        self.memory.typed = self.history.lines(|room| !forgets(room.as_str()));
-        &self.memory
+        self.remembered.note_lifetimes(&self.node.state);
+        self.remembered.update(&self.rooms, &self.input);
+        self.remembered.memory()
     }
 
     /// Makes another room the current one.
     pub(crate) fn switch(&mut self, name: &RoomName) {
-        if self.current.as_ref() == Some(name) {
+        if self.rooms.is_current(name) {
             return;
         }
         // What was typed while no room was open stays in the input.
-        if self.current.is_some() {
+        if self.rooms.current_name().is_some() {
             self.put_current_room_aside();
         }
         // These lists would act in another room than the one for which they were opened.
@@ -151,28 +131,28 @@ impl App {
         {
             self.popup = None;
         }
-        self.completion = None;
-        self.is_in_unintended_room = false;
-        if self.room_named(name).is_none() {
+        self.input.completion = None;
+        self.room_switch.confirm_room();
+        if !self.rooms.contains(name) {
             self.open(name.clone());
         }
-        self.current = Some(name.clone());
+        self.rooms.set_current(name.clone());
         if let Some(room) = self.room_mut() {
             room.names_stale = true;
             room.pause = None;
             room.move_unread_divider();
             let draft = std::mem::take(&mut room.draft);
-            if self.editor.is_empty() {
-                self.editor.insert(&draft);
+            if self.input.editor.is_empty() {
+                self.input.editor.insert(&draft);
             } else {
-                self.history.add(&draft, Some(name));
+                self.input.history.add(&draft, Some(name));
             }
         }
     }
 
     /// Keeps the input as the draft of the current room, which is about to leave the screen.
     fn put_current_room_aside(&mut self) {
-        let draft = self.editor.take();
+        let draft = self.input.editor.take();
         let Some(room) = self.room_mut() else { return };
         // A thread stays open only for a draft, which is a reply in it.
         if draft.is_empty() {
@@ -186,7 +166,7 @@ impl App {
 
     /// Goes to a line and selects it. What is unread before it stays so.
     pub(super) fn jump(&mut self, name: &RoomName, key: Key) {
-        if self.room_named(name).is_none() {
+        if !self.rooms.contains(name) {
             self.effects.push(Effect::Command(Command::Join(name.clone())));
         }
         self.switch(name);
@@ -201,7 +181,7 @@ impl App {
 
     /// Marks the room as unread from the selected line, or else from the last one by others.
     pub(super) fn mark_as_unread(&mut self) {
-        let position = self.room().and_then(|room| room.unsaved_position(&self.state));
+        let position = self.room().and_then(|room| room.unsaved_position(&self.node.state));
         let Some(room) = self.room_mut() else { return };
         let from = match room.selected.take() {
             Some(selected) => Some(selected),
@@ -219,7 +199,7 @@ impl App {
 
     /// Switches to the room `step` places further down the list.
     pub(super) fn switch_by(&mut self, step: isize) {
-        let at = self.rooms.iter().position(|room| Some(&room.name) == self.current.as_ref()).unwrap_or(0);
+        let at = self.rooms.current_index().unwrap_or(0);
         let count = isize::try_from(self.rooms.len()).unwrap_or(0);
         if count > 0 {
             let next = (isize::try_from(at).unwrap_or(0) + step).rem_euclid(count);
@@ -236,7 +216,7 @@ impl App {
     /// Switches to another room with unread messages, preferably one in which the user is mentioned. If there is none,
     /// goes to the line above the new messages of this room.
     pub(super) fn go_to_news(&mut self) {
-        let others = self.rooms.iter().filter(|room| Some(&room.name) != self.current.as_ref());
+        let others = self.rooms.iter().filter(|room| !self.rooms.is_current(&room.name));
         let news = others.filter(|room| room.has_news()).max_by_key(|room| room.mentions > 0);
         if let Some(name) = news.map(|room| room.name.clone()) {
             return self.switch(&name);

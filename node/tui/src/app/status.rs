@@ -31,14 +31,14 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         let Audience { word, style, .. } = audience(app, room);
         say(word.to_owned(), style);
     }
-    if app.leaving {
+    if app.is_quitting {
         say("leaving once somebody else has your messages".to_owned(), theme.warning);
     }
     if let Some(room) = app.room() {
         if narrow {
             for other in app.rooms.iter().filter(|other| other.name != room.name && other.has_news()) {
                 let style = if other.mentions > 0 { theme.mention } else { theme.unread };
-                let label = room_labels::label(&other.name, app.room_names(), OTHER_ROOM_WIDTH);
+                let label = room_labels::label(&other.name, app.rooms.names(), OTHER_ROOM_WIDTH);
                 say(format!("{label} {}", news(other)), style);
             }
         }
@@ -47,7 +47,7 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         }
         room_state(room, app.typists(), theme, &mut say);
     }
-    if let Some(offset_ms) = app.clock_off {
+    if let Some(offset_ms) = app.node.clock_offset_ms {
         let direction = if offset_ms < 0 { "behind" } else { "ahead" };
         say(format!("clock {} {direction}", clock::about(offset_ms.unsigned_abs())), theme.error);
     }
@@ -65,12 +65,12 @@ pub(super) struct Audience {
 pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
     let theme = &app.theme;
     let plain = Style::new();
-    let contact = app.contacts.iter().find(|contact| contact.room == room.name);
+    let contact = app.node.contacts.iter().find(|contact| contact.room == room.name);
     match (room.name.to_ref(), contact) {
         (RoomRef::Public(_), _) => {
             Audience { word: "public", description: "open to this network".to_owned(), style: plain }
         }
-        (RoomRef::Private(_) | RoomRef::Secret, _) => match app.state.lifetime(&room.name) {
+        (RoomRef::Private(_) | RoomRef::Secret, _) => match app.node.state.lifetime(&room.name) {
             Some(lifetime) => Audience {
                 word: "disappearing",
                 description: format!("private, disappears after {lifetime}"),
@@ -152,25 +152,25 @@ fn online(room: &RoomView) -> String {
 /// Tells a user without a name how they will appear. The login name is announced until their first message publishes it.
 pub(super) fn greeting(app: &App) -> Option<String> {
     let info = app.room()?.info.as_ref()?;
-    let is_nameless = info.nick.is_none() && app.state.nick.is_none();
-    let is_due = app.shows_start_hints || app.login.is_some();
+    let is_nameless = info.nick.is_none() && app.node.state.nick.is_none();
+    let is_due = app.hints.are_shown() || app.hints.login.is_some();
     if !is_nameless || !is_due {
         return None;
     }
-    let notice = profile::name_notice(app.login.as_deref(), app.own);
+    let notice = profile::name_notice(app.hints.login.as_deref(), app.own);
     Some(visible(&notice).into_owned())
 }
 
 /// Says that this is a second window: at the start, and while that may be why the user is alone.
 pub(super) fn second_window(app: &App) -> Option<String> {
     let is_alone = app.room().is_some_and(|room| room.is_alone() && room.name.is_public());
-    if app.shows_start_hints || is_alone { app.second_window.clone() } else { None }
+    if app.hints.are_shown() || is_alone { app.hints.second_window.clone() } else { None }
 }
 
 /// Tells a user who is alone where the others are, or how to find out.
 pub(super) fn nearby(app: &App) -> Option<String> {
     let room = app.room().filter(|room| room.is_alone())?;
-    if room.suggests_doctor && app.second_window.is_none() {
+    if room.suggests_doctor && app.hints.second_window.is_none() {
         return Some(nearby::DOCTOR.to_owned());
     }
     let (first, _) = room.nearby.first()?;

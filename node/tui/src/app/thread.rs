@@ -60,7 +60,7 @@ impl App {
         load: Load,
         result: Result<Thread, Problem>,
     ) {
-        let Some(room) = self.room_named(name) else { return };
+        let Some(room) = self.rooms.named_mut(name) else { return };
         let Some(view) = room.thread.as_mut().filter(|view| view.key == key) else { return };
         let thread = match result {
             Ok(thread) => thread,

@@ -21,22 +21,22 @@ const MAX_HISTORY: usize = 1_000;
 impl App {
     /// Sends the typed message, or carries out the typed command.
     pub(super) fn enter(&mut self) {
-        if self.editor.text().trim().is_empty() {
+        if self.input.editor.text().trim().is_empty() {
             return self.toggle_selected();
         }
-        if self.leaving {
+        if self.is_quitting {
             return self.error_notice("you are leaving, so this is not sent; Ctrl-C leaves at once");
         }
-        if self.entering {
+        if self.room_switch.is_pending() {
             return self.error_notice("the other room is not open yet, so this was not sent");
         }
-        let text = question::as_meant(&self.editor.take(), &self.known_rooms());
+        let text = question::as_meant(&self.input.editor.take(), &self.known_rooms());
         self.dismiss_notices();
-        self.history.add(&text, self.current.as_ref());
+        self.input.history.add(&text, self.rooms.current_name());
         let parsed = slash::read_typed(emoji::expand(&text)).command();
         let command = parsed.as_ref().ok().and_then(Option::as_ref);
-        let room = self.current.clone();
-        let open_rooms: Vec<RoomName> = self.room_names().cloned().collect();
+        let room = self.rooms.current_name().cloned();
+        let open_rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
         let namesake_question = command.and_then(|command| switch::check_join(&text, command, &open_rooms));
         let is_attempt =
             namesake_question.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
@@ -45,7 +45,7 @@ impl App {
             .or_else(|| self.check_room(&text, command?));
         // An attempt to enter another room counts as failed until it has succeeded.
         if is_attempt {
-            self.is_in_unintended_room = true;
+            self.room_switch.doubt_room();
         }
 
         match (question, parsed) {
@@ -64,8 +64,8 @@ impl App {
 
     /// Returns a question if the line may be meant for another room than the current one.
     fn check_room(&self, text: &str, command: &Command) -> Option<Question> {
-        let room = self.current.as_ref()?;
-        if self.is_in_unintended_room
+        let room = self.rooms.current_name()?;
+        if self.room_switch.is_room_in_doubt()
             && let Some(question) = switch::check(text, command, room)
         {
             return Some(question);
@@ -76,7 +76,7 @@ impl App {
     /// Returns the rooms that are open, joined or suggested.
     fn known_rooms(&self) -> Vec<RoomName> {
         let suggested = self.room().into_iter().flat_map(|room| &room.nearby).map(|(name, _)| name);
-        self.room_names().chain(&self.state.joined).chain(suggested).cloned().collect()
+        self.rooms.names().chain(&self.node.state.joined).chain(suggested).cloned().collect()
     }
 
     /// Folds or unfolds the selected message.
@@ -101,7 +101,7 @@ impl App {
                     }
                 }
                 Err(why) => {
-                    self.editor.insert(&slash::line(&post));
+                    self.input.editor.insert(&slash::line(&post));
                     return self.error_notice(&why);
                 }
             }
@@ -146,7 +146,7 @@ impl App {
         room.selected = Some(to);
         let text =
             room.active_transcript().entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
-        self.editor.insert(&slash::line(&Post::Edit { to, text }));
+        self.input.editor.insert(&slash::line(&Post::Edit { to, text }));
     }
 
     /// Joins the first of the rooms that are suggested to a user who is alone.
@@ -160,14 +160,14 @@ impl App {
     /// Carries out a command, or prepares the chat for it and passes it to the outbox.
     pub(super) fn command(&mut self, mut command: Command) {
         if command.acts_here() {
-            self.is_in_unintended_room = false;
+            self.room_switch.confirm_room();
         }
         if matches!(command, Command::Post(_) | Command::Nick(_)) {
-            self.shows_start_hints = false;
+            self.hints.dismiss();
         }
 
         let unselected = self.room().filter(|room| room.selected.is_none());
-        let may_cancel_share = self.sharing && unselected.is_some();
+        let may_cancel_share = self.may_be_sharing && unselected.is_some();
         let is_at_newest = unselected.is_some_and(|room| room.thread.is_none() && room.transcript.is_up_to_date());
         match command {
             // The outbox knows whether a share is still to be cancelled.
@@ -184,13 +184,13 @@ impl App {
             Command::Search(words) => return self.request(IoRequest::Search(words)),
             // Only the node knows whether there is such a room.
             Command::Join(ref name)
-                if (name.is_alias() || secret::is_meant(name.as_str())) && self.room_named(name).is_none() =>
+                if (name.is_alias() || secret::is_meant(name.as_str())) && !self.rooms.contains(name) =>
             {
-                self.entering = true;
+                self.room_switch.begin();
             }
             Command::Join(ref name) => {
-                self.came_from = self.current.clone();
-                self.is_in_unintended_room = false;
+                self.room_switch.set_way_back(self.rooms.current_name().cloned());
+                self.room_switch.confirm_room();
                 // What is typed from now on is meant for that room.
                 self.switch(name);
                 if let Some(room) = self.room_mut() {
@@ -198,17 +198,17 @@ impl App {
                 }
             }
             Command::Leave(ref named) => {
-                if let Some(name) = named.clone().or_else(|| self.current.clone()) {
-                    self.unopened.retain(|room| *room != name);
-                    if let Some(room) = self.room_named(&name) {
+                if let Some(name) = named.clone().or_else(|| self.rooms.current_name().cloned()) {
+                    self.rooms.cancel_opening(&name);
+                    if let Some(room) = self.rooms.named_mut(&name) {
                         room.is_leaving = true;
                     }
                 }
             }
             // The next lines are meant for the successor.
             ref command if command.makes_successor() => {
-                self.is_in_unintended_room = true;
-                self.entering = true;
+                self.room_switch.doubt_room();
+                self.room_switch.begin();
             }
             Command::NewRoomHere
             | Command::Private(
@@ -216,7 +216,7 @@ impl App {
                 | PrivateAction::Accept(_)
                 | PrivateAction::Message { .. }
                 | PrivateAction::Rebind { .. },
-            ) => self.entering = true,
+            ) => self.room_switch.begin(),
             Command::Lines(Page::Newest(ref mut count)) => *count = MAX_HISTORY.min(*count),
             _ => {}
         }

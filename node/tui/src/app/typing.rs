@@ -27,13 +27,13 @@ fn is_message(text: &str) -> bool {
 impl App {
     /// Runs the handler of a key or a paste. That is typing if it changes the text, other than by a change of rooms.
     pub(crate) fn watch_typing(&mut self, handle: impl FnOnce(&mut Self)) {
-        let room = self.current.clone();
-        let before = self.editor.text();
+        let room = self.rooms.current_name().cloned();
+        let before = self.input.editor.text();
         handle(self);
 
         let Some(room) = room else { return };
-        let stays_in_room = self.current.as_ref() == Some(&room) && !self.entering;
-        let text = self.editor.text();
+        let stays_in_room = self.rooms.is_current(&room) && !self.room_switch.is_pending();
+        let text = self.input.editor.text();
         let has_typed = text != before && is_message(&text);
         let is_due = self.typing.told.as_ref().is_none_or(|(_, at)| self.now.abs_diff(*at) >= RENEWAL_MS);
         if stays_in_room && has_typed && is_due {
@@ -44,8 +44,9 @@ impl App {
 
     /// Tells the node that the user has stopped typing, once the text is sent or gone, or the room has changed.
     pub(super) fn end_typing(&mut self) {
-        let has_ended =
-            |(room, _): &mut (RoomName, u64)| self.current.as_ref() != Some(&*room) || !is_message(&self.editor.text());
+        let has_ended = |(room, _): &mut (RoomName, u64)| {
+            self.rooms.current_name() != Some(&*room) || !is_message(&self.input.editor.text())
+        };
         if let Some((room, _)) = self.typing.told.take_if(has_ended) {
             self.request(IoRequest::Typing { room, typing: false });
         }
@@ -53,7 +54,7 @@ impl App {
 
     pub(super) fn presence_changed(&mut self, name: RoomName, typing: &[Typist]) {
         // A guest may have come or gone.
-        if let Some(room) = self.room_named(&name) {
+        if let Some(room) = self.rooms.named_mut(&name) {
             room.names_stale = true;
         }
         let shown = typing.iter().filter(|typist| !typist.hidden).map(|typist| typist.author).collect();

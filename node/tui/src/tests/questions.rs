@@ -28,7 +28,7 @@ fn cancelling_returns_the_line() {
         let mut scene = asked();
         scene.press(key);
         scene.shows_not("Really?");
-        assert_eq!((scene.posted(), &*scene.app.editor.text()), (vec![], "x"));
+        assert_eq!((scene.posted(), &*scene.app.input.editor.text()), (vec![], "x"));
     }
 }
 
@@ -39,8 +39,8 @@ fn typing_on_does_not_answer() {
     scene.types("yes 1 an");
     scene.press(KeyCode::Tab);
     scene.press(KeyCode::Enter);
-    assert_eq!((scene.posted(), &*scene.app.editor.text()), (vec![], "yes 1 an"));
-    assert_eq!(scene.app.history.lines(|_| true), ["x"]);
+    assert_eq!((scene.posted(), &*scene.app.input.editor.text()), (vec![], "yes 1 an"));
+    assert_eq!(scene.app.input.history.lines(|_| true), ["x"]);
 }
 
 #[test]

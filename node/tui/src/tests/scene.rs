@@ -105,7 +105,7 @@ pub(super) fn message(second: u64, by: u8, text: &str) -> Message {
 fn app() -> App {
     let mut app = App::new(who(OWN), Theme::new(ThemeChoice::Dark), Clock::utc(), NOON);
     // Like a node of an older release, the scene leaves it to the chat to decide which lines notify.
-    app.capabilities = Capabilities { inbox: false, ..Capabilities::ALL };
+    app.node.capabilities = Capabilities { inbox: false, ..Capabilities::ALL };
     app
 }
 
@@ -190,7 +190,11 @@ impl Scene {
 
     /// Mutes or unmutes author `n` in the current room.
     pub(super) fn mute(&mut self, n: u8, muted: bool) {
-        self.change_state(StateChange::Muted { room: self.app.current.clone().unwrap(), author: who(n), muted });
+        self.change_state(StateChange::Muted {
+            room: self.app.rooms.current_name().cloned().unwrap(),
+            author: who(n),
+            muted,
+        });
         self.settle();
     }
 
@@ -348,7 +352,7 @@ impl Scene {
                 self.app.done(EffectResult::Fetched(room, Fetched::TopicAndFuture(None, Vec::new())))
             }
             effect => {
-                match (&effect, self.app.current.clone()) {
+                match (&effect, self.app.rooms.current_name().cloned()) {
                     (Effect::Command(Command::Join(room)), _) => self.change_state(StateChange::Joined(room.clone())),
                     (Effect::Command(Command::Leave(None)), Some(room)) => {
                         self.change_state(StateChange::Left { room, messages: 9 });

@@ -369,13 +369,13 @@ fn the_chat_goes_on_in_the_rooms_that_were_not_left() {
     let usual = names(&["lobby"]);
     scene.begin_again();
     assert_eq!(scene.begin(&usual, false), names(&["general", "zoo", "art"]));
-    assert_eq!(scene.app.current, Some(room_name("zoo")));
+    assert_eq!(scene.app.rooms.current_name().cloned(), Some(room_name("zoo")));
     // Other rooms are given for once. Those that were not left are there again the next time.
     scene.begin_again();
     assert_eq!(scene.begin(&names(&["rust"]), true), names(&["rust"]));
     scene.begin_again();
     assert_eq!(scene.begin(&usual, false), names(&["general", "zoo", "art", "rust"]));
-    assert_eq!(scene.app.current, Some(room_name("rust")));
+    assert_eq!(scene.app.rooms.current_name().cloned(), Some(room_name("rust")));
     for room in ["general", "rust", "zoo", "art"] {
         scene.left(room);
     }
@@ -543,7 +543,7 @@ fn login_name_is_announced_until_the_user_has_a_name() {
     const GREETING: &str = "you will appear as annie; to change that, type /nick and a name";
     for width in [80, 40] {
         let mut scene = Scene::new(width, 24);
-        scene.app.login = Some("annie".to_owned());
+        scene.app.hints.login = Some("annie".to_owned());
         scene.settle();
         assert!(!scene.prose().contains(GREETING));
         scene.nick = None;
@@ -628,7 +628,7 @@ fn long_paste_is_counted_and_can_be_undone() {
     scene.draw();
     scene.shows("4 lines are pasted");
     scene.key(KeyCode::Char('z'), KeyModifiers::CONTROL);
-    assert_eq!(scene.app.editor.text(), "one\ntwo");
+    assert_eq!(scene.app.input.editor.text(), "one\ntwo");
     scene.app.paste(&"x".repeat(distchat_node::MAX_BODY + 1));
     scene.draw();
     scene.shows("nothing was pasted: it has 16385 bytes");
