@@ -13,6 +13,10 @@ use crate::{
     index::{Index, Part, Prefix},
 };
 
+/// The width of a digit of the index on the wire, and so how many children an inner node can have.
+pub(super) const DIGIT_BITS: usize = 4;
+pub(super) const MAX_CHILDREN: u8 = 1 << DIGIT_BITS;
+
 /// How many messages one page can contain.
 const MAX_PAGE_KEYS: usize = 8 * 1024;
 /// The length of a tail: a screenful. The asker's link may be slow, and every peer that it greets sends the same messages.
@@ -73,9 +77,11 @@ impl TailPlan {
     /// Completes the greeting with the messages that were read, which belong to the first keys of the plan.
     pub(super) fn finish(mut self, index: &Index, mut bodies: Vec<Vec<u8>>) -> RoomGreeting {
         let bytes = bodies.iter().map(Vec::len).sum();
-        // Even if no message fits, the cuts tell the asker what to fetch.
-        let reached = bodies.len().checked_sub(1).and_then(|last| self.keys.get(last).copied());
-        let cut = reached.or_else(|| self.keys.first().map(Key::next));
+        // The rest lies below the last message that was read. If none was, the cuts still tell the asker what to fetch.
+        let cut = match bodies.len() {
+            0 => self.keys.first().map(Key::next),
+            read => self.keys.get(read - 1).copied(),
+        };
         let cuts = match cut {
             Some(cut) => cuts(index, self.from, cut, bodies.len(), bytes, MAX_PAGE),
             None => Vec::new(),
@@ -86,10 +92,9 @@ impl TailPlan {
     }
 }
 
-/// Divides the messages below `cut` into pieces of about one page. Returns no cuts if no message is left.
+/// Divides the messages in `from..cut` into pieces of about one page. Returns no cuts if there are none.
 ///
-/// A shorter rest is halved while it holds several pages of the asker's `limit`, so that it can have several requests
-/// in flight.
+/// The answer so far has `read` messages of `bytes` bytes. `limit` is the asker's limit for a page.
 fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize, limit: usize) -> Vec<Key> {
     let start = index.rank(&from);
     let mut end = index.rank(&cut);
@@ -99,6 +104,7 @@ fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize, limit: us
     let average = bytes.checked_div(read).unwrap_or(MAX_MESSAGE).max(1);
     let mut step = (MAX_PAGE * 9 / 10 / average).clamp(1, MAX_PAGE_KEYS) as u64;
     let rest = end.saturating_sub(start);
+    // A rest that fills several of the asker's pages is at least halved, so that several requests can be in flight.
     if rest > (3 * limit / average) as u64 {
         step = step.min(rest.div_ceil(2));
     }
@@ -115,7 +121,8 @@ fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize, limit: us
 /// Returns what this side holds in the regions where the sets differ, in about `max_bytes`. Answers at least the first
 /// region.
 pub(super) fn summarize(index: &Index, nodes: &Nodes, max_bytes: usize) -> Result<Summaries, Malformed> {
-    let max_summaries = MAX_SUMMARIES.min(max_bytes / SUMMARY_LEN).max(16);
+    let max_per_region = usize::from(MAX_CHILDREN);
+    let max_summaries = MAX_SUMMARIES.min(max_bytes / SUMMARY_LEN).max(max_per_region);
     let short = Shortener { nonce: nodes.nonce };
     let last = last_key(nodes.upper);
     let mut summaries = Vec::new();
@@ -125,18 +132,18 @@ pub(super) fn summarize(index: &Index, nodes: &Nodes, max_bytes: usize) -> Resul
         if !item.region.contains(&item.branch.prefix) {
             return Err(Malformed);
         }
-        if summaries.len() + 16 > max_summaries {
+        if summaries.len() + max_per_region > max_summaries {
             break;
         }
         done += 1;
         match index.part(&item.region, &last) {
             Part::Inner { prefix, children } if prefix == item.branch.prefix => {
                 let hashes = short.each_hash(children.iter().map(|(_, hash)| hash));
-                for digit in 0..16 {
+                for digit in 0..MAX_CHILDREN {
                     let mine = children.iter().position(|(at, _)| *at == digit).and_then(|at| hashes.get(at).copied());
                     let other = theirs.iter().find(|(at, _)| *at == digit).map(|(_, hash)| *hash);
                     if mine != other {
-                        let child = prefix.child::<4>(digit);
+                        let child = prefix.child::<DIGIT_BITS>(digit);
                         summaries.push(summary(short, child, index.part(&child, &last)));
                     }
                 }
@@ -166,10 +173,11 @@ pub(super) fn branch(short: Shortener, prefix: Prefix, children: &[(u8, [u8; 32]
 /// Returns the digits and short hashes of an inner node from the wire.
 pub(super) fn children(branch: &Branch) -> Result<Vec<(u8, Short)>, Malformed> {
     let hashes = branch.children.count_ones() as usize;
-    if branch.hashes.len() != hashes * super::SHORT_LEN || branch.prefix.digits::<4>() >= 2 * KEY_LEN {
+    let is_whole_key = branch.prefix.digits::<DIGIT_BITS>() >= 8 * KEY_LEN / DIGIT_BITS;
+    if branch.hashes.len() != hashes * super::SHORT_LEN || is_whole_key {
         return Err(Malformed);
     }
-    let digits = (0..16).filter(|digit| branch.children >> digit & 1 == 1);
+    let digits = (0..MAX_CHILDREN).filter(|digit| branch.children >> digit & 1 == 1);
     Ok(digits.zip(shorts(&branch.hashes)).collect())
 }
 
@@ -186,7 +194,7 @@ pub(super) struct PagePlan {
 #[derive(Debug)]
 struct PlannedItem {
     /// How many of the plan's keys belong to this item.
-    keys: usize,
+    key_count: usize,
     /// Whether these are all keys of the item.
     whole: bool,
     /// Where the item begins.
@@ -206,7 +214,7 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
         let (keys, item) = match wanted {
             Wanted::Key(key) => {
                 let keys: Vec<Key> = if index.contains(key) { vec![*key] } else { Vec::new() };
-                let item = PlannedItem { keys: keys.len(), whole: true, from: *key, lacks: Vec::new() };
+                let item = PlannedItem { key_count: keys.len(), whole: true, from: *key, lacks: Vec::new() };
                 (keys, item)
             }
             Wanted::Range(range) => plan_range(index, short, last_key(fetch.upper), range, space, &mut hash_budget)?,
@@ -229,6 +237,7 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
     Ok(plan)
 }
 
+/// Returns the keys that answer a range, newest first and at most `space`. The keys that it hashes use up `hash_budget`.
 fn plan_range(
     index: &Index,
     short: Shortener,
@@ -244,15 +253,16 @@ fn plan_range(
     }
     let filter: Vec<Short> = shorts(filter).collect();
     let count = index.rank(&below).saturating_sub(index.rank(&from));
-    let except = matches!(range.filter, Filter::Except(_));
-    if except && (filter.is_empty() || count > MAX_FILTERED) {
-        // Sending messages that the asker already has is not wrong, only wasteful.
+    let lists_exceptions = matches!(range.filter, Filter::Except(_));
+    if lists_exceptions && (filter.is_empty() || count > MAX_FILTERED) {
+        // The exceptions of a large range are ignored. Sending messages that the asker has is not wrong, only wasteful.
         let keys = index.newest(&from, &below, space);
         let whole = keys.len() as u64 == count;
-        let item = PlannedItem { keys: keys.len(), whole, from, lacks: vec![false; filter.len()] };
+        let item = PlannedItem { key_count: keys.len(), whole, from, lacks: vec![false; filter.len()] };
         return Ok((keys, item));
     }
     let mine: Vec<(Short, Key)> = if count > MAX_FILTERED {
+        // An `Only` list for a range that is too large to hash gets no messages.
         Vec::new()
     } else {
         let keys = index.newest(&from, &below, usize::MAX);
@@ -260,13 +270,13 @@ fn plan_range(
     };
     *hash_budget = hash_budget.saturating_sub(mine.len() as u64);
     let listed: BTreeSet<Short> = filter.iter().copied().collect();
-    let mut keys: Vec<Key> =
-        mine.iter().filter(|(short, _)| listed.contains(short) != except).map(|(_, key)| *key).collect();
+    let is_wanted = |short: &Short| if lists_exceptions { !listed.contains(short) } else { listed.contains(short) };
+    let mut keys: Vec<Key> = mine.iter().filter(|(short, _)| is_wanted(short)).map(|(_, key)| *key).collect();
     let whole = keys.len() <= space;
     keys.truncate(space);
     let held: BTreeSet<Short> = mine.iter().map(|(short, _)| *short).collect();
-    let lacks = if except { filter.iter().map(|short| !held.contains(short)).collect() } else { Vec::new() };
-    let item = PlannedItem { keys: keys.len(), whole, from, lacks };
+    let lacks = if lists_exceptions { filter.iter().map(|short| !held.contains(short)).collect() } else { Vec::new() };
+    let item = PlannedItem { key_count: keys.len(), whole, from, lacks };
     Ok((keys, item))
 }
 
@@ -281,15 +291,17 @@ impl PagePlan {
         let mut lacks = Vec::new();
         let mut at = 0;
         for item in self.items {
-            let item_bodies: Vec<Vec<u8>> = bodies.by_ref().take(item.keys).collect();
+            let item_bodies: Vec<Vec<u8>> = bodies.by_ref().take(item.key_count).collect();
             let got = item_bodies.len();
-            let wanted = item.keys;
+            let wanted = item.key_count;
             for body in item_bodies.iter().rev() {
                 messages.extend_from_slice(body);
             }
             if got < wanted || !item.whole {
                 // The rest of the item lies below the last of its messages that were read, if any.
-                if let Some(cut) = got.checked_sub(1).and_then(|last| self.keys.get(at + last).copied()) {
+                if got > 0
+                    && let Some(&cut) = self.keys.get(at + got - 1)
+                {
                     page.cuts = List::cut(cuts(index, item.from, cut, read, bytes, self.limit));
                 }
                 break;

@@ -40,8 +40,8 @@ pub enum Input {
         /// Concatenated messages.
         bytes: Vec<u8>,
     },
-    /// The user of this node writes messages, which are signed in this order. One [`Output::Commit`] follows at once,
-    /// unless none of them could be written, and [`Output::Said`] with this ticket once the commit is on disk.
+    /// The user of this node writes messages, which are signed in this order. One [`Output::Commit`] follows at once, and
+    /// [`Output::Said`] with this ticket once the commit is on disk. If no message could be signed, only `Said` follows.
     Say {
         /// The ticket for [`Output::Said`].
         ticket: Ticket,

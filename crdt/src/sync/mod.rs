@@ -16,6 +16,14 @@
 //! 4. *Fetch* gets missing messages in pages; *offer* sends messages that the peer lacks.
 //! 5. *Have*: asks for receipts, which are given only for messages on disk.
 //!
+//! # Terms
+//! - To *greet* a peer is to send it a hello. Its answer is the *greeting*.
+//! - A session's *upper end* is the latest message time that it covers.
+//! - A *region* is all keys with one prefix, and a *range* all keys between two keys.
+//! - A *page* is the messages of one answer. Its *cuts* are keys that divide what did not fit into *pieces*.
+//! - A peer's *debt* is the bytes that it has sent without bringing anything new.
+//! - A range is *overtaken* if gossip or other peers deliver its messages first.
+//!
 //! # Driving a replica
 //! A replica does no I/O: [`Replica::handle`] takes an input (what happened) and returns outputs (what to do).
 //! A node and a simulator drive the same code.

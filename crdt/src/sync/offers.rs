@@ -36,12 +36,12 @@ pub(super) struct Offers {
     pub(super) taken: u64,
     /// Set when nothing more is to be offered: the peer already has most of what it is offered, because others deliver
     /// it, or it accepts nothing.
-    pub(super) unwanted: bool,
+    pub(super) is_stopped: bool,
 }
 
 impl Offers {
     pub(super) fn add(&mut self, from: Key, below: Key) {
-        if from < below && !self.unwanted {
+        if from < below && !self.is_stopped {
             self.ranges.push_back(OfferRange { from, below });
         }
     }
@@ -84,8 +84,8 @@ impl Offers {
     }
 
     /// Puts back the keys that did not fit into a request, for the next one.
-    pub(super) fn again(&mut self, keys: &[Key]) {
-        if self.unwanted {
+    pub(super) fn put_back(&mut self, keys: &[Key]) {
+        if self.is_stopped {
             return;
         }
         for key in keys.iter().rev() {
@@ -126,7 +126,7 @@ impl Offers {
     }
 
     fn stop(&mut self) {
-        self.unwanted = true;
+        self.is_stopped = true;
         self.ranges.clear();
     }
 }

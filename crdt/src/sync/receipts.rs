@@ -17,7 +17,7 @@ use super::{MAX_HAVE_KEYS, Output, Peer, short::bit};
 use crate::{AuthorId, Key};
 
 /// How many of the messages written here receipts are kept for. If more are written in one run, delivery cannot be
-/// confirmed, and the program waits for the whole linger time when it ends.
+/// confirmed, so a program that waits for delivery before it ends waits until its time is up.
 pub const MAX_RECEIPTS: usize = 1 << 18;
 /// How many other messages peers are asked about at a time: a few screenfuls. Beyond that, the message that was
 /// requested longest ago is dropped.
@@ -55,8 +55,10 @@ pub(super) struct Receipts {
     confirmed_lookups: BTreeMap<AuthorId, usize>,
     /// How many lookups there have been.
     last_lookup: u64,
+    /// Until then, somebody wants to know.
     watched_until: Duration,
-    next: Duration,
+    /// No peer is asked before this time.
+    next_round: Duration,
     /// How many times in a row peers were asked without confirming anything new.
     fruitless_rounds: u32,
     /// Peers that have been asked and have not answered yet.
@@ -73,7 +75,8 @@ struct LookedUp {
 }
 
 impl LookedUp {
-    fn is_open(&self, author: &AuthorId) -> bool {
+    /// Whether the author's receipt is still missing, and would be kept.
+    fn awaits(&self, author: &AuthorId) -> bool {
         self.holders.len() < MAX_LOOKED_UP_HOLDERS && !self.holders.contains(author)
     }
 }
@@ -105,9 +108,10 @@ impl Receipts {
     pub(super) fn stored(&mut self, now: Duration, messages: usize) {
         self.stored = (self.stored + messages).min(self.said.len());
         self.fruitless_rounds = 0;
-        self.next = self.next.min(now + RETRY_DELAY);
+        self.next_round = self.next_round.min(now + RETRY_DELAY);
     }
 
+    /// Whether nothing was written here, or an author who `counts` has confirmed all of it.
     pub(super) fn delivered(&self, counts: impl Fn(&AuthorId) -> bool) -> bool {
         let all = self.said.len();
         let has_all = |(author, confirmed): (&AuthorId, &usize)| *confirmed == all && counts(author);
@@ -132,7 +136,7 @@ impl Receipts {
             if new {
                 // Peers have not been asked about this message yet, so there is no reason to wait.
                 self.fruitless_rounds = 0;
-                self.next = Duration::ZERO;
+                self.next_round = Duration::ZERO;
             }
         }
     }
@@ -181,7 +185,7 @@ impl Receipts {
     }
 
     /// Whether the author's node could still confirm anything.
-    fn is_open(&self, author: &AuthorId) -> bool {
+    fn can_confirm_more(&self, author: &AuthorId) -> bool {
         let confirmed_lookups = self.confirmed_lookups.get(author).copied().unwrap_or_default();
         self.settled(author) < self.stored || confirmed_lookups < self.looked_up.len()
     }
@@ -194,23 +198,23 @@ impl Receipts {
     }
 
     /// When to ask again. `None` if nobody wants to know, or none of these peers could confirm anything more. No peer is
-    /// asked before the time that `from` returns for it.
+    /// asked before the time that `earliest` returns for it.
     pub(super) fn deadline<'a>(
         &self,
         now: Duration,
         peers: impl Iterator<Item = (&'a Peer, AuthorId)>,
-        from: impl Fn(&Peer) -> Duration,
+        earliest: impl Fn(&Peer) -> Duration,
     ) -> Option<Duration> {
         if now >= self.watched_until {
             return None;
         }
-        let open = peers.filter(|(peer, author)| !self.asked.contains(peer) && self.is_open(author));
-        open.map(|(peer, _)| from(peer).max(self.next)).min()
+        let open = peers.filter(|(peer, author)| !self.asked.contains(peer) && self.can_confirm_more(author));
+        open.map(|(peer, _)| earliest(peer).max(self.next_round)).min()
     }
 
     /// Notes that the peers are asked now.
     pub(super) fn start_round(&mut self, now: Duration) {
-        self.next = now + (RETRY_DELAY * (1 << self.fruitless_rounds.min(8))).min(MAX_RETRY_DELAY);
+        self.next_round = now + (RETRY_DELAY * (1 << self.fruitless_rounds.min(8))).min(MAX_RETRY_DELAY);
         self.fruitless_rounds += 1;
     }
 
@@ -218,10 +222,11 @@ impl Receipts {
     pub(super) fn ask(&mut self, peer: &Peer, author: AuthorId, confirmed: usize) -> Option<(AskedReceipts, Vec<Key>)> {
         let from = self.settled(&author);
         let waiting = self.said.iter().take(self.stored).skip(from);
+        // The list grows fourfold with each answer that confirms all of it.
         let limit = (4 * confirmed).clamp(MIN_ASKED_KEYS, MAX_HAVE_KEYS);
         let mut keys: Vec<Key> = waiting.take(limit).copied().collect();
         let count = keys.len();
-        let looked_up = self.looked_up.iter().filter(|(_, looked_up)| looked_up.is_open(&author));
+        let looked_up = self.looked_up.iter().filter(|(_, looked_up)| looked_up.awaits(&author));
         let others: Vec<Key> = looked_up.map(|(key, _)| *key).take(MAX_HAVE_KEYS - count).collect();
         keys.extend_from_slice(&others);
         if keys.is_empty() || self.asked.contains(peer) {
@@ -231,8 +236,8 @@ impl Receipts {
         Some((AskedReceipts { author, from, count, others }, keys))
     }
 
-    /// Takes a peer's answer, one bit for each key, and reports what is new in it. Returns how many of the messages written
-    /// here the peer has confirmed, and how many it lacks, or `None` if it will not answer.
+    /// Takes a peer's answer, one bit for each key, and reports what is new in it. If the peer will not answer, `bits` and
+    /// the result are `None`.
     pub(super) fn answered(
         &mut self,
         now: Duration,
@@ -240,7 +245,7 @@ impl Receipts {
         asked: AskedReceipts,
         bits: Option<&[u8]>,
         out: &mut Vec<Output>,
-    ) -> Option<(usize, usize)> {
+    ) -> Option<Confirmation> {
         self.asked.remove(peer);
         let bits = bits?;
         let AskedReceipts { author, from, count, others } = asked;
@@ -263,10 +268,18 @@ impl Receipts {
         }
         if held == count && count > 0 {
             // The next messages are asked about at once.
-            self.next = now;
+            self.next_round = now;
         }
-        Some((held, count - held))
+        Some(Confirmation { held, lacking: count - held })
     }
+}
+
+/// A peer's answer about the messages written here.
+pub(super) struct Confirmation {
+    /// How many of those in question it holds, from the first one up to a gap.
+    pub(super) held: usize,
+    /// How many remain.
+    pub(super) lacking: usize,
 }
 
 /// What a peer was asked to confirm.

@@ -23,7 +23,12 @@ pub struct GossipKey([u8; 32]);
 impl GossipKey {
     /// Derives the key of a room.
     pub fn of(room: &RoomId) -> Self {
-        Self(sha256(&[b"distchat/1/gossip\0", room.as_bytes()]))
+        Self::from_secret(room.as_bytes())
+    }
+
+    /// Derives a key from any secret, for other data that is sealed like gossip.
+    pub(crate) fn from_secret(secret: &[u8; 32]) -> Self {
+        Self(sha256(&[b"distchat/1/gossip\0", secret]))
     }
 
     /// Encrypts a frame, which becomes [`SEAL_LEN`] bytes longer. Returns `None` if it exceeds [`MAX_GOSSIP`] bytes.

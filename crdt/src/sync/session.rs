@@ -20,7 +20,7 @@ pub(super) use super::answer::last_key;
 use super::{
     Blob, Branch, Fetch, Filter, List, MAX_NODE_ITEMS, MAX_SHORTS, Nodes, Page, Range, Region, Request, RoomGreeting,
     RoomHello, SHORT_LEN, Summaries, Summary, Wanted,
-    answer::{self, lacking},
+    answer::{self, DIGIT_BITS, MAX_CHILDREN, lacking},
     offers::Offers,
     replica::{
         Gain,
@@ -35,9 +35,9 @@ use crate::{
     plant::Bug,
 };
 
-/// A peer's debt, in bytes beyond one page, at which its session ends: 1.5 MiB in all. Answers without anything new add
-/// their length and [`ANSWER_COST`] to the debt.
-const MAX_FRUITLESS: usize = 512 * 1024;
+/// The debt beyond which a peer's session ends, in bytes: one full page, and half as much again.
+const MAX_DEBT: usize = super::MAX_PAGE + 512 * 1024;
+/// What each answer adds to the debt besides its length, in bytes.
 pub(super) const ANSWER_COST: usize = 1024;
 /// How many bytes of tree nodes a peer may send before they lead to a new message, counted in the same way.
 ///
@@ -46,12 +46,13 @@ pub(super) const ANSWER_COST: usize = 1024;
 const MAX_SEARCH: usize = 64 * 1024;
 /// How many bytes of tree nodes a peer can have in credit, thanks to new messages.
 const MAX_SEARCH_EARNED: usize = 1024 * 1024;
+/// How many regions may be asked about at once without any credit.
 const REGIONS_ON_TRUST: usize = 4;
 /// What the summaries in an answer cost: a [`Summary::Keys`] without its list, a [`Summary::Branch`], and the most
 /// for one region, in bytes.
 const KEYS_COST: usize = 48;
 const BRANCH_COST: usize = 192;
-const REGION_COST: usize = 16 * BRANCH_COST;
+const REGION_COST: usize = MAX_CHILDREN as usize * BRANCH_COST;
 /// How many bytes of debt one byte of a new message pays off. Finding one message in a million takes about 1,500 bytes.
 /// A peer that only now and then sends something new among much that is known still reaches the limit.
 const CREDIT_PER_NEW_BYTE: usize = 8;
@@ -80,14 +81,15 @@ const LONE_REGIONS: usize = 4;
 /// each way.
 const MAX_COMPARED: u64 = 256;
 /// How many hellos a session sends before it leaves the rest to the next session.
-const MAX_ROUNDS: u32 = 4;
+const MAX_HELLOS: u32 = 4;
+
 /// Returns a peer's debt after one more answer, which had `bytes` bytes and brought `gain`.
 fn debt_after(before: usize, bytes: usize, gain: Gain) -> usize {
     (before + bytes + ANSWER_COST).saturating_sub(gain.bytes.saturating_mul(CREDIT_PER_NEW_BYTE))
 }
 
 pub(super) fn exceeds_debt_limit(owed: usize) -> bool {
-    owed > MAX_FRUITLESS + super::MAX_PAGE && !Bug::LiarNeverLeft.is_planted()
+    owed > MAX_DEBT && !Bug::LiarNeverLeft.is_planted()
 }
 
 /// Why a session must end before the sets are equal.
@@ -129,13 +131,13 @@ pub(super) struct Session {
     pub(super) handle: u32,
     short: Shortener,
     pub(super) upper: Timestamp,
-    /// The count and fingerprint sent in the last hello.
+    /// The count and fingerprint sent in the last hello. Zeros before the first one.
     told: (u64, Fingerprint),
     /// The newest message that this hello covered.
     told_last: Option<Key>,
-    round: u32,
+    hello_count: u32,
     /// Whether the peers have just met. Then the other side is about to ask as well.
-    pub(super) meeting: bool,
+    pub(super) has_just_met: bool,
     /// Pieces to be fetched page by page, from this peer or from others.
     pub(super) pieces: Vec<Piece>,
     /// The ranges to fetch, by their first key and a serial number, which `want_serial` counts.
@@ -147,7 +149,7 @@ pub(super) struct Session {
     pub(super) in_flight: usize,
     pub(super) received: u64,
     /// How many messages had moved in either direction at the last hello.
-    before: u64,
+    moved_at_hello: u64,
     /// Whether others have delivered some of the wanted messages since the last hello.
     pub(super) overtaken: bool,
     /// The peer's debt: the bytes it has cost without anything new, less the credit for new messages.
@@ -174,8 +176,8 @@ impl Session {
             upper,
             told: (0, Fingerprint([0; 32])),
             told_last: None,
-            round: 0,
-            meeting: false,
+            hello_count: 0,
+            has_just_met: false,
             pieces: Vec::new(),
             wants: BTreeMap::new(),
             want_serial: 0,
@@ -183,7 +185,7 @@ impl Session {
             regions: BTreeMap::new(),
             in_flight: 0,
             received: 0,
-            before: 0,
+            moved_at_hello: 0,
             overtaken: false,
             debt: owed,
             unvouched: 0,
@@ -199,21 +201,21 @@ impl Session {
         self.short.nonce
     }
 
-    /// Returns the hello of the next round, up to the time `upper`, or `None` after [`MAX_ROUNDS`] rounds.
+    /// Returns the next hello, up to the time `upper`, or `None` after [`MAX_HELLOS`] of them.
     pub(super) fn hello(&mut self, room: &Room, upper: Timestamp) -> Option<RoomHello> {
-        self.round += 1;
+        self.hello_count += 1;
         self.upper = upper;
-        self.before = self.received + self.offers.taken;
+        self.moved_at_hello = self.received + self.offers.taken;
         self.overtaken = false;
         let (count, root) = room.index().root_to(&last_key(upper));
         self.told = (count, root);
         self.told_last = room.index().last_to(&last_key(upper));
-        (self.round <= MAX_ROUNDS).then_some(RoomHello { handle: self.handle, upper, count, root })
+        (self.hello_count <= MAX_HELLOS).then_some(RoomHello { handle: self.handle, upper, count, root })
     }
 
-    /// Whether the session is still in its first round.
-    pub(super) fn is_new(&self) -> bool {
-        self.round == 1
+    /// Whether the session has sent only its first hello.
+    pub(super) fn is_at_first_hello(&self) -> bool {
+        self.hello_count == 1
     }
 
     /// Whether all known work is done.
@@ -239,7 +241,7 @@ impl Session {
             RoomGreeting::Differs(difference) => difference,
         };
         if let Some(tail) = &difference.tail {
-            self.pieces = transfer::pieces(self.beyond_told(), &tail.cuts)?;
+            self.pieces = transfer::pieces(self.tail_range(), &tail.cuts)?;
             return Ok(AfterGreeting::Differs);
         }
         if (difference.count, difference.root) == (own_count, own_root) {
@@ -248,13 +250,13 @@ impl Session {
             self.told = (own_count, own_root);
             return Ok(if self.upper < Timestamp::MAX { AfterGreeting::Again } else { AfterGreeting::Equal });
         }
-        let holds_prefix =
+        let peer_holds_prefix =
             difference.count < own_count && room.index().root_of_first(difference.count) == difference.root;
-        if !holds_prefix {
+        if !peer_holds_prefix {
             self.regions.insert(Key::MIN, Prefix::EMPTY);
             return Ok(AfterGreeting::Differs);
         }
-        if self.meeting {
+        if self.has_just_met {
             return Ok(AfterGreeting::Leave);
         }
         let from = room.index().select(difference.count).unwrap_or(last);
@@ -264,7 +266,7 @@ impl Session {
 
     /// The range that a tail covers: everything behind the newest message held at the hello. Gossip may have brought
     /// some of it since.
-    pub(super) fn beyond_told(&self) -> Piece {
+    pub(super) fn tail_range(&self) -> Piece {
         Piece { from: self.told_last.map_or(Key::MIN, |key| key.next()), below: last_key(self.upper).next() }
     }
 
@@ -281,7 +283,7 @@ impl Session {
                 only @ Filter::Only(_) => only.clone(),
             };
             let range = Range { region: want.range.region, from: Some(piece.from), below: Some(piece.below), filter };
-            match transfer::whole(&range, self.upper) {
+            match transfer::as_piece(&range, self.upper) {
                 Some(piece) => self.pieces.push(piece),
                 None => self.want(Want { range, excepted }),
             }
@@ -317,20 +319,22 @@ impl Session {
     /// again, so a short page gets a short request.
     pub(super) fn next_fetch(&mut self, room: &Room, limit: usize) -> Option<(SessionRequest, Request)> {
         let mut asked: Vec<Want> = Vec::new();
-        let mut shorts = 0;
+        let mut listed_bytes = 0;
+        // The lists of a request may be a sixteenth as long as its page.
+        let max_listed_bytes = MAX_SHORTS.min(limit / 16);
+        let max_ranges = RANGES_AT_ONCE.min(limit / RANGE_YIELD);
         while let Some((place, want)) = self.wants.pop_last() {
             if want.is_overtaken(room, self.upper) {
                 self.overtaken = true;
                 continue;
             }
             let (Filter::Except(list) | Filter::Only(list)) = &want.range.filter;
-            let fits = shorts + list.len() <= MAX_SHORTS.min(limit / 16)
-                && asked.len() < RANGES_AT_ONCE.min(limit / RANGE_YIELD);
+            let fits = listed_bytes + list.len() <= max_listed_bytes && asked.len() < max_ranges;
             if !asked.is_empty() && !fits {
                 self.wants.insert(place, want);
                 break;
             }
-            shorts += list.len();
+            listed_bytes += list.len();
             asked.push(want);
         }
         if asked.is_empty() {
@@ -456,14 +460,15 @@ impl Session {
         let last = last_key(self.upper);
         let (from, below) = self.bounds(region);
         let (inner_from, inner_below) = self.bounds(&branch.prefix);
+        // All keys that the peer has in the region begin with its node's prefix. So it lacks those before and behind.
         self.offer(from, inner_from);
         self.offer(inner_below, below);
-        for digit in 0..16 {
-            let child = branch.prefix.child::<4>(digit);
+        for digit in 0..MAX_CHILDREN {
+            let child = branch.prefix.child::<DIGIT_BITS>(digit);
             let other = theirs.iter().find(|(at, _)| *at == digit).map(|(_, hash)| *hash);
             match (room.index().region(&child, &last), other) {
                 (None, None) => {}
-                (None, Some(_)) => self.want_region(child, all(), Vec::new()),
+                (None, Some(_)) => self.want_region(child, no_filter(), Vec::new()),
                 (Some(_), None) => {
                     let (from, below) = self.bounds(&child);
                     self.offer(from, below);
@@ -478,15 +483,17 @@ impl Session {
     }
 
     fn bounds(&self, region: &Prefix) -> (Key, Key) {
-        Range { region: *region, from: None, below: None, filter: all() }.bounds(last_key(self.upper))
+        Range { region: *region, from: None, below: None, filter: no_filter() }.bounds(last_key(self.upper))
     }
 
     /// Handles a page, except for its messages. `cuts` are those by which the rest of a range is to be divided. Returns
     /// the ranges that the page has answered.
     pub(super) fn paged(&mut self, mut asked: Vec<Want>, page: &Page, cuts: &[Key]) -> Result<Vec<Want>, Abort> {
         let done = usize::try_from(page.done).unwrap_or(usize::MAX);
-        // The page limit counts as an item.
-        if done > asked.len() + 1 || (done == 0 && page.messages.is_empty()) {
+        // The fetch may have had its page limit as one more item.
+        let max_done = asked.len() + 1;
+        let is_empty = done == 0 && page.messages.is_empty();
+        if done > max_done || is_empty {
             return Err(Abort::Offence("a page of nothing that was asked"));
         }
         let mut rest = asked.split_off(done.min(asked.len())).into_iter();
@@ -527,24 +534,17 @@ impl Session {
     }
 
     /// Restarts the wait for progress, because the delay so far was not the peer's fault.
-    pub(super) fn waited(&mut self, now: Duration) {
+    pub(super) fn excuse_delay(&mut self, now: Duration) {
         self.progress_at = now;
     }
 
     /// Charges the peer for a page of `bytes` bytes, of which `gain` was new.
-    pub(super) fn brought(&mut self, now: Duration, bytes: usize, gain: Gain) -> Result<(), Abort> {
+    pub(super) fn charge_for_page(&mut self, now: Duration, bytes: usize, gain: Gain) -> Result<(), Abort> {
         self.debt = debt_after(self.debt, bytes, gain);
         self.unvouched += gain.unvouched;
-        self.add_search_budget(gain);
-        // The bytes were credited above, and must not count twice.
-        self.gained(now, Gain { bytes: 0, ..gain });
-        if exceeds_debt_limit(self.debt) { Err(Abort::Fruitless) } else { Ok(()) }
-    }
-
-    /// Counts new messages from the peer.
-    fn gained(&mut self, now: Duration, gain: Gain) {
         self.received += gain.messages as u64;
-        self.moved(now, gain);
+        self.note_progress(now, gain);
+        if exceeds_debt_limit(self.debt) { Err(Abort::Fruitless) } else { Ok(()) }
     }
 
     /// Counts `taken` messages of an offer, which the peer says were new to it, if that is credible.
@@ -556,28 +556,23 @@ impl Session {
         credible: bool,
     ) -> Result<(), Abort> {
         let gain = self.offers.answered(offered, taken, credible)?;
-        self.moved(now, gain);
+        self.debt = self.debt.saturating_sub(gain.bytes * CREDIT_PER_NEW_BYTE);
+        self.note_progress(now, gain);
         Ok(())
     }
 
-    /// Lets new messages pay for further tree nodes.
-    fn add_search_budget(&mut self, gain: Gain) {
-        self.search_budget = self.search_budget.saturating_add(gain.bytes * CREDIT_PER_NEW_BYTE).min(MAX_SEARCH_EARNED);
-    }
-
-    /// Notes progress, and lets new messages pay off debt.
-    fn moved(&mut self, now: Duration, gain: Gain) {
+    /// Notes messages that were new to either side. They restart the wait for progress, and pay for further tree nodes.
+    fn note_progress(&mut self, now: Duration, gain: Gain) {
         if gain.messages > 0 {
             self.progress_at = now;
         }
-        self.debt = self.debt.saturating_sub(gain.bytes * CREDIT_PER_NEW_BYTE);
-        self.add_search_budget(gain);
+        self.search_budget = self.search_budget.saturating_add(gain.bytes * CREDIT_PER_NEW_BYTE).min(MAX_SEARCH_EARNED);
     }
 
     /// Whether anything new has moved in either direction since the last hello, or others have delivered wanted
     /// messages.
     pub(super) fn exchanged(&self) -> bool {
-        self.overtaken || self.received + self.offers.taken > self.before
+        self.overtaken || self.received + self.offers.taken > self.moved_at_hello
     }
 
     /// Returns the fingerprint sent in the last hello, and whether it still matches this side's set. If the greeting
@@ -598,7 +593,7 @@ fn check_regions(asked: &[Prefix], summaries: &[Summary]) -> Result<(), Abort> {
         if !was_asked {
             return Err(Abort::Offence("a region that was not asked about"));
         }
-        regions.insert((region.first(), region.digits::<4>()), *region);
+        regions.insert((region.first(), region.digits::<DIGIT_BITS>()), *region);
     }
 
     // With overlapping regions, one answer could cause the same work many times over.
@@ -610,6 +605,6 @@ fn check_regions(asked: &[Prefix], summaries: &[Summary]) -> Result<(), Abort> {
     Ok(())
 }
 
-fn all() -> Filter {
+fn no_filter() -> Filter {
     Filter::Except(Blob::default())
 }

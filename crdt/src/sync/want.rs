@@ -11,12 +11,12 @@ use super::{
 use crate::{Key, Message, Room, Timestamp, index::Prefix};
 
 /// How many keys a range may have for an answerer to compare them with a list. Beyond that, the next hello finds the rest.
-const MAX_COMPARED: usize = 4096;
+const MAX_EXCEPTED: usize = 4096;
 
 /// A range to fetch. If its filter lists exceptions, `excepted` holds the keys behind those short hashes.
 ///
-/// Only missing messages are wanted: when the range was found, this replica held none of them. The exception is an
-/// `Only` list that was not compared with what is held here, because that is too much.
+/// When the range was found, this replica held none of the wanted messages. But an `Only` list may name held ones, if
+/// this replica had too many keys in the range to compare them with the peer's list.
 #[derive(Clone, Debug)]
 pub(super) struct Want {
     pub(super) range: Range,
@@ -66,11 +66,11 @@ impl Want {
 impl Session {
     /// A page does not say what the peer lacks of a range that it answers only in part. So this asks about the answered
     /// part once more, now with all its keys as exceptions.
-    pub(super) fn want_lacks(&mut self, room: &Room, answered: &Want) {
+    pub(super) fn ask_what_peer_lacks(&mut self, room: &Room, answered: &Want) {
         let Piece { from, below } = answered.piece(self.upper);
         if answered.excepted.iter().any(|key| (from..below).contains(key)) {
-            let excepted = room.index().newest(&from, &below, MAX_COMPARED + 1);
-            if excepted.len() <= MAX_COMPARED {
+            let excepted = room.index().newest(&from, &below, MAX_EXCEPTED + 1);
+            if excepted.len() <= MAX_EXCEPTED {
                 let filter = Filter::Except(Blob::cut(Shortener { nonce: self.nonce() }.keys(&excepted)));
                 self.want(Want { range: Range { filter, ..answered.range.clone() }, excepted });
             }

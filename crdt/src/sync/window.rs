@@ -37,16 +37,17 @@ const MAX_SENT: usize = 2 * MAX_REQUESTS;
 /// What is known about the link to a peer.
 #[derive(Debug, Default)]
 pub(super) struct Window {
+    /// The size of the window. Even at 0, a page of [`MIN_PAGE`] may be asked for.
     bytes: usize,
     /// The shortest time that any answer took.
     round_trip: Option<Duration>,
     /// The shortest time that a page or an offer took, which includes the peer's disk, and the bytes in flight then.
     quickest: Option<Sample>,
-    /// How long the last answer of some length took.
+    /// How long the last exchange took that moved at least half of [`MIN_PAGE`].
     latency: Duration,
     /// Like `latency`, but it falls only slowly: on a congested link, quick answers alternate with long stalls.
     peak_latency: Duration,
-    /// The length of the last page that was over its limit. Release 0.4 does not know page limits.
+    /// The length of the last page that was over its limit, or 0 if none was. Release 0.4 does not know page limits.
     oversize: usize,
     /// How many bytes have been delivered in either direction.
     delivered: usize,
@@ -88,10 +89,11 @@ impl Window {
 
     /// How many requests may be in flight.
     pub(super) fn requests(&self) -> usize {
+        let keeps_page_limit = self.oversize == 0;
         // With one request the link idles for a round trip after each page. That matters unless a page takes far longer.
-        let pipelines = self.oversize == 0 && self.round_trip() * 20 > self.latency;
+        let idling_matters = self.round_trip() * 20 > self.latency;
         let most = if self.is_long() { MAX_REQUESTS } else { PAGES_PER_WINDOW };
-        let least = if pipelines { 2 } else { 1 };
+        let least = if keeps_page_limit && idling_matters { 2 } else { 1 };
         (self.bytes / self.expected()).clamp(least, most)
     }
 
@@ -112,7 +114,7 @@ impl Window {
         }
         self.numbers.own = self.numbers.own.wrapping_add(1);
         if let Request::Fetch(fetch) = request {
-            fetch.number(self.numbers);
+            fetch.set_numbers(self.numbers);
         }
         let offered = if let Request::Offer(offer) = request { offer.messages.len() } else { 0 };
         self.sent.push_back(SentRequest {
@@ -141,14 +143,17 @@ impl Window {
         }
         // A page ends before its limit if the next message is long. That must not keep the window from growing.
         let is_full = matches!(response, Response::Page(page) if !page.cuts.is_empty());
-        let bytes = if is_full { bytes.max(sent.limit.min(bytes + MAX_MESSAGE)) } else { bytes };
+        let unused = if is_full { sent.limit.saturating_sub(bytes).min(MAX_MESSAGE) } else { 0 };
+        let bytes = bytes + unused;
         self.delivered = self.delivered.wrapping_add(bytes);
+        // What was delivered while this request was open has shared the link with it.
         let in_flight = self.delivered.wrapping_sub(sent.delivered);
         let sample = Sample { took, in_flight };
         if bytes >= MIN_PAGE / 2 {
             self.latency = took;
             self.peak_latency = took.max(self.peak_latency * 7 / 8);
             let is_quickest = self.quickest.is_none_or(|quickest| took < quickest.took);
+            // Tree nodes come from memory, so they say nothing about the peer's disk.
             if is_quickest && !matches!(response, Response::Nodes(_)) {
                 self.quickest = Some(sample);
             }

@@ -43,24 +43,24 @@ enum TransferTurn {
 pub(super) struct PeerState {
     /// Set once the peer has proven that it belongs to the room.
     pub(super) entered: Option<EnteredPeer>,
-    /// Whether the peer does not know, or no longer knows, that this node entered the room: its room was restarted, or
-    /// it has left. The answer to another enter shows which.
+    /// Whether the peer has answered as if this node had not entered. Either its room was restarted, or it has left. The
+    /// answer to another enter shows which.
     pub(super) forgot: bool,
     /// How often that happened, or an enter was refused or not answered, since the peer last answered a hello.
-    pub(super) refused: u32,
+    pub(super) failed_enters: u32,
     pub(super) session: Option<Session>,
-    /// When to say hello next, apart from the rounds.
-    pub(super) meet_at: Option<Duration>,
+    /// When to say hello next, apart from the [rounds](super::schedule).
+    pub(super) greet_at: Option<Duration>,
     /// Whether the next hello is the first one.
-    pub(super) meeting: bool,
+    pub(super) has_just_met: bool,
     /// Rounds skip the peer until then, because a session led nowhere or because it has had its turn.
     pub(super) avoid_until: Duration,
     /// How many sessions in a row led nowhere.
     pub(super) futile_sessions: u32,
     /// Until then, the peer is asked for one thing at a time, strictly newest first.
     ///
-    /// This follows after much of what it sent was neither validly signed nor vouched for. In any other order, that
-    /// also happens with a correct peer.
+    /// This is set after much of what it sent was neither validly signed nor vouched for. That can happen with a correct
+    /// peer, too, but not in this order.
     pub(super) careful_until: Duration,
     /// How many offered messages the peer says were new to it.
     offers_taken: u64,
@@ -81,9 +81,11 @@ pub(super) struct PeerState {
     pub(super) window: Window,
     /// How many messages said here the peer confirmed in its last answer.
     pub(super) last_confirmed: usize,
-    /// When the peer entered the room, when it was last greeted, and when it last had the turn to move messages.
-    pub(super) since: Duration,
+    /// When the peer entered the room.
+    pub(super) entered_at: Duration,
+    /// When it was last greeted.
     pub(super) greeted_at: Duration,
+    /// When it last had the turn to lead a transfer.
     pub(super) turn_at: Duration,
     /// The longest answer to send to the peer, in bytes.
     pub(super) answer_limit: Option<usize>,
@@ -108,12 +110,16 @@ impl PeerState {
 
     /// When to greet the peer next, apart from the rounds. While the peer is avoided, nothing it does brings this
     /// forward.
-    pub(super) fn meets_at(&self) -> Option<Duration> {
+    pub(super) fn next_hello_at(&self) -> Option<Duration> {
         if self.session.is_some() {
             return None;
         }
-        let at = self.meet_at?;
-        Some(if self.entered.is_some() { at.max(self.avoid_until).max(self.fetching_until) } else { at })
+        let at = self.greet_at?;
+        if self.entered.is_none() {
+            // What is due then is another enter, which need not wait.
+            return Some(at);
+        }
+        Some(at.max(self.avoid_until).max(self.fetching_until))
     }
 }
 
@@ -130,7 +136,7 @@ pub(super) struct Asking {
     /// The only transfer in progress. Two at once would deliver the same messages twice.
     pub(super) transfer: Option<ActiveTransfer>,
     /// Whether some peer may hold something else.
-    pub(super) dirty: bool,
+    pub(super) may_differ: bool,
     pub(super) next_round: Duration,
     /// Whether the last turn, while many waited, went to one of the peers that have been here longest.
     pub(super) last_turn_was_by_seniority: bool,
@@ -148,7 +154,7 @@ pub(super) struct HoleAsk {
 
 impl Replica {
     pub(super) fn ask(&mut self, peer: &Peer, what: InFlight, mut request: Request) {
-        let id = self.number();
+        let id = self.next_number();
         let mut until = self.now.mono + ANSWER_TIME;
         if let Some(state) = self.peers.get_mut(peer) {
             state.window.sent(self.now.mono, id, &mut request);
@@ -168,9 +174,9 @@ impl Replica {
         let Some(what) = self.asking.in_flight.answered(id, peer) else { return };
         match what {
             InFlight::Enter => self.answered_enter(peer, response),
-            InFlight::Claims(asked) => {
+            InFlight::Holes(asked) => {
                 if let Some(Response::Page(page)) = response {
-                    self.on_claims_page(peer, &asked, &page);
+                    self.on_holes_page(peer, &asked, &page);
                 }
             }
             InFlight::Have(asked) => {
@@ -215,7 +221,7 @@ impl Replica {
                 self.put_off(peer);
                 return self.pump();
             }
-            (_, Some(Response::Refused(Refusal::Unknown))) => return self.not_entered(peer),
+            (_, Some(Response::Refused(Refusal::Unknown))) => return self.enter_again(peer),
             (_, Some(_)) => Err(Abort::Offence("an answer of another kind than the question")),
         };
         match result {
@@ -224,6 +230,11 @@ impl Replica {
         }
     }
 
+    pub(super) fn session(&self, peer: &Peer) -> Option<&Session> {
+        self.peers.get(peer)?.session.as_ref()
+    }
+
+    /// Calls `f` with the peer's session. Does nothing if the session is over.
     fn with_session(
         &mut self,
         peer: &Peer,
@@ -248,7 +259,7 @@ impl Replica {
         let [greeting] = &*greeting.rooms else { return Err(Abort::Offence("a greeting for other rooms")) };
         let (peer_count, tail) = match greeting {
             RoomGreeting::Refused(Refusal::Unknown) => {
-                self.not_entered(peer);
+                self.enter_again(peer);
                 return Ok(());
             }
             RoomGreeting::Refused(_) => {
@@ -259,16 +270,17 @@ impl Replica {
             RoomGreeting::Differs(difference) => (difference.count, difference.tail.as_ref()),
         };
         let Some(state) = self.peers.get_mut(peer) else { return Ok(()) };
-        state.refused = 0;
+        state.failed_enters = 0;
         state.count = peer_count;
 
-        // This comes first, because the greeting changes the session, and its tail changes the room.
-        let Some(turn) = self.decide_turn(peer, tail.is_some()) else { return Ok(()) };
+        // The turn is decided first, because the greeting changes the session, and its tail changes the room.
+        let is_merely_behind = tail.is_some();
+        let Some(turn) = self.decide_turn(peer, is_merely_behind) else { return Ok(()) };
 
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
         let next_step = session.greeted(&self.room, greeting)?;
         if let Some(tail) = tail {
-            let answered = Want::all(session.beyond_told());
+            let answered = Want::all(session.tail_range());
             self.take_page(peer, &tail.messages, &[answered])?;
         }
 
@@ -277,7 +289,7 @@ impl Replica {
             AfterGreeting::Again => self.send_hello(peer, Timestamp::MAX),
             AfterGreeting::Leave => {
                 self.end_session(peer);
-                self.meet_later(peer, SOON);
+                self.greet_later(peer, SOON);
             }
             AfterGreeting::Differs => self.start_or_defer_transfer(peer, turn),
         }
@@ -285,7 +297,7 @@ impl Replica {
     }
 
     /// Decides who starts a transfer if the sets differ, and records how far the peer is behind. Returns `None` if there
-    /// is no session with the peer.
+    /// is no session with the peer. This replica `is_merely_behind` if its set is a prefix of the peer's.
     fn decide_turn(&mut self, peer: &Peer, is_merely_behind: bool) -> Option<TransferTurn> {
         let state = self.peers.get_mut(peer)?;
         let session = state.session.as_ref()?;
@@ -293,12 +305,12 @@ impl Replica {
         // The peer's count ends at the session's upper end, too.
         let own_count = self.room.index().rank(&last_key(session.upper).next());
         let behind_by = own_count.saturating_sub(state.count);
-        let has_gained = behind_by < state.behind_by;
+        let has_come_closer = behind_by < state.behind_by;
         state.behind_by = behind_by;
 
         let now = self.now.mono;
-        let is_fetching = has_gained || now < state.fetching_until;
-        let is_catching_up = session.is_new() && behind_by > FAR_BEHIND && is_fetching;
+        let is_fetching = has_come_closer || now < state.fetching_until;
+        let is_catching_up = session.is_at_first_hello() && behind_by > FAR_BEHIND && is_fetching;
         if is_catching_up {
             return Some(TransferTurn::PeerIsCatchingUp);
         }
@@ -308,15 +320,16 @@ impl Replica {
             return Some(TransferTurn::AnotherPeerLeads);
         }
 
-        // If both sides discover the difference at once, they would do the same work twice. So the peer that has
-        // already begun continues; otherwise the one that holds less goes first. But a side that is merely behind does
-        // not wait, because only it has work to do.
+        // If both sides discover the difference at once, they would do the same work twice.
         let peer_has_begun = state.asking_at.is_some_and(|at| now < at + SOON);
         let peer_goes_first = if peer_has_begun {
-            session.is_new() || *peer < self.me
+            // The peer continues. If this side has begun as well, the lower id does.
+            session.is_at_first_hello() || *peer < self.me
         } else {
+            // When they have just met, the one that holds less goes first. A side that is merely behind does not wait,
+            // because only it has work to do.
             let peer_holds_less = (state.count, peer) < (own_count, &self.me);
-            session.meeting && !is_merely_behind && peer_holds_less
+            session.has_just_met && !is_merely_behind && peer_holds_less
         };
         if peer_goes_first { Some(TransferTurn::PeerGoesFirst) } else { Some(TransferTurn::Own) }
     }
@@ -326,7 +339,7 @@ impl Replica {
             TransferTurn::Own => self.start_transfer(peer),
             TransferTurn::PeerGoesFirst => {
                 self.end_session(peer);
-                self.meet_later(peer, SOON);
+                self.greet_later(peer, SOON);
             }
             // Offers would bring the peer what it is already getting, and it alone knows how fast its link is.
             TransferTurn::PeerIsCatchingUp => {
@@ -334,7 +347,7 @@ impl Replica {
                 if let Some(state) = self.peers.get_mut(peer) {
                     state.fetching_until = state.fetching_until.max(self.now.mono + CATCHING_UP);
                 }
-                self.meet_later(peer, SOON);
+                self.greet_later(peer, SOON);
             }
             // The rounds come back to this peer when the other transfer is over.
             TransferTurn::AnotherPeerLeads => self.end_session(peer),
@@ -351,7 +364,7 @@ impl Replica {
             if !cuts.is_empty()
                 && let Some(partial) = answered.last()
             {
-                session.want_lacks(room, partial);
+                session.ask_what_peer_lacks(room, partial);
             }
             Ok(())
         })
@@ -364,38 +377,39 @@ impl Replica {
     /// well. That happens only once, because an answered range is not asked for again.
     pub(super) fn take_page(&mut self, peer: &Peer, bytes: &[u8], answered: &[Want]) -> Result<(), Abort> {
         let messages = decode(bytes)?;
-        let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
-        let excused = session.map_or(0, |session| session.overtaken_bytes(&self.room, answered, &messages));
+        let excused = self.session(peer).map_or(0, |session| session.overtaken_bytes(&self.room, answered, &messages));
         let gain = self
-            .merge(messages, Origin::Peer(peer.clone()))
+            .merge(messages, Origin::Fetched(peer.clone()))
             .map_err(|Foreign| Abort::Offence("a page of another room's messages"))?;
         // An `Only` list may name messages that were held all along, so it does not show that others delivered anything.
         // If it counted as progress, a peer that takes nothing would be offered the same again and again.
         let overtaken = excused > 0 && answered.iter().any(|want| matches!(want.range.filter, Filter::Except(_)));
         if overtaken {
-            self.overtaken();
+            self.note_overtaken();
         }
         let now = self.now.mono;
         self.with_session(peer, |session, _| {
             if overtaken {
-                // The peer may be about to become the leader: this may be its greeting.
+                // `note_overtaken` marks only the leader. If this page is the tail of a greeting, the peer does not lead yet.
                 session.overtaken = true;
-                session.waited(now);
+                session.excuse_delay(now);
             }
-            session.brought(now, bytes.len().saturating_sub(excused), gain)
+            session.charge_for_page(now, bytes.len().saturating_sub(excused), gain)
         })
     }
 
     /// Merges messages that others refer to. This is not part of a session, so bytes that were not requested are
     /// charged at once.
-    fn on_claims_page(&mut self, peer: &Peer, asked: &[Key], page: &Page) {
+    fn on_holes_page(&mut self, peer: &Peer, asked: &[Key], page: &Page) {
         let Ok(mut messages) = Message::decode_all(&page.messages) else {
             return self.offence(peer, "a page of malformed messages");
         };
+        // `asked` descends, so the comparison is reversed.
         messages.retain(|message| asked.binary_search_by(|key| message.key().cmp(key)).is_ok());
+        // A message that the page repeats counts once.
         let received_sizes: BTreeMap<Key, usize> =
             messages.iter().map(|message| (message.key(), message.bytes().len())).collect();
-        if self.merge(messages, Origin::Peer(peer.clone())).is_err() {
+        if self.merge(messages, Origin::Fetched(peer.clone())).is_err() {
             return self.offence(peer, "a page of another room's messages");
         }
         // The peer is not to blame if it has none of the messages, if others have delivered them by now, or if the
@@ -425,7 +439,7 @@ impl Replica {
                 let (fingerprint, unchanged) = session.agreed(&self.room);
                 if unchanged {
                     state.agreed = Some(root);
-                    state.agreed_through = Some(self.next_number);
+                    state.agreed_through = Some(self.last_number);
                 }
                 let received = session.received + helped;
                 let sent = session.offers.taken;
@@ -436,17 +450,18 @@ impl Replica {
     }
 
     /// Offers messages that have been read from the store: as many as fit into a page.
-    pub(super) fn offer_read(&mut self, peer: &Peer, nonce: u64, keys: &[Key], bodies: Vec<Vec<u8>>) {
+    pub(super) fn send_offer(&mut self, peer: &Peer, nonce: u64, keys: &[Key], bodies: Vec<Vec<u8>>) {
         let session = self.peers.get_mut(peer).and_then(|state| state.session.as_mut());
         // The session that wanted to offer them may be over, and another one may have begun.
         let Some(session) = session.filter(|session| session.nonce() == nonce) else { return };
         let handle = session.handle;
         let (fit, rest) = keys.split_at(bodies.len().min(keys.len()));
         if fit.is_empty() {
+            // The store could not read them.
             self.end_session(peer);
-            return self.meet_later(peer, SOON);
+            return self.greet_later(peer, SOON);
         }
-        session.offers.again(rest);
+        session.offers.put_back(rest);
         let offered = Gain { messages: fit.len(), bytes: bodies.iter().map(Vec::len).sum(), unvouched: 0 };
         let messages = Blob::cut(bodies.into_iter().rev().collect::<Vec<_>>().concat());
         let request = Request::Offer(Offer { handle, messages });

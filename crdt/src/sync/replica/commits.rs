@@ -44,6 +44,11 @@ impl Commits {
         Some((messages, origin))
     }
 
+    /// Whether all commits are on disk.
+    pub(super) fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
     /// The number of the newest commit, or 0 if all are on disk.
     pub(super) fn last(&self) -> u64 {
         self.queue.back().map_or(0, |commit| commit.number)

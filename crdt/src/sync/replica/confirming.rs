@@ -5,7 +5,10 @@ use std::time::Duration;
 use super::{Replica, requests::InFlight};
 use crate::{
     Key,
-    sync::{Have, List, MAX_LOOKED_UP, Peer, Request, receipts::AskedReceipts},
+    sync::{
+        Have, List, MAX_LOOKED_UP, Peer, Request,
+        receipts::{AskedReceipts, Confirmation},
+    },
 };
 
 impl Replica {
@@ -14,13 +17,14 @@ impl Replica {
     }
 
     pub(super) fn watch_receipts(&mut self, of: &[Key]) {
-        let is_other = |key: &&Key| self.room.index().contains(key) && !self.receipts.is_said(**key);
-        let others: Vec<Key> = of.iter().filter(is_other).take(MAX_LOOKED_UP).copied().collect();
+        // Messages written here since the start are asked about anyway.
+        let needs_lookup = |key: &&Key| self.room.index().contains(key) && !self.receipts.is_said(**key);
+        let others: Vec<Key> = of.iter().filter(needs_lookup).take(MAX_LOOKED_UP).copied().collect();
         self.receipts.watch(self.now.mono, others);
         self.ask_receipts();
     }
 
-    /// Asks every peer in the room about the messages that it has not confirmed yet.
+    /// If it is time, asks the peers in the room about the messages that they have not confirmed yet.
     pub(super) fn ask_receipts(&mut self) {
         if self.receipts_deadline().is_none_or(|next| next > self.now.mono) {
             return;
@@ -46,7 +50,7 @@ impl Replica {
     /// Handles the answer to a have request: one bit per key, or `None` if the peer will not answer.
     pub(super) fn answered_have(&mut self, peer: &Peer, asked: AskedReceipts, bits: Option<&[u8]>) {
         let answer = self.receipts.answered(self.now.mono, peer, asked, bits, &mut self.out);
-        let Some((held, lacking)) = answer else { return };
+        let Some(Confirmation { held, lacking }) = answer else { return };
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.last_confirmed = held;
         if lacking == 0 && held > 0 {
@@ -54,7 +58,7 @@ impl Replica {
         } else if lacking > 0 && state.agreed != Some(self.room.fingerprint()) {
             // Gossip did not deliver the messages there, so do not wait for the next round. (If both sides agreed, the
             // peer only waits for its disk.)
-            self.meet(peer);
+            self.greet(peer);
         }
     }
 }

@@ -72,10 +72,10 @@ impl Crowd {
         match origin {
             Origin::Gossip(_) => {}
             Origin::Posted(..) => self.last_own_commit = number,
-            Origin::Peer(_) | Origin::Offer(..) if gossip_may_follow => {
+            Origin::Fetched(_) | Origin::Offer(..) if gossip_may_follow => {
                 self.unheard.extend(messages.iter().map(|message| (message.key(), (now, number))));
             }
-            Origin::Peer(_) | Origin::Offer(..) | Origin::Import => {
+            Origin::Fetched(_) | Origin::Offer(..) | Origin::Import => {
                 self.last_missed_commit = number;
                 self.unheard.clear();
             }
@@ -113,7 +113,8 @@ impl Crowd {
     /// Notes that own messages are published now.
     pub(super) fn published(&mut self, now: Duration) {
         let time = SPREAD_TIME_PER_PEER * u32::try_from(self.distant.len()).unwrap_or(u32::MAX);
-        // An author who keeps posting must get receipts, too.
+        // After each wait, the peers may be asked for as long again. Otherwise an author who keeps posting would get no
+        // receipts.
         if now >= self.spreading_until + time {
             self.spreading_until = now + time;
         }

@@ -67,29 +67,32 @@ impl Replica {
             // If both were fetching, each would wait for the other.
             state.fetching_until = Duration::ZERO;
         }
-        self.meet_later(peer, SOON);
+        self.greet_later(peer, SOON);
         if self.asking.transfer.is_none() && !waiting.is_empty() {
             self.pass_turn(std::slice::from_ref(peer), waiting);
         }
     }
 
+    /// Ends a session before the sets are equal, and decides for how long the peer is left alone.
     pub(super) fn abort(&mut self, peer: &Peer, abort: Abort) {
         if abort == Abort::Nowhere {
             self.led_nowhere(peer);
             return self.pump();
         }
         let now = self.now.mono;
-        let leads = self.asking.transfer.as_ref().is_none_or(|transfer| transfer.leader == *peer);
-        let unvouched = self.peers.get(peer).map_or(0, |state| state.excusable(abort));
+        let is_helper = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader != *peer);
+        let excused = self.peers.get(peer).map_or(0, |state| state.excusable(abort));
         self.end_turn(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.no_help_until = now + PENALTY_TIME;
-            if unvouched > 0 {
-                state.owed = state.owed.saturating_sub(unvouched);
-                state.careful_until = now + PENALTY_TIME;
-                self.meet_later(peer, SOON);
             // A helper that merely lacks the requested messages is not avoided.
-            } else if leads || matches!(abort, Abort::Offence(_)) || session::exceeds_debt_limit(state.owed) {
+            let is_to_blame =
+                !is_helper || matches!(abort, Abort::Offence(_)) || session::exceeds_debt_limit(state.owed);
+            if excused > 0 {
+                state.owed = state.owed.saturating_sub(excused);
+                state.careful_until = now + PENALTY_TIME;
+                self.greet_later(peer, SOON);
+            } else if is_to_blame {
                 state.penalize(now);
             }
         }
@@ -109,15 +112,14 @@ impl Replica {
     }
 
     /// Says hello again once all known differences are settled, or backs off from the peer if nothing has come of them.
-    pub(super) fn finish_round(&mut self, peer: &Peer) {
+    pub(super) fn greet_again_or_back_off(&mut self, peer: &Peer) {
         let horizon = self.clock(self.now).horizon;
-        let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::was_helped);
+        let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::take_was_helped);
         let Some(state) = self.peers.get_mut(peer) else { return };
         let Some(session) = &mut state.session else { return };
         let exchanged = helped || session.exchanged();
-        let unwanted = session.offers.unwanted;
         let upper = session.upper.max(horizon);
-        if exchanged && !unwanted {
+        if exchanged && !session.offers.is_stopped {
             state.futile_sessions = 0;
             return self.send_hello(peer, upper);
         }
@@ -126,8 +128,8 @@ impl Replica {
 
     /// Backs off from a peer whose tree has used up its limit without leading to anything new.
     fn led_nowhere(&mut self, peer: &Peer) {
-        let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::was_helped);
-        let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
+        let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::take_was_helped);
+        let session = self.session(peer);
         let exchanged = helped || session.is_some_and(Session::exchanged);
         self.back_off(peer, exchanged);
     }
@@ -137,11 +139,11 @@ impl Replica {
         let Some(state) = self.peers.get_mut(peer) else { return };
         let futile_sessions = if exchanged { 0 } else { state.futile_sessions.saturating_add(1) };
         let wait = (SOON * (1 << futile_sessions.min(6))).min(PENALTY_TIME);
-        // A peer that does not take what it is offered may lack a future-dated message that vouches for it. So the next
-        // session has no upper end.
+        // A peer that does not take what it is offered may lack a future-dated message that vouches for it. So this counts
+        // as futile in any case, which makes `start_session` begin the next session without an upper end.
         state.futile_sessions = futile_sessions.max(1);
         state.avoid_until = self.now.mono + wait;
         self.end_session(peer);
-        self.meet_later(peer, wait);
+        self.greet_later(peer, wait);
     }
 }

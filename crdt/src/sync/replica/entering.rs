@@ -9,6 +9,9 @@ use crate::{
 /// The longest wait before a peer that does not answer an enter is asked again, in units of [`SOON`].
 const MAX_ENTER_WAIT: u32 = 30;
 
+/// How many times in a row a peer that has forgotten this node is sent another enter without a wait.
+const PROMPT_ENTERS: u32 = 2;
+
 impl Replica {
     pub(super) fn peer_up(&mut self, peer: Peer) {
         if !self.peers.contains_key(&peer) {
@@ -45,12 +48,13 @@ impl Replica {
     /// Notes that the peer has proven that it belongs to the room. It makes no difference whether it did so as asker or
     /// answerer.
     pub(super) fn entered(&mut self, peer: &Peer, handle: u32, author: AuthorId) {
-        // One enter is enough for both directions. The answer to another one may be from before the peer was here.
+        // One enter is enough for both directions. This side's own may still be refused, if it came before the peer had
+        // opened the room, so its answer is ignored.
         self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Enter));
         let state = self.peers.entry(peer.clone()).or_default();
         let new = state.entered.as_ref().is_none_or(|entered| (entered.handle, entered.author) != (handle, author));
         if state.entered.is_none() {
-            state.since = self.now.mono;
+            state.entered_at = self.now.mono;
             state.greeted_at = self.now.mono;
             state.turn_at = self.now.mono;
         }
@@ -60,7 +64,7 @@ impl Replica {
             self.out.push(Output::Entered { peer: peer.clone(), author });
         }
         if new || forgot {
-            self.meet_anew(peer);
+            self.greet_anew(peer);
         }
     }
 
@@ -75,19 +79,19 @@ impl Replica {
                     self.offence(peer, "an answer to an enter without proof");
                 }
             }
-            Some(Response::Refused(Refusal::Unknown)) => self.not_here(peer),
+            Some(Response::Refused(Refusal::Unknown)) => self.note_absent(peer),
             None | Some(Response::Refused(_)) => {
                 let Some(state) = self.peers.get_mut(peer) else { return };
-                state.refused = state.refused.saturating_add(1);
-                let wait = SOON * state.refused.min(MAX_ENTER_WAIT);
-                self.meet_later(peer, wait);
+                state.failed_enters = state.failed_enters.saturating_add(1);
+                let wait = SOON * state.failed_enters.min(MAX_ENTER_WAIT);
+                self.greet_later(peer, wait);
             }
             Some(_) => self.offence(peer, "an answer of another kind than the question"),
         }
     }
 
     /// Notes that the peer is not in the room, or has left it. If it opens the room later, it enters by itself.
-    fn not_here(&mut self, peer: &Peer) {
+    fn note_absent(&mut self, peer: &Peer) {
         self.clocks.forget(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.entered = None;
@@ -102,14 +106,14 @@ impl Replica {
     ///
     /// Until the answer shows that it has left, what the peer has proven remains valid. If this side forgot that in
     /// return, two peers that were both restarted would keep on forgetting each other.
-    pub(super) fn not_entered(&mut self, peer: &Peer) {
+    pub(super) fn enter_again(&mut self, peer: &Peer) {
         self.end_session(peer);
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.forgot = true;
-        state.refused = state.refused.saturating_add(1);
-        match state.refused {
-            0..=2 => self.enter(peer),
-            refused => self.meet_later(peer, SOON * refused.min(MAX_ENTER_WAIT)),
+        state.failed_enters = state.failed_enters.saturating_add(1);
+        match state.failed_enters {
+            0..=PROMPT_ENTERS => self.enter(peer),
+            failures => self.greet_later(peer, SOON * failures.min(MAX_ENTER_WAIT)),
         }
     }
 }

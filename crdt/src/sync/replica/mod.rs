@@ -72,13 +72,15 @@ pub struct Replica {
     /// Boxed, because a map allocates space for eleven entries, and most rooms have one peer.
     peers: BTreeMap<Peer, Box<PeerState>>,
     asking: Asking,
+    /// The reads that the store has yet to answer, by their ids.
     reading: BTreeMap<u64, (Peer, Reading)>,
     receipts: Receipts,
     crowd: Crowd,
     rhythm: Option<Rhythm>,
     /// Whether the replica currently accepts no messages. See [`Input::Pause`].
     paused: bool,
-    next_number: u64,
+    /// The last number given to a request, a read or a commit. They share one sequence.
+    last_number: u64,
     /// See [`Self::new_in_frame`].
     new_in_frame: usize,
     commits: Commits,
@@ -92,7 +94,7 @@ pub(super) enum Origin {
     /// Published or forwarded by a peer.
     Gossip(Peer),
     /// Requested from a peer.
-    Peer(Peer),
+    Fetched(Peer),
     /// Offered by a peer, which waits for the answer.
     Offer(Peer, Ticket),
     /// Imported from a file.
@@ -116,7 +118,7 @@ impl Replica {
             asking: Asking::new(now, &mut rng),
             paused: false,
             // Starting at a random number keeps late answers to an earlier replica's requests from matching this one's.
-            next_number: rng.random::<u64>() >> 1,
+            last_number: rng.random::<u64>() >> 1,
             new_in_frame: 0,
             rng,
             reading: BTreeMap::new(),
@@ -185,7 +187,7 @@ impl Replica {
 
     /// Whether some author's node has confirmed that it has on disk every message written here since the start.
     pub fn delivered(&self) -> bool {
-        self.receipts.delivered(|_| true)
+        self.receipts.delivered(|_any_author| true)
     }
 
     /// Like [`Replica::delivered`], but the other devices of this node's author do not count.
@@ -244,9 +246,9 @@ impl Replica {
         self.room.id()
     }
 
-    pub(super) fn number(&mut self) -> u64 {
-        self.next_number += 1;
-        self.next_number
+    pub(super) fn next_number(&mut self) -> u64 {
+        self.last_number += 1;
+        self.last_number
     }
 
     pub(super) fn offence(&mut self, peer: &Peer, why: &'static str) {
@@ -315,11 +317,11 @@ impl Replica {
         let new = &merge.commit.messages;
         let bytes = new.iter().map(|message| message.bytes().len()).sum();
         let gain = Gain { messages: new.len(), bytes, unvouched: merge.unauthentic_bytes };
-        if let Origin::Gossip(peer) | Origin::Peer(peer) = &origin
+        if let Origin::Gossip(peer) | Origin::Fetched(peer) = &origin
             && !merge.commit.claims_added.is_empty()
         {
             let claims = merge.commit.claims_added.iter().map(|claim| claim.key).collect();
-            self.ask_for_claims(peer.clone(), claims);
+            self.plan_hole_ask(peer.clone(), claims);
         }
         if gain.messages > 0 {
             self.commit(merge.commit, origin);
@@ -329,7 +331,7 @@ impl Replica {
 
     /// Hands a commit to the store.
     fn commit(&mut self, commit: Commit, origin: Origin) {
-        let number = self.number();
+        let number = self.next_number();
         self.crowd.added(self.now.mono, number, &commit.messages, &origin);
         self.note_room_changed();
         self.commits.push(number, commit.messages.clone(), origin);
@@ -353,7 +355,7 @@ impl Replica {
                     None
                 }
                 Origin::Import => None,
-                Origin::Gossip(peer) | Origin::Peer(peer) => Some(peer),
+                Origin::Gossip(peer) | Origin::Fetched(peer) => Some(peer),
                 Origin::Offer(peer, ticket) => {
                     let response = Response::Offered(u32::try_from(messages.len()).unwrap_or(u32::MAX));
                     self.out.push(Output::Answer { ticket, response });

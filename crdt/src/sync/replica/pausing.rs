@@ -21,10 +21,10 @@ impl Replica {
                 self.end_session(peer);
             }
             self.asking.hole_asks.clear();
-            self.asking.in_flight.cancel(|_, what| matches!(what, InFlight::Claims(_)));
+            self.asking.in_flight.cancel(|_, what| matches!(what, InFlight::Holes(_)));
         } else {
             for peer in &peers {
-                self.meet_anew(peer);
+                self.greet_anew(peer);
             }
         }
     }

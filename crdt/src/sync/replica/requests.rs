@@ -15,7 +15,7 @@ pub(super) enum InFlight {
     Enter,
     Session(SessionRequest),
     /// Messages that others refer to, in descending order of their keys.
-    Claims(Vec<Key>),
+    Holes(Vec<Key>),
     Have(AskedReceipts),
 }
 
@@ -49,8 +49,8 @@ impl Requests {
         cancelled.map(|(_, request)| request.purpose).collect()
     }
 
-    pub(super) fn awaits_claims(&self, peer: &Peer) -> bool {
-        self.by_id.values().any(|request| request.peer == *peer && matches!(request.purpose, InFlight::Claims(_)))
+    pub(super) fn awaits_holes(&self, peer: &Peer) -> bool {
+        self.by_id.values().any(|request| request.peer == *peer && matches!(request.purpose, InFlight::Holes(_)))
     }
 
     pub(super) fn is_empty(&self) -> bool {

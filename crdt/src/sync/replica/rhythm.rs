@@ -1,7 +1,7 @@
 //! Quiet rounds that the rooms of one node have in common.
 //!
-//! Replicas with the same seed and clock choose the same moments, and the same peer as far as they have the same peers. For
-//! each of them the peer is still a random one, which no peer can foresee.
+//! Replicas with the same seed and clock choose the same moments, and the same peer as far as they have the same peers. The
+//! choice is still random, and cannot be foreseen without the seed.
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher},

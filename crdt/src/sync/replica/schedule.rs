@@ -1,4 +1,7 @@
 //! When a replica contacts its peers, and which one it chooses.
+//!
+//! A *round* is a regular moment at which the replica greets some peers. Apart from the rounds, it greets a particular peer
+//! when there is a reason: the peer has just entered, was busy, or lacks a message.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -37,8 +40,7 @@ const FETCHING: Duration = Duration::from_secs(30);
 pub(super) const CATCHING_UP: Duration = Duration::from_secs(8);
 /// How long to wait for a missing message that others refer to before requesting it. It may already be on its way.
 const HOLE_PATIENCE: Duration = Duration::from_millis(300);
-/// How many requests for missing messages that others refer to may wait, to all peers and to one. Anti-entropy finds
-/// the remaining messages.
+/// How many requests for holes may wait, to all peers and to one. Anti-entropy finds the remaining messages.
 const MAX_HOLE_ASKS: usize = 64;
 const MAX_HOLE_ASKS_OF_ONE: usize = 16;
 
@@ -52,7 +54,7 @@ impl Asking {
         Self {
             in_flight: Requests::default(),
             transfer: None,
-            dirty: true,
+            may_differ: true,
             next_round: now.mono + jittered(BUSY_ROUND, rng),
             last_turn_was_by_seniority: false,
             heard_at: None,
@@ -69,8 +71,8 @@ impl Asking {
 impl Replica {
     /// Notes that the room has changed, which brings the next round forward.
     pub(super) fn note_room_changed(&mut self) {
-        if !self.asking.dirty {
-            self.asking.dirty = true;
+        if !self.asking.may_differ {
+            self.asking.may_differ = true;
             // In a crowd, this replica may be the only one that knows that gossip has failed.
             let wait = if self.crowd.awaits_gossip() { GRACE } else { jittered(BUSY_ROUND, &mut self.rng) };
             self.asking.next_round = self.asking.next_round.min(self.now.mono + wait);
@@ -90,35 +92,35 @@ impl Replica {
         state.agreed_through.is_some_and(|agreed| self.crowd.presumes(peer, agreed, has_own))
     }
 
-    /// Says hello to a peer, now or as soon as its current session has ended.
-    pub(super) fn meet(&mut self, peer: &Peer) {
+    /// Says hello to a peer as soon as [`PeerState::next_hello_at`] allows, which may be now.
+    pub(super) fn greet(&mut self, peer: &Peer) {
         if let Some(state) = self.peers.get_mut(peer) {
-            state.meet_at = Some(self.now.mono);
+            state.greet_at = Some(self.now.mono);
         }
-        self.meet_due();
+        self.greet_due();
     }
 
-    /// Like [`Self::meet`], when the peer has just entered or this replica has just resumed.
-    pub(super) fn meet_anew(&mut self, peer: &Peer) {
+    /// Like [`Self::greet`], when the peer has just entered or this replica has just resumed.
+    pub(super) fn greet_anew(&mut self, peer: &Peer) {
         if let Some(state) = self.peers.get_mut(peer) {
-            state.meeting = true;
+            state.has_just_met = true;
         }
-        self.meet(peer);
+        self.greet(peer);
     }
 
-    pub(super) fn meet_later(&mut self, peer: &Peer, wait: Duration) {
+    pub(super) fn greet_later(&mut self, peer: &Peer, wait: Duration) {
         let at = self.now.mono + jittered(wait, &mut self.rng);
         if let Some(state) = self.peers.get_mut(peer) {
-            state.meet_at = Some(state.meet_at.map_or(at, |due| due.min(at)));
+            state.greet_at = Some(state.greet_at.map_or(at, |due| due.min(at)));
         }
     }
 
-    fn meet_due(&mut self) {
+    fn greet_due(&mut self) {
         let now = self.now.mono;
         let due: Vec<Peer> = self
             .peers
             .iter()
-            .filter(|(_, state)| state.meets_at().is_some_and(|at| at <= now))
+            .filter(|(_, state)| state.next_hello_at().is_some_and(|at| at <= now))
             .map(|(peer, _)| peer.clone())
             .collect();
         for peer in due {
@@ -126,29 +128,27 @@ impl Replica {
         }
     }
 
+    /// Begins a session with a hello. If an enter is still needed, sends that instead. A paused replica begins no session.
     pub(super) fn start_session(&mut self, peer: &Peer) {
         let nonce = self.random();
         let horizon = self.clock(self.now).horizon;
         let Some(state) = self.peers.get_mut(peer) else { return };
-        state.meet_at = None;
+        state.greet_at = None;
         state.greeted_at = self.now.mono;
         // Whatever made this hello necessary holds until the two are found equal.
         state.agreed_through = None;
         // Future-dated messages come last, unless sessions lead nowhere without them: they may vouch for others.
         let careful = state.careful_until > self.now.mono;
-        let upper = if (state.futile_sessions > 0 || careful) && !Bug::OnlyToTheHorizon.is_planted() {
-            Timestamp::MAX
-        } else {
-            horizon
-        };
+        let needs_future = state.futile_sessions > 0 || careful;
+        let upper = if needs_future && !Bug::OnlyToTheHorizon.is_planted() { Timestamp::MAX } else { horizon };
         let Some(handle) = state.handle() else { return self.enter(peer) };
         if self.paused {
             return;
         }
-        let meeting = std::mem::take(&mut state.meeting);
+        let has_just_met = std::mem::take(&mut state.has_just_met);
         let owed = state.take_debt(self.now.mono);
         let mut session = Session::new(handle, nonce, upper, owed, self.now.mono);
-        session.meeting = meeting;
+        session.has_just_met = has_just_met;
         session.careful = careful;
         state.session = Some(session);
         self.send_hello(peer, upper);
@@ -183,19 +183,19 @@ impl Replica {
 
     pub(super) fn deadline(&self) -> Option<Duration> {
         let round = (!self.peers.is_empty()).then_some(self.asking.next_round);
-        let meetings = self.peers.values().filter_map(|state| state.meets_at());
+        let hellos = self.peers.values().filter_map(|state| state.next_hello_at());
         let answers = self.asking.in_flight.deadline();
         let holes = self.asking.hole_asks.front().map(|ask| ask.due);
         let receipts = self.receipts_deadline();
-        meetings.chain(answers).chain(round).chain(holes).chain(receipts).min()
+        hellos.chain(answers).chain(round).chain(holes).chain(receipts).min()
     }
 
     pub(super) fn tick(&mut self) {
         let now = self.now.mono;
-        // A tick this late follows a sleep, during which no peer could deliver anything.
+        // A tick this late means that the computer was asleep, so that no peer could deliver anything.
         if now > self.asking.next_round + BUSY_ROUND {
             for session in self.peers.values_mut().filter_map(|state| state.session.as_mut()) {
-                session.waited(now);
+                session.excuse_delay(now);
             }
         }
         for (id, peer) in self.asking.in_flight.overdue(now) {
@@ -207,7 +207,7 @@ impl Replica {
         if self.asking.next_round <= now {
             self.start_round();
         }
-        self.meet_due();
+        self.greet_due();
         self.ask_receipts();
     }
 
@@ -231,17 +231,18 @@ impl Replica {
                 candidates.push(peer.clone());
             }
         }
-        let was_dirty = self.asking.dirty;
-        self.asking.dirty = !candidates.is_empty() || self.crowd.awaits_gossip();
+        let was_quiet = !self.asking.may_differ;
+        self.asking.may_differ = !candidates.is_empty() || self.crowd.awaits_gossip();
+        // A peer that is fetching keeps the rounds busy, but is left to finish.
         candidates.retain(|peer| self.peers.get(peer).is_some_and(|state| state.fetching_until <= now));
         let neighbours: Vec<Peer> = candidates.extract_if(.., |peer| self.crowd.is_neighbour(peer)).collect();
         for peer in &neighbours {
             self.start_session(peer);
         }
 
-        // A lively crowd has no quiet rounds, and both neighbours may lie.
+        // A lively crowd has no quiet rounds, and both neighbours may lie. So it needs spot checks all the same.
         let is_overdue = self.crowd.is_large() && now >= self.crowd.sampled_at + QUIET_ROUND;
-        let is_quiet = !self.asking.dirty && !was_dirty;
+        let is_quiet = was_quiet && !self.asking.may_differ;
         if !settled.is_empty() && (is_overdue || is_quiet) {
             self.greet_one_of(&settled);
         }
@@ -252,7 +253,7 @@ impl Replica {
 
     fn time_of_next_round(&mut self) -> Duration {
         let now = self.now.mono;
-        if self.asking.dirty {
+        if self.asking.may_differ {
             return now + jittered(BUSY_ROUND, &mut self.rng);
         }
         match self.rhythm {
@@ -303,7 +304,7 @@ impl Replica {
         let state = |at: &usize| peers.get(*at).and_then(|peer| self.peers.get(peer));
         if seniors_only {
             // The peer breaks ties, so that the same peers are considered each time even if many arrived at once.
-            places.sort_by_key(|at| state(at).map(|state| (state.since, peers.get(*at))));
+            places.sort_by_key(|at| state(at).map(|state| (state.entered_at, peers.get(*at))));
             places.truncate(LONGEST_HERE);
         }
         let start = chance % places.len().max(1);
@@ -312,12 +313,13 @@ impl Replica {
     }
 
     /// Schedules a request for messages that a peer's messages refer to, in case they do not arrive by themselves.
-    pub(super) fn ask_for_claims(&mut self, peer: Peer, mut keys: Vec<Key>) {
+    pub(super) fn plan_hole_ask(&mut self, peer: Peer, mut keys: Vec<Key>) {
         // During a session the older messages are on their way anyway.
-        let in_session = self.peers.get(&peer).is_none_or(|state| state.session.is_some() || state.entered.is_none());
+        let can_be_asked =
+            self.peers.get(&peer).is_some_and(|state| state.entered.is_some() && state.session.is_none());
         let asks_of_peer = self.asking.hole_asks.iter().filter(|ask| ask.peer == peer).count();
         let has_space = self.asking.hole_asks.len() < MAX_HOLE_ASKS && asks_of_peer < MAX_HOLE_ASKS_OF_ONE;
-        if !in_session && !Bug::HoleNeverAsked.is_planted() && has_space {
+        if can_be_asked && !Bug::HoleNeverAsked.is_planted() && has_space {
             keys.truncate(MAX_FETCH_ITEMS);
             self.asking.hole_asks.push_back(HoleAsk { due: self.now.mono + HOLE_PATIENCE, peer, keys });
         }
@@ -331,7 +333,7 @@ impl Replica {
             };
             let Some(entered) = &state.entered else { continue };
             let handle = entered.handle;
-            let busy = self.asking.in_flight.awaits_claims(&peer) || self.commits.bytes() >= MAX_UNCOMMITTED;
+            let busy = self.asking.in_flight.awaits_holes(&peer) || self.commits.bytes() >= MAX_UNCOMMITTED;
             if busy {
                 self.asking.hole_asks.push_back(HoleAsk { due: self.now.mono + HOLE_PATIENCE, peer, keys });
                 continue;
@@ -340,8 +342,9 @@ impl Replica {
             keys.retain(|key| self.room.is_missing(key));
             if !keys.is_empty() {
                 let items = List::cut(keys.iter().copied().map(Wanted::Key).collect());
+                // Single keys need no upper end, and no nonce for short hashes.
                 let fetch = Fetch { handle, upper: Timestamp::MAX, nonce: 0, items };
-                self.ask(&peer, InFlight::Claims(keys), Request::Fetch(fetch));
+                self.ask(&peer, InFlight::Holes(keys), Request::Fetch(fetch));
             }
         }
     }

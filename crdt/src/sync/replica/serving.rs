@@ -57,6 +57,7 @@ impl Replica {
             return;
         }
         match request {
+            // Answered above.
             Request::Enter(_) => {}
             Request::Hello(hello) => self.asked_hello(&peer, ticket, &hello),
             Request::Nodes(nodes) => {
@@ -123,9 +124,11 @@ impl Replica {
         if let Some(state) = self.peers.get_mut(peer) {
             state.count = room.count;
             state.fetching_until = Duration::ZERO;
-            if greeting == RoomGreeting::Equal(0) {
+            if let RoomGreeting::Equal(later_messages) = greeting
+                && later_messages == 0
+            {
                 state.agreed = Some(root);
-                state.agreed_through = Some(self.next_number);
+                state.agreed_through = Some(self.last_number);
             }
         }
         match tail {
@@ -168,7 +171,7 @@ impl Replica {
         if messages.iter().any(|message| message.room() != self.room_id()) {
             return self.malformed(peer, ticket, "an offer of another room's messages");
         }
-        // New messages are acknowledged once they are on disk.
+        // If any message is new, `committed` answers once it is on disk.
         if let Ok(Gain { messages: 0, .. }) = self.merge(messages, Origin::Offer(peer.clone(), ticket)) {
             self.answer(ticket, Response::Offered(0));
         }
@@ -191,15 +194,15 @@ impl Replica {
     }
 
     /// Reads messages from the store to offer them to a peer.
-    pub(super) fn read_offer(&mut self, peer: &Peer, session: u64, keys: Vec<Key>, max_bytes: usize) {
+    pub(super) fn read_for_offer(&mut self, peer: &Peer, nonce: u64, keys: Vec<Key>, max_bytes: usize) {
         debug_assert!(keys.len() <= MAX_OFFER_KEYS, "an offer is one page");
-        self.read_keys(peer, keys.clone(), max_bytes, Reading::Offer(session, keys));
+        self.read_keys(peer, keys.clone(), max_bytes, Reading::Offer(nonce, keys));
     }
 
     /// Reads messages from the store once all of them are on disk: a message that could still be lost must not be sent.
     fn read_keys(&mut self, peer: &Peer, mut keys: Vec<Key>, max_bytes: usize, reading: Reading) {
         keys.sort_unstable_by(|a, b| b.cmp(a));
-        let id = self.number();
+        let id = self.next_number();
         self.reading.insert(id, (peer.clone(), reading));
         let could_be_lost = keys.iter().any(|key| self.commits.contains(key));
         if could_be_lost && !Bug::ServesUnsynced.is_planted() {
@@ -212,9 +215,9 @@ impl Replica {
     pub(super) fn read(&mut self, id: u64, bodies: Vec<(Key, Vec<u8>)>) {
         let Some((peer, reading)) = self.reading.remove(&id) else { return };
         match reading {
-            Reading::Offer(session, keys) => {
+            Reading::Offer(nonce, keys) => {
                 let bodies = in_order(&keys, bodies);
-                self.offer_read(&peer, session, &keys, bodies);
+                self.send_offer(&peer, nonce, &keys, bodies);
             }
             Reading::Tail(ticket, tail) => {
                 let bodies = in_order(&tail.keys, bodies);
@@ -252,6 +255,7 @@ fn in_order(keys: &[Key], mut bodies: Vec<(Key, Vec<u8>)>) -> Vec<Vec<u8>> {
     for key in keys {
         let Ok(at) = bodies.binary_search_by(|(held, _)| key.cmp(held)) else { break };
         let (_, body) = &mut bodies[at];
+        // The body was taken already if its key occurs twice.
         if body.is_empty() {
             break;
         }

@@ -64,9 +64,9 @@ impl Replica {
         let root = self.room.fingerprint();
         let settled = |peer: &Peer, state: &PeerState| {
             let agrees = state.entered.is_none() || state.agreed == Some(root) || self.presumes(peer, state);
-            agrees && state.session.is_none() && state.meets_at().is_none()
+            agrees && state.session.is_none() && state.next_hello_at().is_none()
         };
-        self.commits.last() == 0
+        self.commits.is_empty()
             && self.reading.is_empty()
             && self.asking.is_idle()
             && self.receipts_deadline().is_none()

@@ -34,9 +34,10 @@ use crate::{
 const PIECES_FOR_HELPER: usize = 2;
 /// How many peers can help with a transfer.
 const MAX_HELPERS: usize = 2;
-/// How long a transfer continues while other peers wait that may hold something else, and how long its peers are left
-/// alone afterwards. Otherwise a peer that delivers little at a time could keep the others away.
+/// How long a transfer continues while other peers wait that may hold something else. Without a limit, a peer that
+/// delivers little at a time could keep the others away.
 const TURN: Duration = Duration::from_secs(20);
+/// How long the peers of a transfer are left alone after their turn.
 const REST_AFTER_TURN: Duration = Duration::from_secs(4);
 /// How long all turns take together while more than [`PEERS_PER_HELLO`] peers wait. But no turn is shorter than
 /// [`SHORT_TURN`].
@@ -107,7 +108,7 @@ impl ActiveTransfer {
     }
 
     /// Whether finished helpers have delivered anything since the last call.
-    pub(super) fn was_helped(&mut self) -> bool {
+    pub(super) fn take_was_helped(&mut self) -> bool {
         let was_helped = self.helped > self.helped_before;
         self.helped_before = self.helped;
         was_helped
@@ -127,7 +128,7 @@ impl Replica {
 
     /// Makes a peer the leader of a transfer, or continues the transfer that it leads.
     pub(super) fn start_transfer(&mut self, leader: &Peer) {
-        let session = self.peers.get(leader).and_then(|state| state.session.as_ref());
+        let session = self.session(leader);
         let upper = session.map_or(Timestamp::MAX, |session| session.upper);
         match &mut self.asking.transfer {
             // The transfer continues after another hello.
@@ -161,21 +162,21 @@ impl Replica {
     /// Handles a page of a piece. What remains of the piece goes back into the transfer.
     pub(super) fn on_piece_page(&mut self, peer: &Peer, piece: Piece, page: &Page) -> Result<(), Abort> {
         let leads = self.is_leader(peer);
-        let rest = remaining(piece, page, self.cuts(page), leads);
-        let taken = match &rest {
+        let (rest, result) = match remaining(piece, page, self.cuts(page), leads) {
             Ok(rest) => {
                 // The page has answered the part of the piece above the rest.
                 let from = rest.first().map_or(piece.from, |newest| newest.below);
-                self.take_page(peer, &page.messages, &[Want::all(Piece { from, ..piece })])
+                let result = self.take_page(peer, &page.messages, &[Want::all(Piece { from, ..piece })]);
+                (rest, result)
             }
-            Err(abort) => Err(*abort),
+            Err(abort) => (vec![piece], Err(abort)),
         };
         if let Some(transfer) = &mut self.asking.transfer {
-            for piece in rest.unwrap_or_else(|_| vec![piece]) {
+            for piece in rest {
                 transfer.add(piece);
             }
         }
-        taken
+        result
     }
 
     /// Sends the next requests of the transfer, as far as the store keeps up.
@@ -193,7 +194,7 @@ impl Replica {
 
     /// How many session requests are in flight to a peer.
     fn in_flight_to(&self, peer: &Peer) -> usize {
-        self.peers.get(peer).and_then(|state| state.session.as_ref()).map_or(0, |session| session.in_flight)
+        self.session(peer).map_or(0, |session| session.in_flight)
     }
 
     /// Whether one more request may be sent to the peer.
@@ -211,7 +212,7 @@ impl Replica {
         self.in_flight_to(peer) < requests
             && bytes_of_peer + window.expected() <= MAX_WINDOW / peers.len()
             && bytes_of_all + window.expected() <= max_bytes
-            && self.commits.bytes() < self.backlog_limit_for_fetches()
+            && !self.is_behind()
     }
 
     /// Whether gossip has brought something new within the last [`TALKING`].
@@ -227,8 +228,8 @@ impl Replica {
     /// Whether so many received messages wait for the store that the driver should not pass on further input from
     /// peers.
     ///
-    /// In the driver's queue, messages from other peers can still overtake that input. Behind the messages that wait
-    /// for the store, they no longer can. Input from this node's user is always accepted.
+    /// While that input waits in the driver's queue, new messages from other peers can overtake it. In the store's queue
+    /// they cannot. Input from this node's user is always accepted.
     pub fn is_behind(&self) -> bool {
         self.commits.bytes() >= self.backlog_limit_for_fetches()
     }
@@ -240,7 +241,7 @@ impl Replica {
 
     /// Whether the peer must be sent one request at a time, without helpers.
     fn is_careful(&self, peer: &Peer) -> bool {
-        let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
+        let session = self.session(peer);
         session.is_some_and(|session| session.careful)
     }
 
@@ -260,6 +261,7 @@ impl Replica {
                 continue;
             }
 
+            // The newer of the two comes first. `None` is less than any key.
             let is_piece_next = newest_piece > session.newest_want();
             if is_piece_next {
                 self.ask_piece(peer);
@@ -276,7 +278,7 @@ impl Replica {
                 if !keys.is_empty() {
                     session.in_flight += 1;
                     let nonce = session.nonce();
-                    self.read_offer(peer, nonce, keys, page);
+                    self.read_for_offer(peer, nonce, keys, page);
                 }
                 continue;
             }
@@ -287,9 +289,9 @@ impl Replica {
                 continue;
             }
 
-            if session.newest_want().is_none() {
-                // Nothing is left to request. Otherwise `next_nodes` has turned its regions into ranges, which the next
-                // iteration fetches.
+            // Without a request, `next_nodes` may still have turned regions into ranges, which the next iteration fetches.
+            let has_ranges = session.newest_want().is_some();
+            if !has_ranges {
                 return;
             }
         }
@@ -311,7 +313,7 @@ impl Replica {
         // None of the piece was held when it was found, so others have delivered part of it. The next hello finds what
         // is still missing.
         if piece.held(&self.room) >= OVERTAKEN {
-            return self.overtaken();
+            return self.note_overtaken();
         }
         let Some(state) = self.peers.get_mut(peer) else { return };
         let Some(session) = &mut state.session else { return };
@@ -323,7 +325,7 @@ impl Replica {
 
     /// Notes that others have delivered some of the transfer's messages, so that the leader is not blamed for bringing
     /// less.
-    pub(super) fn overtaken(&mut self) {
+    pub(super) fn note_overtaken(&mut self) {
         let leader = self.asking.transfer.as_ref().map(|transfer| &transfer.leader);
         let leader = leader.and_then(|leader| self.peers.get_mut(leader));
         if let Some(session) = leader.and_then(|state| state.session.as_mut()) {
@@ -373,9 +375,9 @@ impl Replica {
             return;
         }
         let leader = transfer.leader.clone();
-        let session = self.peers.get(&leader).and_then(|state| state.session.as_ref());
+        let session = self.session(&leader);
         if session.is_some_and(Session::is_done) {
-            self.finish_round(&leader);
+            self.greet_again_or_back_off(&leader);
         }
     }
 
@@ -471,23 +473,20 @@ impl Replica {
     pub(super) fn abort_stuck_sessions(&mut self) {
         let peers = self.asking.transfer.as_ref().map(ActiveTransfer::peers).unwrap_or_default();
         // While this node's store is behind, the lack of progress is not the peers' fault.
-        if self.commits.bytes() >= self.backlog_limit_for_fetches() {
+        if self.is_behind() {
             for peer in peers {
                 if let Some(session) = self.peers.get_mut(&peer).and_then(|state| state.session.as_mut()) {
-                    session.waited(self.now.mono);
+                    session.excuse_delay(self.now.mono);
                 }
             }
             return;
         }
         for peer in peers {
-            let is_stuck = if let Some(state) = self.peers.get(&peer)
-                && let Some(session) = &state.session
-            {
-                session.is_stuck(self.now.mono, state.window.slack())
-            } else {
-                true
-            };
-            if is_stuck {
+            let makes_progress = self.peers.get(&peer).is_some_and(|state| {
+                let slack = state.window.slack();
+                state.session.as_ref().is_some_and(|session| !session.is_stuck(self.now.mono, slack))
+            });
+            if !makes_progress {
                 self.abort(&peer, Abort::Fruitless);
             }
         }
@@ -505,7 +504,7 @@ fn remaining(piece: Piece, page: &Page, cuts: &[Key], leads: bool) -> Result<Vec
     match page.done {
         0 if cuts.is_empty() => Ok(vec![piece]),
         0 => pieces(piece, cuts),
-        // The page limit counts as an item.
+        // The piece is done. The fetch may have had its page limit as a second item.
         1 | 2 => Ok(Vec::new()),
         _ => Err(Abort::Offence("a page of more than was asked")),
     }
@@ -521,6 +520,7 @@ pub(crate) fn pieces(whole: Piece, cuts: &[Key]) -> Result<Vec<Piece>, Abort> {
     let mut above = whole.below;
     let mut pieces = Vec::new();
     for (n, cut) in cuts.iter().enumerate() {
+        // Only the first cut may equal the end, as it does after an answer without messages.
         if *cut > above || (n > 0 && *cut == above) {
             return Err(Abort::Offence("cuts that do not descend"));
         }
@@ -534,8 +534,8 @@ pub(crate) fn pieces(whole: Piece, cuts: &[Key]) -> Result<Vec<Piece>, Abort> {
 }
 
 /// Returns the range as a piece, cut off at the session's upper end, if all of its messages are wanted.
-pub(crate) fn whole(range: &Range, upper: Timestamp) -> Option<Piece> {
+pub(crate) fn as_piece(range: &Range, upper: Timestamp) -> Option<Piece> {
     let (from, below) = range.bounds(last_key(upper));
-    let plain = matches!(&range.filter, Filter::Except(list) if list.is_empty());
-    plain.then_some(Piece { from, below })
+    let wants_all = matches!(&range.filter, Filter::Except(list) if list.is_empty());
+    wants_all.then_some(Piece { from, below })
 }
