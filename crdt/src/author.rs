@@ -97,8 +97,9 @@ impl AuthorLog {
             Some((low, high)) if (*low..=*high).contains(&seq) => self.forked = true,
             Some((_, high)) if seq == *high + 1 => *high = seq,
             Some((low, _)) if seq + 1 == *low => *low = seq,
-            Some(one) => {
-                let both = [(*one).min((seq, seq)), (*one).max((seq, seq))];
+            Some(held) => {
+                let mut both = [*held, (seq, seq)];
+                both.sort_unstable();
                 self.ranges = SeqRanges::Many(Ranges::new(&both));
             }
         }

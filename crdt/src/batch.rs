@@ -5,7 +5,7 @@ use crate::{AuthorId, Key, Message, author::AuthorLog};
 /// The changes of one merge. A store must write them in one transaction, all or nothing.
 #[derive(Clone, Debug, Default)]
 pub struct Commit {
-    /// New messages, in order of acceptance: each message comes after the one that vouched for it.
+    /// New messages, in order of acceptance. One that was accepted because another vouched for it comes after that other.
     pub messages: Vec<Message>,
     /// Keys that have become heads.
     pub heads_added: Vec<Key>,

@@ -11,6 +11,11 @@ const BYTES: u8 = 2;
 const ARRAY: u8 = 4;
 const NULL: u8 = 0xf6;
 
+/// An item's first byte has the major type in its upper bits, and the *additional information* in the lower five. Up to
+/// 23, that is the argument itself. 24 to 27 say that the argument follows in 1, 2, 4 or 8 bytes.
+const INFO_BITS: u8 = 5;
+const INFO_MASK: u8 = (1 << INFO_BITS) - 1;
+
 /// Why bytes are not the canonical CBOR that was expected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum CborError {
@@ -84,10 +89,11 @@ impl<'a> CborReader<'a> {
     /// Reads the head of an item of this major type and returns its argument.
     fn head(&mut self, major: u8) -> Result<u64, CborError> {
         let first = *self.take(1)?.first().ok_or(CborError::Truncated)?;
-        if first >> 5 != major {
+        if first >> INFO_BITS != major {
             return Err(CborError::UnexpectedType);
         }
-        let (width, least) = match first & 0x1f {
+        // An argument below `least` would have fitted into fewer bytes.
+        let (width, least) = match first & INFO_MASK {
             info @ 0..=23 => return Ok(u64::from(info)),
             24 => (1, 24),
             25 => (2, 1 << 8),
@@ -131,7 +137,7 @@ impl CborWriter {
             0x1_0000..=0xffff_ffff => (26, 4),
             _ => (27, 8),
         };
-        self.0.push(major << 5 | info);
+        self.0.push(major << INFO_BITS | info);
         self.0.extend_from_slice(&bytes[8 - width..]);
     }
 }

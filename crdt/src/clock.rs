@@ -31,14 +31,14 @@ use crate::{Room, Timestamp, plant::Bug, sync::Peer};
 
 /// How far ahead of the clock a message may be dated without counting as future-dated, in milliseconds.
 pub const FUTURE_LIMIT_MS: u64 = 2 * 60 * 1000;
-/// How far below [`FUTURE_LIMIT_MS`] a message must be dated to be followed, in milliseconds: a message of another
-/// author, and one of the node's own author.
+/// How far below [`FUTURE_LIMIT_MS`] another author's message must be dated to be followed, in milliseconds.
 ///
 /// A node dates its next message after all messages it follows. If it followed everything up to the limit, a stranger's
 /// message dated exactly at the limit would push the node's next message beyond the limit. The message after that would
 /// not follow it, and so start a branch. So other authors' messages must stay one second below the limit. Half of that
 /// second is left for the node's own messages that follow them.
 const OTHERS_MARGIN_MS: u64 = 1000;
+/// The same for a message of the node's own author.
 const OWN_MARGIN_MS: u64 = 500;
 /// If the node's own clock is off by more than this, in milliseconds, the user is told.
 pub const CLOCK_OFF_MS: u64 = 30 * 1000;
@@ -69,9 +69,10 @@ pub struct Clock {
     pub stamp_ms: u64,
     /// Messages dated after this are future-dated.
     pub horizon: Timestamp,
-    /// Messages of other authors dated after this are not followed. It is earlier than the horizon.
+    /// The time up to which messages of other authors are followed. It is earlier than the horizon.
     pub follow: Timestamp,
-    /// Messages of the node's own author dated after this are not followed. It lies between `follow` and the horizon.
+    /// The time up to which messages of the node's own author are followed. It lies between `follow` and the horizon,
+    /// because an own message is dated after the messages that it follows, and must still be continued.
     pub follow_own: Timestamp,
     /// How far the node's own clock is ahead of the right time, in milliseconds, if it is off by more than [`CLOCK_OFF_MS`].
     pub off_ms: Option<i64>,
@@ -121,14 +122,15 @@ impl Clocks {
     /// with the slower clock may not follow what the other one wrote before they met, and then its answers come before
     /// that.
     pub fn read(&self, now: Now) -> Clock {
-        self.estimate(now, |_| None)
+        let no_own_message = |_: Timestamp| None;
+        self.estimate(now, no_own_message)
     }
 
     /// Like [`Clocks::read`], but the author's messages in the room count, too, so that a clock that has fallen back
     /// does not start a branch.
     ///
-    /// If no clock is set, the newest of them tells the time. One that is up to a day ahead is followed, unless a peer
-    /// confirms the time.
+    /// If no clock is set, the author's newest message tells the time. And while no peer confirms the time, the author's
+    /// messages are followed even if they are up to a day ahead.
     pub fn read_in(&self, now: Now, room: &Room) -> Clock {
         self.estimate(now, |upper| room.newest_own_time_up_to(upper).map(Timestamp::millis))
     }
@@ -140,10 +142,11 @@ impl Clocks {
         self.peer_clocks(now).filter(move |(_, clock)| is_wrong(*clock)).map(|(peer, _)| peer)
     }
 
+    /// Returns the test for [`Self::left_out`], which takes a peer's clock in milliseconds.
     fn is_wrong(&self, now: Now) -> impl Fn(u64) -> bool {
         let set_clocks = || self.peer_clocks(now).map(|(_, clock)| clock).filter(|clock| *clock >= EARLIEST_MS);
-        let is_outvoted = set_clocks().count() == 2 && set_clocks().any(|clock| agree(clock, now.wall_ms));
-        move |clock| clock < EARLIEST_MS || (is_outvoted && !agree(clock, now.wall_ms))
+        let is_backed_by_one_of_two = set_clocks().count() == 2 && set_clocks().any(|clock| agree(clock, now.wall_ms));
+        move |clock| clock < EARLIEST_MS || (is_backed_by_one_of_two && !agree(clock, now.wall_ms))
     }
 
     fn peer_clocks(&self, now: Now) -> impl Iterator<Item = (&Peer, u64)> {
@@ -166,7 +169,7 @@ impl Clocks {
         } else {
             median(&counted, system)
         };
-        // If no clock is set at all, the unset ones count, because they still keep messages in order.
+        // Wrong clocks are left out only if there is a time to go by. Clocks that were never set still keep messages in order.
         if own >= EARLIEST_MS {
             clocks = counted;
         }
@@ -178,19 +181,21 @@ impl Clocks {
 
         let follow = if Bug::FollowsFuture.is_planted() { Timestamp::MAX.millis() } else { follow };
         let limit = |margin| Timestamp::end_of_millis(follow.saturating_add(FUTURE_LIMIT_MS - margin));
+        let mut horizon = Timestamp::end_of_millis(judge.saturating_add(FUTURE_LIMIT_MS));
+        let mut follow_own = limit(OWN_MARGIN_MS);
         // An unconfirmed clock may have fallen behind the author's own messages, so their limit moves ahead. The limit
         // for other authors does not, or they could drag the node along step by step.
-        let ahead_ms = match newest_own(Timestamp::end_of_millis(own + OWN_AHEAD_MS)) {
-            Some(time) if !is_confirmed => time + OWN_MARGIN_MS,
-            _ => 0,
-        };
-        let ahead = Timestamp::end_of_millis(ahead_ms);
+        if !is_confirmed && let Some(newest_ms) = newest_own(Timestamp::end_of_millis(own + OWN_AHEAD_MS)) {
+            let after_newest = Timestamp::end_of_millis(newest_ms + OWN_MARGIN_MS);
+            horizon = horizon.max(after_newest);
+            follow_own = follow_own.max(after_newest);
+        }
         let off = i64::try_from(system).unwrap_or(i64::MAX) - i64::try_from(reference).unwrap_or(i64::MAX);
         Clock {
             stamp_ms: stamp,
-            horizon: Timestamp::end_of_millis(judge.saturating_add(FUTURE_LIMIT_MS)).max(ahead),
+            horizon,
             follow: limit(OTHERS_MARGIN_MS),
-            follow_own: limit(OWN_MARGIN_MS).max(ahead),
+            follow_own,
             off_ms: (off.unsigned_abs() > CLOCK_OFF_MS).then_some(off),
         }
     }

@@ -16,6 +16,9 @@ const LANES: usize = 8;
 const MAX_HASHED_SINGLY: usize = 2;
 /// The size of a block, in bytes.
 const BLOCK: usize = 64;
+/// The byte with which the padding begins, and the size of the input's length in bits, with which it ends.
+const PADDING_MARK: u8 = 0x80;
+const LENGTH_LEN: usize = size_of::<u64>();
 
 /// The fractional parts of the square roots of the first 8 primes (FIPS 180-4, 5.3.3).
 const INITIAL: [u32; 8] =
@@ -71,13 +74,15 @@ impl<'a> Job<'a> {
         let (whole, rest) = input.as_chunks::<BLOCK>();
         let mut end = [0; 2 * BLOCK];
         end[..rest.len()].copy_from_slice(rest);
-        end[rest.len()] = 0x80;
-        // One block is enough if the 0x80 mark and the eight bytes of length fit behind the remaining bytes.
-        let end_at = if rest.len() + 9 <= BLOCK { BLOCK } else { 0 };
-        if end_at == BLOCK {
+        end[rest.len()] = PADDING_MARK;
+        // If one block is enough, it is the second one, so that the length is always in the same place.
+        let needed = rest.len() + 1 + LENGTH_LEN;
+        let mut end_at = 0;
+        if needed <= BLOCK {
             end.copy_within(..BLOCK, BLOCK);
+            end_at = BLOCK;
         }
-        end[2 * BLOCK - 8..].copy_from_slice(&(8 * input.len() as u64).to_be_bytes());
+        end[2 * BLOCK - LENGTH_LEN..].copy_from_slice(&(8 * input.len() as u64).to_be_bytes());
         Self { at, whole: whole.iter(), end, end_at }
     }
 
@@ -131,6 +136,7 @@ fn in_lanes(level: Level, inputs: &[&[u8]]) -> Vec<[u8; 32]> {
             }
         }
     }
+    // The last few strings are finished one by one.
     for (n, job) in lanes.iter_mut().enumerate() {
         let Some(job) = job else { continue };
         let mut state = state.map(|row| row[n]);

@@ -33,14 +33,17 @@ pub const VERSION: u64 = 1;
 
 /// The longest encoded reference, and the signature with its CBOR head, in bytes.
 const MAX_REF_LEN: usize = 1 + 9 + 34;
-const SIGNATURE_ITEM: usize = 2 + 64;
-/// The offsets of the room and the author, which are the same in every message.
-const ROOM_AT: usize = 4;
-const AUTHOR_AT: usize = 38;
+const SIGNATURE_ITEM: usize = 2 + size_of::<Signature>();
+/// The offsets of the room and the author, which are the same in every message. The array's head and the version take
+/// one byte each, and the head of an id takes two.
+const ROOM_AT: usize = 1 + 1 + 2;
+const AUTHOR_AT: usize = ROOM_AT + 32 + 2;
 
 const FIELDS: u64 = 10;
 /// How many messages are hashed together at most.
 const HASH_BATCH: usize = 128;
+/// A guess at the length of a message, for reserving memory.
+const TYPICAL_MESSAGE: usize = 256;
 const SIGN_TAG: &[u8] = b"distchat/1/message\0";
 
 /// Why bytes are not a well-formed message.
@@ -88,7 +91,7 @@ struct DecodedMessage {
     body_at: usize,
 }
 
-/// The references in `seen`. In a conversation nearly every message has one or none, which needs no heap allocation of
+/// The references in `seen`. In a chat nearly every message has one or none, which needs no heap allocation of
 /// its own.
 enum SeenKeys {
     One([Key; 1]),
@@ -136,7 +139,8 @@ impl<'a> Parsed<'a> {
         }
         let time = read_time(&mut reader)?;
         let prev = if reader.null() { None } else { Some(read_ref(&mut reader)?) };
-        if prev.is_none() != (seq == 0) {
+        let begins_chain = seq == 0;
+        if prev.is_none() != begins_chain {
             return Err(DecodeError::PrevAndSeq);
         }
         let seen = read_seen(&mut reader, prev)?;
@@ -188,7 +192,7 @@ impl Message {
     pub fn decode_all(mut bytes: &[u8]) -> Result<Vec<Self>, DecodeError> {
         // Hashing is most of the cost of decoding, and cheaper for many messages at once. But more than `HASH_BATCH` would
         // no longer fit in the processor's cache.
-        let mut messages = Vec::with_capacity(bytes.len() / 256);
+        let mut messages = Vec::with_capacity(bytes.len() / TYPICAL_MESSAGE);
         let mut parsed = Vec::with_capacity(HASH_BATCH);
         while !bytes.is_empty() {
             while !bytes.is_empty() && parsed.len() < HASH_BATCH {
@@ -212,6 +216,7 @@ impl Message {
             let mut ids = sha256_all(&inputs).into_iter();
             decoded.extend(parsed.into_iter().map(|message| {
                 let message = message?;
+                // There is one id for each well-formed message, so the fallback never runs.
                 let id = ids.next().unwrap_or_else(|| sha256(&[message.bytes]));
                 Ok(message.with_id(MessageId(id)))
             }));
@@ -302,7 +307,7 @@ impl Message {
 
     /// Returns the author's signature.
     pub fn signature(&self) -> Signature {
-        Signature(self.field(self.0.bytes.len() - 64))
+        Signature(self.field(self.0.bytes.len() - size_of::<Signature>()))
     }
 
     /// Returns the bytes that the signature covers: a domain tag, and all bytes before the signature.

@@ -14,6 +14,10 @@ use crate::{
 
 /// The longest room name, in characters after normalisation.
 pub const MAX_ROOM_NAME: usize = 64;
+/// The longest text that is normalised at all, in characters. Normalising may join several characters into one.
+const MAX_TYPED: usize = 16 * MAX_ROOM_NAME;
+/// What stands before the slash in the alias of a private room.
+pub(crate) const PRIVATE_PREFIX: &str = "p";
 
 /// A room's name: NFC, trimmed, lower case, 1 to 64 characters. It contains no spaces, slashes, control characters,
 /// invisible characters, private-use characters or unassigned ones. Two spellings of one name are equal.
@@ -49,8 +53,8 @@ pub enum RoomRef<'a> {
     Private(&'a str),
     /// The conversation with the person who has this name in one profile.
     Direct(&'a str),
-    /// A private room or a conversation by its full name, which this does not hold. A node takes such a name, and reports
-    /// the room by one of the others.
+    /// The full name of a private room or a conversation. The variant does not hold the name, because it is secret. A node
+    /// accepts such a name, and reports the room by its alias.
     Secret,
 }
 
@@ -79,6 +83,7 @@ impl RoomName {
     /// # Errors
     /// If the text is not a room name; the error says which rule it breaks.
     pub fn parse(text: &str) -> Result<Self, RoomNameError> {
+        // The full name of a team's room is the only one with a slash: the team's id, and a private room's name.
         if let Some((team, rest)) = team::split_name(text.trim())
             && !rest.contains('/')
             && let Ok(private) = Self::parse(rest)
@@ -89,8 +94,8 @@ impl RoomName {
         }
         // Refuse a text that is far too long before doing any work on it.
         let trimmed = text.trim();
-        let typed = trimmed.chars().take(16 * MAX_ROOM_NAME + 1).count();
-        if typed > 16 * MAX_ROOM_NAME {
+        let typed = trimmed.chars().take(MAX_TYPED + 1).count();
+        if typed > MAX_TYPED {
             return Err(RoomNameError::TooLong(typed));
         }
         // Lower-casing may undo NFC ("İ" becomes two characters), hence the second pass.
@@ -113,12 +118,12 @@ impl RoomName {
         Self(digits.to_ascii_lowercase().into())
     }
 
-    /// Makes the full name of a private room that of a team's room.
+    /// Puts a team's id before the full name of a private room, which gives the full name of a team's room.
     pub(crate) fn in_team(&self, team: TeamId) -> Self {
         Self(format!("{}/{}", team.digits(), self.0).into())
     }
 
-    /// The text, without the id before the full name of a team's room.
+    /// The text without the team's id and the slash, if it begins with these.
     pub(crate) fn without_team(&self) -> &str {
         team::split_name(&self.0).map_or(&self.0, |(_, rest)| rest)
     }
@@ -149,7 +154,7 @@ impl RoomName {
     /// Tells which sort of room this refers to.
     pub fn to_ref(&self) -> RoomRef<'_> {
         match self.0.split_once('/') {
-            Some(_) if !self.is_alias() => RoomRef::Secret,
+            Some(_) if self.team_id().is_some() => RoomRef::Secret,
             Some((CONVERSATION, who)) => RoomRef::Direct(who),
             Some((_, label)) => RoomRef::Private(label),
             None if self.is_secret() => RoomRef::Secret,
@@ -175,7 +180,7 @@ impl RoomName {
         matches!(self.to_ref(), RoomRef::Private(_))
     }
 
-    /// Whether this is the alias of a private room or a conversation.
+    /// Whether this is an alias: of a private room, a team's room or a conversation.
     pub fn is_alias(&self) -> bool {
         self.0.contains('/') && self.team_id().is_none()
     }
@@ -183,7 +188,7 @@ impl RoomName {
     /// The team in the alias of a team's room: `acme` of `acme/dev`.
     pub fn team(&self) -> Option<&str> {
         let (prefix, _) = self.0.split_once('/')?;
-        if prefix != "p" && self.is_private() { Some(prefix) } else { None }
+        if prefix != PRIVATE_PREFIX && self.is_private() { Some(prefix) } else { None }
     }
 
     /// The team in the full name of a team's room.
@@ -248,12 +253,16 @@ fn forbidden(c: char) -> Option<&'static str> {
     }
 }
 
+/// Leaves out the secret of a full name, and writes something like an alias instead.
 impl fmt::Display for RoomName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match private::label(self) {
             None => f.write_str(&self.0),
             Some(CONVERSATION) => f.write_str("dm/unknown"),
-            Some(label) => write!(f, "{}/{label}", self.team_id().map_or("p".to_owned(), |team| team.short())),
+            Some(label) => match self.team_id() {
+                Some(team) => write!(f, "{}/{label}", team.short()),
+                None => write!(f, "{PRIVATE_PREFIX}/{label}"),
+            },
         }
     }
 }

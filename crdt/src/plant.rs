@@ -52,7 +52,7 @@ impl Bug {
 }
 
 #[cfg(planted)]
-static PLANTED: AtomicU8 = AtomicU8::new(0);
+static PLANTED: AtomicU8 = AtomicU8::new(UNDECIDED);
 
 #[cfg(planted)]
 impl Bug {
@@ -82,13 +82,16 @@ impl Bug {
 
     pub(crate) fn is_planted(self) -> bool {
         let planted = match PLANTED.load(Ordering::Relaxed) {
-            0 => plant_from_environment(),
+            UNDECIDED => plant_from_environment(),
             planted => planted,
         };
         planted == self as u8
     }
 }
 
+/// The values of `PLANTED` that are no bug: the environment was not read yet, and no bug is planted.
+#[cfg(planted)]
+const UNDECIDED: u8 = 0;
 #[cfg(planted)]
 const NONE: u8 = u8::MAX;
 

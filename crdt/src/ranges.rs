@@ -44,6 +44,7 @@ impl Ranges {
         match found {
             Some((low, high)) if (low..=high).contains(&number) => return true,
             Some((low, high)) if high + 1 == number => {
+                // The number may close the gap to the next range.
                 let end = self.take_next_if(page, at, number + 1).unwrap_or(number);
                 self.set(page, at, (low, end));
             }

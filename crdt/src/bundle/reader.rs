@@ -6,7 +6,7 @@
 //!
 //! Such messages need the name of their room, and the frame's own may be damaged. The invariant: they are returned only
 //! under the name of a room whose id they bear. The reader tries the frame's own name and that of the last intact frame.
-//! If neither fits, the messages wait for an intact frame of their room; at the latest, the end of their bundle is one.
+//! If neither fits, they wait as *orphans* for an intact frame of their room, at the latest the end of their bundle.
 //! So one flipped bit costs one message at most, also in a file with several rooms.
 
 use std::{
@@ -14,7 +14,7 @@ use std::{
     io::{self, Read},
 };
 
-use super::{CHECKSUM_LEN, HEAD_LEN, Head, MARK, MAX_BUNDLE_CONTENT, MAX_FRAME, VERSION, checksum, kind};
+use super::{CHECKSUM_LEN, HEAD_LEN, Head, LENGTH_LEN, MARK, MAX_BUNDLE_CONTENT, MAX_FRAME, VERSION, checksum, kind};
 use crate::{Message, RoomId, RoomName};
 
 /// How many bytes are read at once.
@@ -22,7 +22,7 @@ const CHUNK: usize = 64 * 1024;
 /// How many times the bytes read so far may go through a checksum. Beyond that, no more checksums are computed.
 /// Ordinary damage costs a factor of two, but a file crafted with frames within frames could cost thousands.
 const MAX_CHECKSUM_FACTOR: u64 = 16;
-/// The first bytes of every message.
+/// The first bytes of every message, in CBOR: an array of ten, the version 1, and the head of the room's 32 bytes.
 const MESSAGE_START: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
 /// How many bytes of messages may wait until their room is known. Further ones are lost.
 const MAX_ORPHANS: usize = 8 * MAX_BUNDLE_CONTENT;
@@ -152,24 +152,24 @@ impl<R: Read> Reader<R> {
         }
     }
 
-    /// Returns the head, room and content of the frame at the front, if it is intact.
+    /// Returns the frame at the front, if it is intact. Beyond [`MAX_CHECKSUM_FACTOR`], every frame counts as damaged.
     fn intact_frame_at_front(&mut self) -> Option<IntactFrame> {
         let head = Head::parse(self.rest())?;
-        let frame = self.buffer.get(self.at..self.at + head.frame())?;
+        let frame = self.buffer.get(self.at..self.at + head.frame_len())?;
         if self.checked > MAX_CHECKSUM_FACTOR * (self.done + MAX_FRAME as u64) {
             return None;
         }
-        self.checked += head.frame() as u64;
+        self.checked += head.frame_len() as u64;
         let (body, sum) = frame.split_last_chunk::<CHECKSUM_LEN>()?;
         if *sum != checksum(body) {
             return None;
         }
-        let (name, content) = body.get(HEAD_LEN..)?.split_at_checked(head.name)?;
+        let (name, content) = body.get(HEAD_LEN..)?.split_at_checked(head.name_len)?;
         Some(IntactFrame { head, room: room_name(name)?, content: content.to_vec() })
     }
 
     fn read_intact(&mut self, head: Head, room: RoomName, content: &[u8]) -> Option<Part> {
-        self.skip(head.frame());
+        self.skip(head.frame_len());
         if head.version != VERSION {
             self.tally.newer += 1;
             return None;
@@ -195,9 +195,7 @@ impl<R: Read> Reader<R> {
     /// Extracts the messages of a damaged frame, or of bytes outside of frames, up to the next mark.
     fn read_damaged(&mut self) -> Option<Part> {
         let rest = self.rest();
-        let at_most = Head::parse(rest).map_or(MAX_FRAME, |head| head.frame()).min(rest.len());
-        let mut inside = rest.windows(MARK.len()).take(at_most).skip(1);
-        let end = inside.position(|window| *window == MARK).map_or(at_most, |at| at + 1);
+        let end = damaged_len(rest);
         let piece = rest.get(..end).unwrap_or_default();
         let messages = salvage(piece);
         let bears_id = |room: &RoomName| {
@@ -208,7 +206,7 @@ impl<R: Read> Reader<R> {
 
         let marked = piece.starts_with(&MARK);
         let bytes = size(&messages);
-        let used = bytes + 2 * messages.len();
+        let used = bytes + LENGTH_LEN * messages.len();
         let framing = if marked { HEAD_LEN + CHECKSUM_LEN } else { 0 };
         if marked || !messages.is_empty() {
             self.tally.damaged += 1;
@@ -280,6 +278,15 @@ impl<R: Read> Reader<R> {
     }
 }
 
+/// Returns the length of the damaged piece at the front: up to the next mark, and at most one frame.
+fn damaged_len(bytes: &[u8]) -> usize {
+    let frame_len = Head::parse(bytes).map_or(MAX_FRAME, |head| head.frame_len());
+    let at_most = frame_len.min(bytes.len());
+    // A mark at the very start is the piece's own.
+    let next_mark = (1..at_most).find(|at| bytes[*at..].starts_with(&MARK));
+    next_mark.unwrap_or(at_most)
+}
+
 fn size(messages: &[Message]) -> usize {
     messages.iter().map(|message| message.bytes().len()).sum()
 }
@@ -290,7 +297,8 @@ fn bytes_of(messages: &[Message]) -> Vec<Vec<u8>> {
 
 /// Returns the room's name in what may be a frame.
 fn room_of_frame(frame: &[u8]) -> Option<RoomName> {
-    const NAME_LENGTH_AT: usize = 10;
+    /// Behind the mark, the version and the kind.
+    const NAME_LENGTH_AT: usize = MARK.len() + 2;
     let length = u16::from_be_bytes(*frame.get(NAME_LENGTH_AT..)?.first_chunk()?);
     room_name(frame.get(HEAD_LEN..HEAD_LEN + usize::from(length))?)
 }
@@ -304,7 +312,7 @@ fn room_name(name: &[u8]) -> Option<RoomName> {
 /// Returns the messages of an intact frame, and how many bytes are left over.
 fn split(mut content: &[u8]) -> (Vec<Vec<u8>>, usize) {
     let mut messages = Vec::new();
-    while let Some((length, rest)) = content.split_first_chunk::<2>()
+    while let Some((length, rest)) = content.split_first_chunk::<LENGTH_LEN>()
         && let Some((message, rest)) = rest.split_at_checked(u16::from_be_bytes(*length).into())
     {
         messages.push(message.to_vec());

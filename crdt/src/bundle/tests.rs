@@ -59,7 +59,7 @@ fn of(name: &str, messages: &[Vec<u8>]) -> Vec<(RoomName, Vec<u8>)> {
 fn frames(file: &[u8]) -> Vec<usize> {
     let mut at = vec![0];
     while let Some(head) = file.get(at[at.len() - 1]..).and_then(Head::parse) {
-        at.push(at[at.len() - 1] + head.frame());
+        at.push(at[at.len() - 1] + head.frame_len());
     }
     at
 }

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use super::{HEAD_LEN, MARK, MAX_BUNDLE_CONTENT, VERSION, checksum, kind};
+use super::{HEAD_LEN, LENGTH_LEN, MARK, MAX_BUNDLE_CONTENT, VERSION, checksum, kind};
 use crate::{MAX_MESSAGE, RoomName};
 
 /// Writes a bundle of one room. Without [`Writer::finish`] the bundle has no end, and readers treat it as cut off.
@@ -34,7 +34,7 @@ impl<W: Write> Writer<W> {
         let Some(length) = length else {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "longer than a message can be"));
         };
-        if self.content.len() + 2 + message.len() > MAX_BUNDLE_CONTENT {
+        if self.content.len() + LENGTH_LEN + message.len() > MAX_BUNDLE_CONTENT {
             self.write_messages()?;
         }
         self.content.extend_from_slice(&length.to_be_bytes());

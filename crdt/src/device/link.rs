@@ -10,8 +10,9 @@ use crate::{id::sha256, sync::Proof};
 
 const PREFIX: &str = "link";
 const SECRET_LEN: usize = 16;
+const CHECKSUM_LEN: usize = 2;
 /// The secret and its checksum, in hex.
-const DIGITS: usize = 2 * (SECRET_LEN + 2);
+const DIGITS: usize = 2 * (SECRET_LEN + CHECKSUM_LEN);
 
 /// 128 random bits, written as `link-` and nine groups of four hex digits. `Debug` leaves them out.
 #[derive(Clone, PartialEq, Eq)]
@@ -40,10 +41,16 @@ impl LinkCode {
 
     /// Returns the last correct code in a text, and where its digits are.
     fn last_in(text: &str) -> Option<(Self, Range<usize>)> {
-        let (places, letters): (Vec<usize>, String) = (text.bytes().enumerate())
-            .filter(|(_, byte)| byte.is_ascii_alphanumeric())
-            .map(|(at, byte)| (at, char::from(byte.to_ascii_lowercase())))
-            .unzip();
+        // The text without separators, and where in the text each of its letters stands.
+        let mut letters = String::new();
+        let mut places: Vec<usize> = Vec::new();
+        for (at, byte) in text.bytes().enumerate() {
+            if byte.is_ascii_alphanumeric() {
+                letters.push(char::from(byte.to_ascii_lowercase()));
+                places.push(at);
+            }
+        }
+        // Whether a separator or an end of the text comes before this letter.
         let is_boundary = |at: usize| at == 0 || places.get(at) != Some(&(places[at - 1] + 1));
         let last_start = letters.len().checked_sub(DIGITS)?;
         for start in (0..=last_start).rev() {
@@ -61,7 +68,7 @@ impl LinkCode {
 
     fn decode(digits: &str) -> Option<Self> {
         let bytes = HEXLOWER.decode(digits.replace('o', "0").replace(['l', 'i'], "1").as_bytes()).ok()?;
-        let (secret, sum) = bytes.split_first_chunk()?;
+        let (secret, sum) = bytes.split_first_chunk::<SECRET_LEN>()?;
         (sum == checksum(secret)).then_some(Self(*secret))
     }
 
@@ -120,7 +127,7 @@ impl fmt::Debug for LinkCode {
     }
 }
 
-fn checksum(secret: &[u8; SECRET_LEN]) -> [u8; 2] {
+fn checksum(secret: &[u8; SECRET_LEN]) -> [u8; CHECKSUM_LEN] {
     let [a, b, ..] = sha256(&[b"distchat/1/link\0", secret]);
     [a, b]
 }

@@ -3,7 +3,7 @@
 use crate::{AuthorId, KEY_LEN, Key, RoomId, Signature, Signer, Verifier, private::MAX_DIRECT_BODY};
 
 /// How many last good messages a retirement can name.
-pub const MAX_TIPS: usize = (MAX_DIRECT_BODY - 32 - 64) / KEY_LEN;
+pub const MAX_TIPS: usize = (MAX_DIRECT_BODY - size_of::<AuthorId>() - size_of::<Signature>()) / KEY_LEN;
 
 /// Says in one room that its author's key must no longer be trusted. Whoever has that key can say so.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,9 +24,9 @@ impl Retired {
 
     /// Decodes the body of a message by `old`. Returns `None` if it is malformed, or the successor has not signed it.
     pub fn read(room: &RoomId, old: AuthorId, body: &[u8], verifier: &dyn Verifier) -> Option<Self> {
-        let (successor, rest) = body.split_first_chunk()?;
-        let (signature, tips) = rest.split_first_chunk()?;
-        let (keys, []) = tips.as_chunks() else { return None };
+        let (successor, rest) = body.split_first_chunk::<32>()?;
+        let (signature, tips) = rest.split_first_chunk::<64>()?;
+        let (keys, []) = tips.as_chunks::<KEY_LEN>() else { return None };
         let successor = AuthorId(*successor);
         let is_signed = verifier.verify(&successor, &signed_bytes(room, old, successor, tips), &Signature(*signature));
         if !is_signed || successor == old {

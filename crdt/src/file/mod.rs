@@ -28,8 +28,8 @@ impl ContentId {
 
     /// Decodes the id at the start of `bytes`, and returns the rest.
     fn split(bytes: &[u8]) -> Option<(Self, &[u8])> {
-        let (root, rest) = bytes.split_first_chunk()?;
-        let (size, rest) = rest.split_first_chunk()?;
+        let (root, rest) = bytes.split_first_chunk::<32>()?;
+        let (size, rest) = rest.split_first_chunk::<8>()?;
         let id = Self { root: FileRoot(*root), size: u64::from_be_bytes(*size) };
         (id.size <= MAX_FILE).then_some((id, rest))
     }
@@ -70,7 +70,7 @@ impl Manifest {
 }
 
 fn split_text(bytes: &[u8]) -> Option<(String, &[u8])> {
-    let (length, rest) = bytes.split_first_chunk()?;
+    let (length, rest) = bytes.split_first_chunk::<2>()?;
     let (text, rest) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
     Some((String::from_utf8(text.to_vec()).ok()?, rest))
 }

@@ -26,6 +26,7 @@ pub fn safe_name(suggested: &str) -> String {
 }
 
 fn is_forbidden(c: char) -> bool {
+    // Direction marks and line separators, with which a name could show another extension than it has.
     let reorders = matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     c.is_control() || reorders || r#"<>:"|?*"#.contains(c)
 }

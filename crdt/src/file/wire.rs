@@ -7,7 +7,7 @@ use crate::Topic;
 
 /// The protocol's id.
 pub const FILE_PROTOCOL: &str = "/distchat/file/1";
-/// The length of a request in bytes.
+/// The length of a request in bytes: the topic (32), the file's root (32) and size (8), the range's start (8) and length (4).
 pub const REQUEST_LEN: usize = 84;
 /// The length of a response's header in bytes: its type, and the length of the rest.
 pub const HEADER_LEN: usize = 5;
@@ -43,9 +43,9 @@ pub enum Response {
     Absent,
     /// The peer has too many requests now.
     Busy,
-    /// The peer holds these ranges of whole blocks, in ascending order. Without any, it is about to fetch them.
+    /// The peer holds these ranges of whole blocks, in ascending order. An empty list says that it is about to fetch the file.
     Held(Vec<Range<u64>>),
-    /// The range in bao's encoding.
+    /// The range in bao's encoding: the content, with the BLAKE3 hashes that prove it.
     Data(Vec<u8>),
     /// The peer holds a file with this root, but of another size.
     OtherSize(u64),
@@ -70,9 +70,9 @@ impl Request {
 
     /// Decodes a request. Returns `None` if it is malformed.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (topic, rest) = bytes.split_first_chunk()?;
+        let (topic, rest) = bytes.split_first_chunk::<32>()?;
         let (content, rest) = ContentId::split(rest)?;
-        let (start, length) = rest.split_first_chunk()?;
+        let (start, length) = rest.split_first_chunk::<8>()?;
         let start = u64::from_be_bytes(*start);
         let length = u64::from(u32::from_be_bytes(length.try_into().ok()?));
         let range = start..start.checked_add(length)?;
@@ -90,8 +90,8 @@ impl Response {
             Self::Absent => (ABSENT, Vec::new()),
             Self::Busy => (BUSY, Vec::new()),
             Self::Held(ranges) => {
-                let ends = ranges.iter().take(MAX_HELD).flat_map(|range| [range.start, range.end]);
-                (HELD, ends.flat_map(u64::to_be_bytes).collect())
+                let bounds = ranges.iter().take(MAX_HELD).flat_map(|range| [range.start, range.end]);
+                (HELD, bounds.flat_map(u64::to_be_bytes).collect())
             }
             Self::Data(encoded) => (DATA, encoded),
             Self::OtherSize(size) => (OTHER_SIZE, size.to_be_bytes().to_vec()),
@@ -110,16 +110,21 @@ impl Response {
         match kind {
             ABSENT if payload.is_empty() => Some(Self::Absent),
             BUSY if payload.is_empty() => Some(Self::Busy),
-            HELD => {
-                let (ends, []) = payload.as_chunks() else { return None };
-                let ends: Vec<u64> = ends.iter().copied().map(u64::from_be_bytes).collect();
-                let (pairs, []) = ends.as_chunks() else { return None };
-                let is_valid = pairs.len() <= MAX_HELD && ends.is_sorted_by(|a, b| a < b);
-                is_valid.then(|| Self::Held(pairs.iter().map(|[start, end]| *start..*end).collect()))
-            }
+            HELD => decode_ranges(&payload).map(Self::Held),
             DATA => Some(Self::Data(payload)),
             OTHER_SIZE => Some(Self::OtherSize(u64::from_be_bytes(payload.try_into().ok()?))),
             _ => None,
         }
     }
+}
+
+/// Decodes the start and the end of each range. All these bounds must ascend strictly.
+fn decode_ranges(payload: &[u8]) -> Option<Vec<Range<u64>>> {
+    let (numbers, []) = payload.as_chunks::<8>() else { return None };
+    let bounds: Vec<u64> = numbers.iter().copied().map(u64::from_be_bytes).collect();
+    let (pairs, []) = bounds.as_chunks::<2>() else { return None };
+    if pairs.len() > MAX_HELD || !bounds.is_sorted_by(|a, b| a < b) {
+        return None;
+    }
+    Some(pairs.iter().map(|[start, end]| *start..*end).collect())
 }

@@ -37,10 +37,11 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
                 Ordering::Equal => (node, inner),
             },
         };
+        // `upper` lies within this node. The children before its digit stay whole, and the one at its digit is cut.
         let cut_digit = digit::<BITS>(&upper.to_bytes(), inner.depth());
         let whole_children = inner.digits.rank(cut_digit);
         let partial = inner.child(cut_digit).map(|child| child.cut(upper));
-        let partial_count = partial.as_ref().map_or(0, |cut| cut.summary_count());
+        let partial_count = partial.as_ref().map_or(0, |cut| cut.key_count());
         let count = inner.children[..whole_children].iter().map(TreeNode::len).sum::<u64>() + partial_count;
 
         // Nothing was cut off. This is the usual case when a replica is asked what it holds up to the present.
@@ -81,7 +82,7 @@ fn up_to(keys: &[Key], upper: &Key) -> Vec<Key> {
 }
 
 impl<const BITS: usize, const LEAF: usize> Cut<'_, BITS, LEAF> {
-    fn summary_count(&self) -> u64 {
+    fn key_count(&self) -> u64 {
         match self {
             Self::Whole(node) => node.len(),
             Self::Keys(keys) => keys.len() as u64,
@@ -96,7 +97,7 @@ impl<const BITS: usize, const LEAF: usize> Cut<'_, BITS, LEAF> {
             Self::Keys(keys) => hash_leaf(keys),
             Self::Inner { children, .. } => hash_inner::<BITS>(children),
         };
-        (self.summary_count(), hash)
+        (self.key_count(), hash)
     }
 
     /// Appends all keys to `into`. This is only called if there are few keys, so the cut is never an inner node.

@@ -70,7 +70,8 @@ pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &TreeNode<BIT
     node.hash_cell().get().copied().unwrap_or_default()
 }
 
-/// Collects the nodes that have no hash, by their height above the deepest such node below them. Returns this node's height.
+/// Collects the nodes that have no hash, by their height, and returns this node's height. Leaves, and nodes that have a
+/// hash already, have the height 0.
 fn gather<'a, const BITS: usize, const LEAF: usize>(
     node: &'a TreeNode<BITS, LEAF>,
     nodes_by_height: &mut Vec<Vec<&'a TreeNode<BITS, LEAF>>>,

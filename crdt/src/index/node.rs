@@ -96,7 +96,7 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
         }
     }
 
-    /// Adds a key. Returns whether it is new.
+    /// Adds a key. Returns whether it is new. `bytes` are those of the key, so that they are computed only once.
     pub(super) fn insert(&mut self, key: Key, bytes: &[u8; KEY_LEN]) -> bool {
         match self {
             Self::Leaf { keys, hash } => {
@@ -114,6 +114,7 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
             }
             Self::Inner(inner) => {
                 if inner.prefix.cmp_region(bytes) != Ordering::Equal {
+                    // The key needs a new node above this one, which `insert_run` makes.
                     return self.insert_run(&[key]) > 0;
                 }
                 let new = inner.child_mut(digit::<BITS>(bytes, inner.depth())).insert(key, bytes);

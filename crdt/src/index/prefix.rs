@@ -31,7 +31,7 @@ impl Prefix {
         let bits = (digits * BITS).min(8 * KEY_LEN);
         let mut bytes = key.to_bytes();
         if let Some(byte) = bytes.get_mut(bits / 8) {
-            *byte &= !(0xff_u16 >> (bits % 8)) as u8;
+            *byte &= upper_bits(bits % 8);
         }
         for byte in bytes.iter_mut().skip(bits / 8 + 1) {
             *byte = 0;
@@ -78,8 +78,7 @@ impl Prefix {
         if by_whole_bytes != Ordering::Equal || rest == 0 {
             return by_whole_bytes;
         }
-        let mask = !(0xff_u16 >> rest) as u8;
-        (key[whole] & mask).cmp(&self.bytes[whole])
+        (key[whole] & upper_bits(rest)).cmp(&self.bytes[whole])
     }
 
     /// Returns the digit at this depth.
@@ -94,6 +93,7 @@ impl Prefix {
 
     /// Returns the first key behind the region, or `None` if the region contains the greatest of all keys.
     pub fn end(&self) -> Option<Key> {
+        // Add one at the prefix's last bit.
         let mut bytes = self.bytes;
         let last = usize::from(self.bits).checked_sub(1)?;
         let mut carry = 1_u16 << (7 - last % 8);
@@ -104,6 +104,11 @@ impl Prefix {
         }
         (carry == 0).then(|| Key::from_bytes(&bytes))
     }
+}
+
+/// Returns a mask for the upper `count` bits of a byte.
+fn upper_bits(count: usize) -> u8 {
+    !(0xff_u16 >> count) as u8
 }
 
 /// Returns a key's first eight bytes as a number.

@@ -30,7 +30,9 @@ impl Conversation {
         if point.is_small_order() || own == other {
             return None;
         }
-        let shared = point.to_montgomery().mul_clamped(*Sha512::digest(seed).first_chunk()?);
+        // X25519 on the Ed25519 keys. The secret scalar of such a key is the first half of its seed's SHA-512.
+        let scalar = *Sha512::digest(seed).first_chunk::<32>()?;
+        let shared = point.to_montgomery().mul_clamped(scalar);
         let hkdf = Hkdf::<Sha256>::new(None, shared.as_bytes());
         let low = own.min(other);
         let high = own.max(other);
@@ -83,6 +85,7 @@ pub fn safety_code(one: AuthorId, other: AuthorId) -> String {
     let mut groups: Vec<String> = Vec::new();
     for author in [one.min(other), one.max(other)] {
         let hash = sha256(&[b"distchat/1/safety\0", &author.0]);
+        // Six groups of five digits, each from five bytes.
         for bytes in hash.chunks_exact(5) {
             let number: u64 = bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
             groups.push(format!("{:05}", number % 100_000));

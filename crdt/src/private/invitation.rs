@@ -3,7 +3,7 @@
 use super::MAX_DIRECT_BODY;
 use crate::{AuthorId, RoomId, RoomName, id::sha256};
 
-/// How many authors an invitation can list.
+/// How many authors an invitation can list: 32 bytes each, after the mark (32), the name's length (1) and the name (255).
 pub const MAX_INVITED: usize = (MAX_DIRECT_BODY - 32 - 1 - 255) / 32;
 
 /// An invitation to a private room.
@@ -11,7 +11,7 @@ pub const MAX_INVITED: usize = (MAX_DIRECT_BODY - 32 - 1 - 255) / 32;
 pub struct Invitation {
     /// The room's full name.
     pub room: RoomName,
-    /// The [mark](Invitation::mark) of the room that this one replaces, or zeros.
+    /// The [mark](Invitation::mark) of the room that this one replaces. All zeros if it replaces none.
     pub replaces: [u8; 32],
     /// The authors who are invited together, at most [`MAX_INVITED`].
     pub invited: Vec<AuthorId>,
@@ -26,7 +26,7 @@ impl Invitation {
     /// Encodes the invitation.
     pub fn body(&self) -> Vec<u8> {
         let name = self.room.as_str().as_bytes();
-        // A private name has at most 31 * 4 + 33 bytes.
+        // The length fits into a byte: a label has at most 31 characters of 4 bytes, and `~` and the secret add 33.
         let mut body = [self.replaces.as_slice(), &[name.len() as u8], name].concat();
         body.extend(self.invited.iter().flat_map(|author| author.0));
         body
@@ -34,10 +34,10 @@ impl Invitation {
 
     /// Decodes a body. Returns `None` if it is malformed or does not name a private room.
     pub fn read(body: &[u8]) -> Option<Self> {
-        let (replaces, rest) = body.split_first_chunk()?;
+        let (replaces, rest) = body.split_first_chunk::<32>()?;
         let (length, rest) = rest.split_first()?;
         let (name, keys) = rest.split_at_checked(usize::from(*length))?;
-        let (keys, []) = keys.as_chunks() else { return None };
+        let (keys, []) = keys.as_chunks::<32>() else { return None };
         let name = std::str::from_utf8(name).ok()?;
         let room = super::read_name(name)?;
         Some(Self { room, replaces: *replaces, invited: keys.iter().copied().map(AuthorId).collect() })

@@ -69,23 +69,26 @@ impl<'a> PrivateName<'a> {
             return None;
         }
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
-        let (&secret, sum) = bytes.split_first_chunk()?;
+        let (&secret, sum) = bytes.split_first_chunk::<SECRET_LEN>()?;
         if sum == checksum(PERMANENT_DOMAIN, head, &secret) {
             return Some(Self { label: head, lifetime: None, secret });
         }
+        // What remains is a room that forgets, whose head is `LABEL~LIFETIME`.
         let (label, written) = head.rsplit_once('~')?;
         if label.is_empty() || label == CONVERSATION {
             return None;
         }
         let lifetime: Lifetime = written.parse().ok()?;
-        if lifetime.to_string() != written || sum != checksum(FORGETTING_DOMAIN, head, &secret) {
+        let is_canonical = lifetime.to_string() == written;
+        if !is_canonical || sum != checksum(FORGETTING_DOMAIN, head, &secret) {
             return None;
         }
         Some(Self { label, lifetime: Some(lifetime), secret })
     }
 }
 
-/// Reads a private room's name as people pass it on: in any case, and with spaces or line breaks anywhere.
+/// Reads a private room's name as people pass it on: in any case, and with spaces or line breaks anywhere. Returns `None` for
+/// the name of a conversation or of a team's room, which is no invitation.
 pub fn read_name(text: &str) -> Option<RoomName> {
     let name = RoomName::parse(&text.split_whitespace().collect::<String>()).ok()?;
     if label(&name)? == CONVERSATION || name.team_id().is_some() {

@@ -52,7 +52,7 @@ impl Lifetime {
         Period { number: now_ms / self.period_ms(), lifetime: self }
     }
 
-    /// The periods that are not over for a lifetime yet, and the next one, the oldest first.
+    /// The periods from the oldest that has not expired to the one after the current one.
     pub fn periods_at(self, now_ms: u64) -> impl DoubleEndedIterator<Item = Period> {
         let current = self.period_at(now_ms).number;
         (current.saturating_sub(PERIODS_PER_LIFETIME)..=current + 1)
@@ -123,8 +123,8 @@ impl Period {
         self.start_ms() + self.lifetime.period_ms() + self.lifetime.millis()
     }
 
-    /// The place up to which its lines have expired. A line's time is clamped to its period, so a false date
-    /// cannot keep the line beyond the period's expiry.
+    /// The key up to which its lines have expired, or [`Key::MIN`] if none has. A line's time is clamped to its period, so
+    /// a false date cannot keep the line beyond the period's expiry.
     pub fn expired_through(self, now_ms: u64) -> Key {
         if now_ms >= self.expiry_ms() {
             return Key::last_of(Timestamp::MAX);
@@ -141,7 +141,7 @@ impl Period {
         RoomName::from_digits(&BASE32_NOPAD.encode(&hash))
     }
 
-    /// The fingerprint of a room that forgets, from its own and those of its periods that have messages, the oldest first.
+    /// The fingerprint of a room that forgets, from those of its anchor and of its periods that have messages, the oldest first.
     pub fn fingerprint(parts: impl IntoIterator<Item = Fingerprint>) -> Fingerprint {
         let parts: Vec<u8> = parts.into_iter().flat_map(|part| part.0).collect();
         Fingerprint(sha256(&[b"distchat/1/periods\0", &parts]))

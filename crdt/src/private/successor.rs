@@ -7,7 +7,7 @@ use super::{MAX_INVITED, PrivateName, SECRET_LEN, name_with};
 use crate::{AuthorId, RoomName};
 
 /// How many bytes of a successor's secret are random.
-pub const SUCCESSOR_RANDOM_LEN: usize = SECRET_LEN - 3;
+pub const SUCCESSOR_RANDOM_LEN: usize = SECRET_LEN - (MOVES_AT + 1);
 /// Across how many moves two rooms are recognised. Unrelated rooms with one label then pass for related once in a million.
 const MAX_MOVES: u8 = 8;
 /// The position of the byte of a secret that counts the moves. The bytes before it are inherited.
@@ -35,7 +35,7 @@ pub fn moves_between(from: &RoomName, to: &RoomName) -> Option<i8> {
     moves_by_secret(&from, &to).filter(|moves| from.label == to.label && moves.unsigned_abs() <= MAX_MOVES)
 }
 
-/// Whether a room may be the next successor of another, under any label. Of unrelated rooms, one pair in 16 million is.
+/// Whether a room may be the next successor of another, under any label. Unrelated rooms pass once in 16 million.
 pub fn may_follow(from: &RoomName, to: &RoomName) -> bool {
     let Some(from) = movable(from) else { return false };
     let Some(to) = movable(to) else { return false };
@@ -73,7 +73,7 @@ impl Moved {
 
     /// Decodes a body. Returns `None` if it is malformed.
     pub fn read(body: &[u8]) -> Option<Self> {
-        let ([successor, left_out @ ..], []) = body.as_chunks() else { return None };
+        let ([successor, left_out @ ..], []) = body.as_chunks::<32>() else { return None };
         Some(Self { successor: *successor, left_out: left_out.iter().copied().map(AuthorId).collect() })
     }
 }

@@ -36,7 +36,7 @@ pub struct RelayAddress {
 pub struct RelayAddressError;
 
 impl RelayAddress {
-    /// Returns `None` if the port is 0, or the host is neither the IP address of one host nor a name in ASCII.
+    /// The host must be a name in ASCII or the IP address of a single host, and the port not 0. Returns `None` otherwise.
     pub fn new(host: &str, port: u16, key: [u8; 32], token: Token) -> Option<Self> {
         let is_label = |label: &str| !label.is_empty() && label.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'-');
         let is_host = match host.parse::<IpAddr>() {
@@ -87,7 +87,7 @@ impl RelayAddress {
     pub(crate) fn exact(text: &str) -> Option<Self> {
         let mut parts = text.rsplitn(3, ':');
         let code = BASE32_NOPAD.decode(parts.next()?.to_ascii_uppercase().as_bytes()).ok()?;
-        let (key, rest) = code.split_first_chunk()?;
+        let (key, rest) = code.split_first_chunk::<32>()?;
         let token = Token(*rest.first_chunk()?);
         let port = parts.next()?.parse().ok()?;
         let host = parts.next()?;
@@ -97,22 +97,25 @@ impl RelayAddress {
 
     /// Finds the first address in a text, in any case, and also if it is wrapped and quoted as in a mail.
     pub fn find(text: &str) -> Option<Self> {
+        // Keep only what an address can contain. A mail program may have turned a hyphen into a dash.
         let plain = text.chars().filter_map(|c| match c {
             '\u{2010}'..='\u{2015}' => Some('-'),
             'a'..='z' | 'A'..='Z' | '0'..='9' | '.' | '-' | ':' => Some(c.to_ascii_lowercase()),
             _ => None,
         });
         let plain: String = plain.collect();
-        let codes = after_ports(&plain).filter_map(|start| {
-            let code: String =
-                plain.get(start..)?.chars().take(2 * CODE_LEN).filter(|c| *c != '-').take(CODE_LEN).collect();
-            (code.len() == CODE_LEN && code.chars().all(is_base32)).then_some((start, code))
-        });
-        codes.take(MAX_TRIES).find_map(|(start, code)| {
+        let codes = after_ports(&plain).filter_map(|start| Some((start, whole_code(plain.get(start..)?)?)));
+        for (code_start, code) in codes.take(MAX_TRIES) {
             // Only the checksum tells where the host begins.
-            let mut hosts = (start.saturating_sub(MAX_HOST + ":65535:".len())..start).rev();
-            hosts.find_map(|host| Self::exact(&format!("{}{code}", plain.get(host..start)?)))
-        })
+            let earliest = code_start.saturating_sub(MAX_HOST + ":65535:".len());
+            for host_start in (earliest..code_start).rev() {
+                let host_and_port = plain.get(host_start..code_start)?;
+                if let Some(address) = Self::exact(&format!("{host_and_port}{code}")) {
+                    return Some(address);
+                }
+            }
+        }
+        None
     }
 
     /// Returns where the first code stands in a text. One with a typo counts, because a few guesses repair it.
@@ -121,13 +124,23 @@ impl RelayAddress {
     }
 }
 
+/// Returns the code with which a text begins, without the hyphens that wrapping may have put into it.
+fn whole_code(text: &str) -> Option<String> {
+    let nearby = text.chars().take(2 * CODE_LEN);
+    let code: String = nearby.filter(|c| *c != '-').take(CODE_LEN).collect();
+    let is_whole = code.len() == CODE_LEN && code.chars().all(is_base32);
+    is_whole.then_some(code)
+}
+
 /// Returns the extent of what looks like a code at `start`. It may be wrapped, or have typos.
 fn code_at(text: &str, start: usize) -> Option<Range<usize>> {
     // A wrapped code has few pieces. Text with more of them is prose.
     const MAX_PIECES: usize = 4;
     const MAX_TYPOS: usize = 2;
+    /// What quoting and wrapping put between the pieces. The last two are a soft hyphen and a zero-width space.
+    const WRAP_MARKS: &str = ">|=-\u{ad}\u{200b}";
 
-    let is_part = |c: &char| c.is_ascii_alphanumeric() || c.is_whitespace() || ">|=-\u{ad}\u{200b}".contains(*c);
+    let is_part = |c: &char| c.is_ascii_alphanumeric() || c.is_whitespace() || WRAP_MARKS.contains(*c);
     let rest: String = text.get(start..)?.chars().take(2 * CODE_LEN).take_while(is_part).collect();
 
     let is_gap = |c: char| !c.is_ascii_alphanumeric();
@@ -164,7 +177,7 @@ fn after_ports(text: &str) -> impl Iterator<Item = usize> {
         let rest = text.get(at + 1..)?;
         let digits = rest.bytes().take(5).take_while(u8::is_ascii_digit).count();
         let is_port = digits > 0 && rest.get(digits..)?.starts_with(':');
-        is_port.then_some(at + digits + 2)
+        is_port.then_some(at + digits + "::".len())
     })
 }
 

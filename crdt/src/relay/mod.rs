@@ -13,9 +13,9 @@ impl Tag {
     }
 }
 
-/// Returns the key of a room's items in a mailbox. They are sealed as gossip is, but cannot be linked to that.
+/// Returns the key of a room's items in a mailbox. They are sealed like gossip, but cannot be linked to the room's gossip.
 pub fn mailbox_key(room: &RoomId) -> GossipKey {
-    GossipKey::of(&RoomId(sha256(&[b"distchat/1/mailbox\0", room.as_bytes()])))
+    GossipKey::from_secret(&sha256(&[b"distchat/1/mailbox\0", room.as_bytes()]))
 }
 
 /// The body of a message that says which relay its author uses for a private room.
@@ -41,7 +41,7 @@ impl Via {
 
     /// Decodes a body. Returns `None` if it is malformed.
     pub fn read(body: &[u8]) -> Option<Self> {
-        let (room, address) = body.split_first_chunk()?;
+        let (room, address) = body.split_first_chunk::<32>()?;
         let address = str::from_utf8(address).ok()?;
         let relay = if address.is_empty() { None } else { Some(RelayAddress::exact(address)?) };
         Some(Self { room: *room, relay })

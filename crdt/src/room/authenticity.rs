@@ -1,7 +1,7 @@
 //! Decides which messages of a batch are accepted, with as few signature checks as possible. The result is the fixpoint
 //! of the two rules for acceptance: a valid signature, or a message that vouches.
 //!
-//! A run of one author's messages needs one check, for the newest: each of the others is vouched for by its successor.
+//! A run of one author's messages needs one check, for the newest: each of the others is vouched for by the next one.
 //! So only messages that no candidate vouches for are checked, in groups. If a message's check fails, the message that
 //! it would have vouched for is checked next. A message is checked once in a group, and once by itself if the group
 //! fails.
@@ -47,7 +47,8 @@ pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn V
 /// Returns the positions of the accepted candidates, in order of acceptance.
 fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
     let candidates = batch.messages();
-    let vouched: Vec<Option<usize>> = (0..candidates.len()).map(|at| batch.vouched_by(at)).collect();
+    // For each candidate, the position of the one that it vouches for.
+    let vouched: Vec<Option<usize>> = (0..candidates.len()).map(|at| batch.vouches_for(at)).collect();
     // For each candidate, how many others vouch for it and may still be accepted.
     let mut possible_vouchers = vec![0_usize; candidates.len()];
     for at in vouched.iter().flatten() {
@@ -121,6 +122,7 @@ fn check_signatures(
             Bug::BatchBelievesFirst.is_planted() && messages.first().is_some_and(|first| verifier.verify_one(first));
         let is_group_valid = believed || verifier.verify_all(&messages);
         for (at, message) in group.iter().zip(messages) {
+            // The message of a group of one has been checked by itself already.
             let is_authentic = is_group_valid || (group.len() > 1 && verifier.verify_one(message));
             on_verdict(*at, is_authentic);
         }

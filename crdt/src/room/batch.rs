@@ -40,7 +40,7 @@ impl SortedBatch {
     }
 
     /// Returns the position of the message that the one at `at` vouches for.
-    pub(super) fn vouched_by(&self, at: usize) -> Option<usize> {
+    pub(super) fn vouches_for(&self, at: usize) -> Option<usize> {
         let voucher = self.messages.get(at)?;
         let below = self.prev_of(at)?;
         let named = self.messages.get(below)?;

@@ -23,6 +23,7 @@ pub(super) struct Holes {
     /// How many missing messages there are.
     hole_count: usize,
     seen_claims: usize,
+    /// How many claims by `seen` were dropped because there were too many.
     forgotten: u64,
     claimants: Vec<Claimant>,
     claimant_numbers: BTreeMap<AuthorId, u32>,

@@ -19,7 +19,7 @@ impl Room {
         }
     }
 
-    /// Like [`Room::insert_one`] for each accepted message of a batch, but faster.
+    /// Like [`Room::insert_one`] for each accepted message of a batch, but faster. `accepted` has their positions.
     fn insert_batch(&mut self, batch: &SortedBatch, accepted: &[usize]) -> Commit {
         let mut ascending = accepted.to_vec();
         ascending.sort_unstable();
@@ -51,7 +51,7 @@ impl Room {
                 let is_prev = position == 0 && message.prev().is_some();
                 let position_in_batch = if is_prev { batch.prev_of(at) } else { batch.find(at, &referred) };
                 match position_in_batch.filter(|at| is_accepted[*at]) {
-                    Some(at) => is_head[at] = false,
+                    Some(referred_at) => is_head[referred_at] = false,
                     None => self.record_reference(message, referred, is_prev, &mut commit),
                 }
             }
@@ -60,7 +60,7 @@ impl Room {
                 self.own.insert(key, message.seq());
             }
             // If this message continues an accepted one of the same author in the batch, the author is in the list already.
-            let is_author_listed = batch.vouched_by(at).is_some_and(|before| is_accepted[before]);
+            let is_author_listed = batch.vouches_for(at).is_some_and(|before| is_accepted[before]);
             if !is_author_listed {
                 authors.push(author);
             }

@@ -10,6 +10,10 @@
 //! - A *hole* is a message that is referred to but has not arrived.
 //! - A *claim* is one author's reference to a hole.
 //!
+//! A new message *follows* the held ones: it is dated after them, and refers to their newest heads. Messages that are dated
+//! too far ahead are not followed, so that nobody can drag the room's time along. A [`Clock`] has two time limits for this.
+//! The one for own messages is a little later, because they are dated after those of others, and must still be continued.
+//!
 //! # What is state
 //! The set of accepted messages is the only state. Everything else here is derived from that set and kept only to save
 //! recomputing it: the index and its fingerprint, the heads, the holes, the authors' logs. So merging is set union, and
@@ -46,7 +50,7 @@ use batch::SortedBatch;
 use holes::Holes;
 pub use holes::{MAX_SEEN_CLAIMS, MAX_SEEN_CLAIMS_PER_AUTHOR};
 pub use own::MAX_OWN_TIPS;
-use own::OwnTips;
+use own::OwnNewest;
 
 /// A room's accepted messages, without their bodies.
 ///
@@ -76,7 +80,7 @@ pub struct Room {
     /// The sequence numbers that are held of each author.
     authors: BTreeMap<AuthorId, AuthorLog>,
     /// The newest messages of this node's author, one of which the next message continues.
-    own: OwnTips,
+    own: OwnNewest,
     verifier: Arc<dyn Verifier>,
 }
 
@@ -105,7 +109,7 @@ impl Room {
             heads: BTreeSet::new(),
             holes: Holes::default(),
             authors: BTreeMap::new(),
-            own: OwnTips::new(own),
+            own: OwnNewest::new(own),
             verifier,
         }
     }
@@ -196,9 +200,8 @@ impl Room {
     /// If the body is longer than [`crate::MAX_BODY`]. Also if the time or the sequence number has reached its limit,
     /// which never happens with honest clocks.
     pub fn sign(&self, signer: &dyn Signer, clock: &Clock, kind: u32, body: Vec<u8>) -> Result<Message, DecodeError> {
-        // Own messages beyond this limit are dated too far ahead to be continued.
-        let own_time_limit = clock.follow_own;
-        let prev = self.own.newest_up_to(own_time_limit);
+        let follow_own_up_to = clock.follow_own;
+        let prev = self.own.newest_up_to(follow_own_up_to);
         self.sign_after(prev, signer, clock, kind, body)
     }
 
@@ -309,10 +312,10 @@ impl Room {
     }
 }
 
-/// The greatest key that a new message *follows*, that is, may refer to and is dated after. Greater keys are dated too
-/// far ahead.
+/// The greatest key that a new message follows, apart from its `prev`.
 fn last_followed_key(clock: &Clock) -> Key {
-    Key::last_of(clock.follow)
+    let follow_up_to = clock.follow;
+    Key::last_of(follow_up_to)
 }
 
 impl std::fmt::Debug for Room {

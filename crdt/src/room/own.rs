@@ -12,15 +12,15 @@ use crate::{AuthorId, Key, Timestamp};
 pub const MAX_OWN_TIPS: usize = 4_096;
 
 #[derive(Debug)]
-pub(super) struct OwnTips {
+pub(super) struct OwnNewest {
     author: AuthorId,
     /// Sequence numbers by key.
-    tips: BTreeMap<Key, u64>,
+    seqs: BTreeMap<Key, u64>,
 }
 
-impl OwnTips {
+impl OwnNewest {
     pub(super) fn new(author: AuthorId) -> Self {
-        Self { author, tips: BTreeMap::new() }
+        Self { author, seqs: BTreeMap::new() }
     }
 
     pub(super) fn author(&self) -> AuthorId {
@@ -28,14 +28,14 @@ impl OwnTips {
     }
 
     pub(super) fn insert(&mut self, key: Key, seq: u64) {
-        self.tips.insert(key, seq);
-        if self.tips.len() > MAX_OWN_TIPS {
-            self.tips.pop_first();
+        self.seqs.insert(key, seq);
+        if self.seqs.len() > MAX_OWN_TIPS {
+            self.seqs.pop_first();
         }
     }
 
     /// Returns the newest message dated `upper` or earlier, with its sequence number.
     pub(super) fn newest_up_to(&self, upper: Timestamp) -> Option<(Key, u64)> {
-        self.tips.range(..=Key::last_of(upper)).next_back().map(|(key, seq)| (*key, *seq))
+        self.seqs.range(..=Key::last_of(upper)).next_back().map(|(key, seq)| (*key, *seq))
     }
 }

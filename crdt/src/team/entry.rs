@@ -23,7 +23,10 @@ pub(super) const MAX_PARENTS: usize = 320;
 const MAX_EARLIER: usize = 64;
 const MAX_NICK: usize = 128;
 const VERSION: u64 = 1;
-const SIGNATURE_ITEM: usize = 2 + 64;
+/// Version, author, time, parents, action and signature.
+const FIELDS: usize = 6;
+/// The signature with its CBOR head, in bytes.
+const SIGNATURE_ITEM: usize = 2 + size_of::<Signature>();
 
 /// The number that stands for each [`Action`] in its encoding.
 mod code {
@@ -67,9 +70,9 @@ impl Tip {
 pub struct EarlierRoom {
     /// Its full name.
     pub name: RoomName,
-    /// The room that has come next: the team's, or one before this in the list.
+    /// The room to which its members have moved: the team's room, or an earlier room that is listed before this one.
     pub successor: Topic,
-    /// When, in milliseconds since 1970.
+    /// When they moved, in milliseconds since 1970.
     pub moved_ms: u64,
 }
 
@@ -127,34 +130,36 @@ impl Action {
     }
 
     fn write(&self, to: &mut CborWriter) {
-        // An action is an array: its code, its byte strings, and `further` items, which `write_further` adds.
-        let mut begin = |kind, strings: &[&[u8]], further: usize| {
-            to.array(1 + strings.len() + further);
+        // An action is an array: its code, its byte strings, and perhaps one further item, which `write_further` adds.
+        let has_further_item =
+            matches!(self, Self::Remove(..) | Self::Leave(_) | Self::Retire(..) | Self::Room(..) | Self::Archive(..));
+        let mut begin = |kind, strings: &[&[u8]]| {
+            to.array(1 + strings.len() + usize::from(has_further_item));
             to.uint(kind);
             for bytes in strings {
                 to.bytes(bytes);
             }
         };
         match self {
-            Self::Found { label, nick, nonce } => begin(code::FOUND, &[label.as_bytes(), nick.as_bytes(), nonce], 0),
-            Self::Invite { key, to } => begin(code::INVITE, &[&key.0, to.as_ref().map_or(&[], |to| &to.0)], 0),
-            Self::Cancel(key) => begin(code::CANCEL, &[&key.0], 0),
+            Self::Found { label, nick, nonce } => begin(code::FOUND, &[label.as_bytes(), nick.as_bytes(), nonce]),
+            Self::Invite { key, to } => begin(code::INVITE, &[&key.0, to.as_ref().map_or(&[], |to| &to.0)]),
+            Self::Cancel(key) => begin(code::CANCEL, &[&key.0]),
             Self::Join(Claim { invitation, member, nick, signature }) => {
-                begin(code::JOIN, &[&invitation.0, &member.0, nick.as_bytes(), &signature.0], 0)
+                begin(code::JOIN, &[&invitation.0, &member.0, nick.as_bytes(), &signature.0])
             }
-            Self::Remove(member, _) => begin(code::REMOVE, &[&member.0], 1),
-            Self::Leave(_) => begin(code::LEAVE, &[], 1),
-            Self::Retire(message, _) => begin(code::RETIRE, &[message.bytes()], 1),
-            Self::Appoint(member) => begin(code::APPOINT, &[&member.0], 0),
-            Self::Dismiss(member) => begin(code::DISMISS, &[&member.0], 0),
-            Self::HandOver(member) => begin(code::HAND_OVER, &[&member.0], 0),
-            Self::Room(name, _) => begin(code::ROOM, &[name.as_str().as_bytes()], 1),
-            Self::Archive(room, _) => begin(code::ARCHIVE, &[&room.0], 1),
+            Self::Remove(member, _) => begin(code::REMOVE, &[&member.0]),
+            Self::Leave(_) => begin(code::LEAVE, &[]),
+            Self::Retire(message, _) => begin(code::RETIRE, &[message.bytes()]),
+            Self::Appoint(member) => begin(code::APPOINT, &[&member.0]),
+            Self::Dismiss(member) => begin(code::DISMISS, &[&member.0]),
+            Self::HandOver(member) => begin(code::HAND_OVER, &[&member.0]),
+            Self::Room(name, _) => begin(code::ROOM, &[name.as_str().as_bytes()]),
+            Self::Archive(room, _) => begin(code::ARCHIVE, &[&room.0]),
             Self::Relay(relay) => {
                 let address = relay.as_ref().map(RelayAddress::expose).unwrap_or_default();
-                begin(code::RELAY, &[address.as_bytes()], 0);
+                begin(code::RELAY, &[address.as_bytes()]);
             }
-            Self::Key(key) => begin(code::KEY, &[&key.0], 0),
+            Self::Key(key) => begin(code::KEY, &[&key.0]),
         }
         self.write_further(to);
     }
@@ -260,6 +265,7 @@ impl<'a> Fields<'a> {
                 nick: self.nick()?,
                 nonce: self.fixed()?,
             },
+            // An empty `to` stands for anybody, and an empty address below for no relay.
             code::INVITE => Action::Invite { key: self.author()?, to: self.bytes()?.try_into().ok().map(AuthorId) },
             code::CANCEL => Action::Cancel(self.author()?),
             code::JOIN => Action::Join(Claim {
@@ -299,7 +305,7 @@ struct Decoded {
 
 fn unsigned(author: AuthorId, time_ms: u64, parents: &[EntryId], action: &Action) -> CborWriter {
     let mut writer = CborWriter::default();
-    writer.array(6);
+    writer.array(FIELDS);
     writer.uint(VERSION);
     writer.bytes(&author.0);
     writer.uint(time_ms);
@@ -311,6 +317,7 @@ fn unsigned(author: AuthorId, time_ms: u64, parents: &[EntryId], action: &Action
     writer
 }
 
+/// The first entry has no team yet, and signs zeros in its place.
 fn signed_bytes(team: Option<TeamId>, unsigned: &[u8]) -> Vec<u8> {
     [b"distchat/1/roster\0".as_slice(), &team.map_or([0; 32], |team| team.0), unsigned].concat()
 }

@@ -14,6 +14,7 @@ pub(super) struct Vertex {
     pub(super) entry: Entry,
     /// How many entries were added before this one. This differs between replicas.
     number: usize,
+    /// The length of the longest path from the first entry.
     depth: usize,
     /// A bit set: bit n is set if the entry with the number n is an ancestor.
     ancestors: Vec<u64>,

@@ -43,7 +43,7 @@ impl Invitation {
             return None;
         }
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
-        let (team, rest) = bytes.split_first_chunk()?;
+        let (team, rest) = bytes.split_first_chunk::<32>()?;
         let invitation = Self { label, team: TeamId(*team), secret: *rest.first_chunk()?, relay };
         let has_right_checksum = invitation.bytes() == bytes;
         has_right_checksum.then_some(invitation)

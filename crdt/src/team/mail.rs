@@ -25,7 +25,7 @@ pub struct MailboxKey(pub [u8; 32]);
 impl MailboxKey {
     /// Returns the key of one room's items.
     pub fn of_room(&self, room: &RoomId) -> GossipKey {
-        GossipKey::of(&RoomId(sha256(&[b"distchat/1/team-mailbox\0", &self.0, &room.0])))
+        GossipKey::from_secret(&sha256(&[b"distchat/1/team-mailbox\0", &self.0, &room.0]))
     }
 }
 
@@ -53,10 +53,10 @@ pub fn seal_parcel(
     let signature = signer.sign(&signed_bytes(team, content));
     let plain = [&signer.author().0[..], &signature.0, content].concat();
     let key = sha256(&[b"distchat/1/parcel-key\0", &random]);
-    let sealed = GossipKey::of(&RoomId(key)).seal(&plain)?;
+    let sealed = GossipKey::from_secret(&key).seal(&plain)?;
 
+    // The sender is not the author, but a key that is made for this parcel alone. So the nonce can be fixed.
     let sender = Keypair::from_seed(random).author();
-    // The sender's key is used once, so the nonce can be fixed.
     let slot = |reader: &AuthorId| Conversation::between(&random, sender, *reader)?.seal([0; 24], &key);
     let slots: Vec<_> = readers.iter().filter_map(slot).collect();
     let item = |slots: &[Vec<u8>]| [&sender.0[..], &[slots.len() as u8], &slots.concat(), &sealed].concat();
@@ -65,13 +65,14 @@ pub fn seal_parcel(
 
 /// Returns the author and the content of an item, if it is for the reader with this Ed25519 seed.
 pub fn open_parcel(team: TeamId, seed: &[u8; 32], reader: AuthorId, item: &[u8]) -> Option<(AuthorId, Vec<u8>)> {
-    let (sender, [count, rest @ ..]) = item.split_first_chunk()? else { return None };
+    let (sender, [count, rest @ ..]) = item.split_first_chunk::<32>()? else { return None };
     let (slots, sealed) = rest.split_at_checked(usize::from(*count) * SLOT_LEN)?;
     let conversation = Conversation::between(seed, reader, AuthorId(*sender))?;
     let key = slots.chunks(SLOT_LEN).find_map(|slot| conversation.open(slot))?;
-    let opened = GossipKey::of(&RoomId(key.try_into().ok()?)).open(sealed)?;
-    let (author, rest) = opened.split_first_chunk()?;
-    let (signature, content) = rest.split_first_chunk()?;
+    let key: [u8; 32] = key.try_into().ok()?;
+    let opened = GossipKey::from_secret(&key).open(sealed)?;
+    let (author, rest) = opened.split_first_chunk::<32>()?;
+    let (signature, content) = rest.split_first_chunk::<64>()?;
     let author = AuthorId(*author);
     if !is_signed(author, &signed_bytes(team, content), &Signature(*signature)) {
         return None;

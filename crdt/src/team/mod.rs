@@ -24,6 +24,7 @@ pub use crate::id::{EntryId, Epoch, TeamId};
 use crate::{
     RoomName,
     id::{Tag, sha256},
+    name::PRIVATE_PREFIX,
     private::{self, Lifetime, SECRET_LEN},
     sync::Proof,
 };
@@ -64,7 +65,7 @@ pub fn is_label(text: &str) -> bool {
     is_name
         && is_prefix(text)
         && text.chars().count() <= private::MAX_LABEL
-        && !["p", private::CONVERSATION].contains(&text)
+        && ![PRIVATE_PREFIX, private::CONVERSATION].contains(&text)
 }
 
 /// Whether a name can stand before the slash of an alias. The start of a path or of a URL cannot.

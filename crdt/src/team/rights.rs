@@ -1,7 +1,11 @@
 //! Decides which entries of a roster count, because their authors had the right to make them.
 //!
-//! An entry needs a *grant* of its role among its ancestors. Each revocation of that role must precede the grant, or descend from
-//! the entry. Ownership is decided first, then the admins, then the members. Each step uses only those before it, so no two
+//! An entry *precedes* those of which it is an ancestor. Two entries are *concurrent* if neither precedes the other.
+//!
+//! An entry needs a *grant* of its role that precedes it. A revocation of that role does no harm if it precedes the grant, or if
+//! the entry precedes it. Any other revocation voids the entry, also a concurrent one.
+//!
+//! Ownership is decided first, then the admins, then the members. Each step uses only those before it, so no two
 //! revocations can void each other.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,16 +27,27 @@ pub(super) fn grant(entry: &Entry) -> Option<(AuthorId, Role)> {
     }
 }
 
-/// An entry, or `None` for the present, which descends from all.
-type At<'a> = Option<&'a Vertex>;
+/// A point in the roster's history.
+#[derive(Clone, Copy)]
+pub(super) enum At<'a> {
+    Entry(&'a Vertex),
+    /// After all entries.
+    Present,
+}
 
 fn is_before(entry: &Vertex, at: At<'_>) -> bool {
-    at.is_none_or(|at| entry.precedes(at))
+    match at {
+        At::Entry(at) => entry.precedes(at),
+        At::Present => true,
+    }
 }
 
 /// Whether `at` is the entry `end` or one of its ancestors, so that a revocation by `end` does not affect it.
 fn is_within(at: At<'_>, end: &Vertex) -> bool {
-    at.is_some_and(|at| at.precedes_or_is(end))
+    match at {
+        At::Entry(at) => at.precedes_or_is(end),
+        At::Present => false,
+    }
 }
 
 /// Entries by the key that they are about.
@@ -48,15 +63,19 @@ impl<'a> EntriesByKey<'a> {
         self.0.get(&key).into_iter().flatten().copied()
     }
 
-    /// Whether these revocations leave a right that was granted at `since` in force.
+    /// Whether these revocations leave a right that was granted at `since` in force at `at`.
     fn spares(&self, key: AuthorId, since: &Vertex, at: At<'_>) -> bool {
-        // Somebody who was removed or dismissed cannot undo their past by a leave with old parents.
-        let is_overtaken = |leave: &Vertex| {
-            let overtakes =
-                |removal: &Vertex| !is_voluntary(removal) && is_within(at, removal) && !leave.precedes(removal);
-            is_voluntary(leave) && self.of(key).any(overtakes)
-        };
-        self.of(key).all(|end| end.precedes(since) || is_within(at, end) || is_overtaken(end))
+        self.of(key).all(|end| end.precedes(since) || is_within(at, end) || self.is_disregarded_leave(key, end, at))
+    }
+
+    /// Whether `end` is a leave that has no effect at `at`, because a removal or dismissal knew of `at` but not of the leave.
+    /// Without this rule, somebody who was removed could void their past entries by a leave with old parents.
+    fn is_disregarded_leave(&self, key: AuthorId, end: &Vertex, at: At<'_>) -> bool {
+        if !is_voluntary(end) {
+            return false;
+        }
+        let mut removals = self.of(key).filter(|revocation| !is_voluntary(revocation));
+        removals.any(|removal| is_within(at, removal) && !end.precedes(removal))
     }
 }
 
@@ -74,7 +93,8 @@ struct Admission<'a> {
 struct Term<'a> {
     owner: AuthorId,
     start: &'a Vertex,
-    end: At<'a>,
+    /// `None` for the present owner.
+    end: Option<&'a Vertex>,
 }
 
 #[derive(Default)]
@@ -134,9 +154,10 @@ impl<'a> Rights<'a> {
         }
     }
 
-    /// Also decides leaves, which need no right.
+    /// Returns whether an entry counts by the owner's right, and records its effect if so. Leaves, which need no right, are
+    /// decided here, too.
     fn decide_as_owner(&mut self, graph: &'a Graph, entry: &'a Vertex) -> bool {
-        if !is_voluntary(entry) && !self.is_owner(entry.author(), Some(entry)) {
+        if !is_voluntary(entry) && !self.is_owner(entry.author(), At::Entry(entry)) {
             return false;
         }
         match (entry.action(), entry.excludes()) {
@@ -151,8 +172,9 @@ impl<'a> Rights<'a> {
         true
     }
 
+    /// Like [`Self::decide_as_owner`], for the right of an admin.
     fn decide_as_admin(&mut self, graph: &'a Graph, entry: &'a Vertex) -> bool {
-        if !self.is_admin(entry.author(), Some(entry), Some(entry)) {
+        if !self.is_admin(entry.author(), At::Entry(entry)) {
             return false;
         }
         match entry.action() {
@@ -165,15 +187,16 @@ impl<'a> Rights<'a> {
         true
     }
 
+    /// Like [`Self::decide_as_owner`], for the right of a member.
     fn decide_as_member(&mut self, _: &'a Graph, entry: &'a Vertex) -> bool {
-        if !self.is_member(entry.author(), Some(entry)) {
+        if !self.is_member(entry.author(), At::Entry(entry)) {
             return false;
         }
         match entry.action() {
             Action::Join(claim) => {
                 let admits = |invitation: &&Vertex| {
                     matches!(invitation.action(), Action::Invite { to, .. } if to.is_none_or(|to| to == claim.member))
-                        && self.is_in_force(claim.invitation, invitation, Some(entry))
+                        && self.is_in_force(claim.invitation, invitation, At::Entry(entry))
                         && !self.uses.of(claim.invitation).any(|used| used.precedes(entry))
                 };
                 let Some(invitation) = self.invitations.of(claim.invitation).find(admits) else { return false };
@@ -213,11 +236,16 @@ impl<'a> Rights<'a> {
         self.terms_of(who).any(|term| !at.precedes(term.start) && term.end.is_none_or(|end| !end.precedes(at)))
     }
 
-    /// Whether somebody is an admin without a break.
-    fn is_admin(&self, who: AuthorId, from: At<'_>, until: At<'_>) -> bool {
+    fn is_admin(&self, who: AuthorId, at: At<'_>) -> bool {
+        self.stays_admin(who, at, at)
+    }
+
+    /// Whether somebody is an admin at `from`, and stays one without a break up to `until`.
+    fn stays_admin(&self, who: AuthorId, from: At<'_>, until: At<'_>) -> bool {
         self.appointments.of(who).any(|start| is_before(start, from) && self.dismissals.spares(who, start, until))
     }
 
+    /// Whether somebody is an admin at an entry, or concurrently.
     fn may_be_admin(&self, who: AuthorId, at: &Vertex) -> bool {
         let has_ended = |start: &Vertex| self.dismissals.of(who).any(|end| !end.precedes(start) && end.precedes(at));
         self.appointments.of(who).any(|start| !at.precedes(start) && !has_ended(start))
@@ -233,6 +261,7 @@ impl<'a> Rights<'a> {
     pub(super) fn invitation_of(&self, who: AuthorId, at: At<'_>) -> Option<AuthorId> {
         for Admission { join, invitation } in self.joins.get(&who)? {
             let Action::Invite { key, .. } = *invitation.action() else { continue };
+            // The right counts from the invitation, not the join. So nobody returns by an invitation from before they left.
             let is_spared =
                 self.exclusions.spares(who, invitation, at) && self.removals_by_invitation.spares(key, invitation, at);
             if is_before(join, at) && is_spared {
@@ -245,16 +274,16 @@ impl<'a> Rights<'a> {
     /// Whether an invitation is not cancelled, and its author is still an admin.
     pub(super) fn is_in_force(&self, key: AuthorId, invitation: &Vertex, at: At<'_>) -> bool {
         is_before(invitation, at)
-            && self.is_admin(invitation.author(), Some(invitation), at)
+            && self.stays_admin(invitation.author(), At::Entry(invitation), at)
             && self.cancellations.spares(key, invitation, at)
     }
 
     pub(super) fn role(&self, who: AuthorId) -> Option<Role> {
-        if self.is_owner(who, None) {
+        if self.is_owner(who, At::Present) {
             Some(Role::Owner)
-        } else if self.is_admin(who, None, None) {
+        } else if self.is_admin(who, At::Present) {
             Some(Role::Admin)
-        } else if self.is_member(who, None) {
+        } else if self.is_member(who, At::Present) {
             Some(Role::Member)
         } else {
             None

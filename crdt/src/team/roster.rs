@@ -102,7 +102,7 @@ impl Roster {
         Some(lacking.map(|vertex| &vertex.entry).collect())
     }
 
-    /// Signs and adds an entry that descends from all others. It may not count: see [`Team::log`].
+    /// Signs and adds an entry whose parents are the heads, as many as fit. It may not count: see [`Team::log`].
     ///
     /// # Errors
     /// If no roster would take it. Nothing has changed then.
@@ -143,9 +143,10 @@ impl Roster {
             earlier.precedes(&vertex)
                 && rights::grant(earlier).is_some_and(|(to, role)| to == vertex.author() && role >= needed)
         };
+        let is_first = vertex.parents().is_empty();
         if self.entries().len() >= MAX_ENTRIES {
             Err(Rejection::Full)
-        } else if vertex.founds().is_none() && !self.graph.iter().any(allows) {
+        } else if !is_first && !self.graph.iter().any(allows) {
             Err(Rejection::Forbidden)
         } else if !vertex.is_authentic(self.id) {
             Err(Rejection::Invalid)

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Action, EarlierRoom, Entry, EntryId, Epoch, MailboxKey, Tip,
     graph::{Graph, Vertex},
-    rights::{self, Rights},
+    rights::{self, At, Rights},
 };
 use crate::{AuthorId, RoomId, RoomName, Timestamp, Topic, id::sha256, relay::RelayAddress};
 
@@ -108,7 +108,7 @@ pub struct Team {
     pub relay: Option<RelayAddress>,
     /// All keys of the mailbox, the oldest first.
     pub keys: Vec<MailboxKey>,
-    /// The key for deposits: one that descends from all revocations.
+    /// The key for new items in the mailbox: one that descends from all revocations.
     pub current_key: Option<MailboxKey>,
     /// The entries that count, parents first.
     pub log: Vec<Entry>,
@@ -122,7 +122,7 @@ pub struct Team {
     pub removals: Epoch,
 }
 
-/// Those of the entries that precede no other one. They come parents first.
+/// Those of the entries that precede no other one. `entries` must yield parents first.
 fn latest<'a>(entries: impl Iterator<Item = &'a Vertex>) -> Vec<&'a Vertex> {
     let mut latest = Vec::<&Vertex>::new();
     for entry in entries {
@@ -180,7 +180,7 @@ impl Team {
     fn list_members(&mut self, graph: &Graph, rights: &Rights<'_>) {
         for (author, _) in graph.iter().filter_map(|entry| rights::grant(entry)) {
             if let Some(role) = rights.role(author) {
-                self.members.insert(author, Member { role, invitation: rights.invitation_of(author, None) });
+                self.members.insert(author, Member { role, invitation: rights.invitation_of(author, At::Present) });
             } else {
                 let revocations = rights.exclusions_of(author).iter().map(|vertex| vertex.entry.clone()).collect();
                 self.former.insert(author, Former { revocations });
@@ -229,7 +229,7 @@ impl Team {
                 if is_key_taken {
                     return;
                 }
-                let is_cancelled = !rights.is_in_force(*key, vertex, None);
+                let is_cancelled = !rights.is_in_force(*key, vertex, At::Present);
                 self.invitations.insert(*key, Invite { entry, to: *to, is_cancelled, used_by: BTreeSet::new() });
             }
             Action::Join(claim) if counts => {
@@ -238,6 +238,7 @@ impl Team {
                     invitation.used_by.insert(claim.member);
                 }
             }
+            // A void join still gives a name to a former member, but replaces none.
             Action::Join(claim) => {
                 self.nicks.entry(claim.member).or_insert_with(|| claim.nick.clone());
             }
