@@ -6,8 +6,8 @@
 //! | [`Room::messages`](crate::Room::messages), [`Room::reactions`](crate::Room::reactions), [`Room::revisions`](crate::Room::revisions) | [`Room::lines`](crate::Room::lines) |
 //! | [`Node::events`](crate::Node::events), [`Node::updates`](crate::Node::updates) | [`Room::subscribe`](crate::Room::subscribe), [`Node::subscribe`](crate::Node::subscribe) |
 //!
-//! A [`Message`] says with its text what a [`Line`] says with types. Only this module reads meaning from the start, the end
-//! or the emptiness of a text.
+//! Where a [`Line`] has types, a [`Message`] has conventions: an empty text was deleted, and a file's text begins with
+//! [`FILE_MARK`]. This module translates between the two.
 
 mod shorthands;
 mod updates;
@@ -55,7 +55,7 @@ impl From<Message> for Line {
     }
 }
 
-/// Released nodes tell a guest by the nick alone, so that is where the wire has it.
+/// Earlier releases recognise a guest only by [`GUEST_MARK`], so a guest's nick carries that mark on the wire.
 impl GuestId {
     /// Returns the nick that a guest with this name posts first.
     pub fn nick(name: &str) -> String {

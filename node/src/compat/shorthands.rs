@@ -52,28 +52,31 @@ impl Room {
         self.post(&Post::Nick { nick: nick.into() }).await.map(drop)
     }
 
-    /// Returns the newest messages, at most `newest`, in the transcript's order.
-    pub async fn messages(&self, newest: usize) -> Result<Vec<Message>, RoomError> {
-        self.read_messages(Page::Newest(newest)).await
+    /// Returns the newest messages, at most `limit`, in the transcript's order.
+    pub async fn messages(&self, limit: usize) -> Result<Vec<Message>, RoomError> {
+        self.read_messages(Page::Newest(limit)).await
     }
 
-    /// Returns the newest messages before a place in the transcript, at most `newest`, in the transcript's order.
-    pub async fn messages_before(&self, before: Key, newest: usize) -> Result<Vec<Message>, RoomError> {
-        self.read_messages(Page::Before(before, newest)).await
+    /// Returns the newest messages before a place in the transcript, at most `limit`, in the transcript's order.
+    pub async fn messages_before(&self, before: Key, limit: usize) -> Result<Vec<Message>, RoomError> {
+        self.read_messages(Page::Before(before, limit)).await
     }
 
-    /// Returns the oldest messages after a place in the transcript, at most `oldest`, in the transcript's order.
-    pub async fn messages_after(&self, after: Key, oldest: usize) -> Result<Vec<Message>, RoomError> {
-        self.read_messages(Page::After(after, oldest)).await
+    /// Returns the oldest messages after a place in the transcript, at most `limit`, in the transcript's order.
+    pub async fn messages_after(&self, after: Key, limit: usize) -> Result<Vec<Message>, RoomError> {
+        self.read_messages(Page::After(after, limit)).await
     }
 
     /// Returns the current reactions to these messages, grouped by message, in the order given.
     pub async fn reactions(&self, to: &[Key]) -> Result<Vec<Reaction>, RoomError> {
         let slot = self.slot();
         let keys = to.iter().copied().collect();
-        let found = match self.lifetime() {
-            Some(_) => self.span().await?.about(kind::REACTION, &keys).await?,
-            None => self.store()?.about(slot.number, kind::REACTION, keys, self.info().horizon).await?,
+        let forgets = self.lifetime().is_some();
+        let found = if forgets {
+            // The reactions are spread over the room's periods.
+            self.span().await?.about(kind::REACTION, &keys).await?
+        } else {
+            self.store()?.about(slot.number, kind::REACTION, keys, self.info().horizon).await?
         };
         let current = to.iter().filter_map(|key| found.get(key)).flat_map(|all| kinds::current_reactions(all)).cloned();
         let admitted = current.filter(|reaction| slot.access.admits(&reaction.author));

@@ -37,7 +37,10 @@ pub struct Updates {
 impl Updates {
     /// Returns the next update, or `None` once the node has shut down, however often it is called. Cancel safe.
     pub async fn next(&mut self) -> Option<Update> {
-        while self.file.is_none() {
+        if let Some(shared) = self.file.take() {
+            return Some(shared);
+        }
+        loop {
             match self.updates.next().await? {
                 Update::Line { room, change: Change::Added(line) } => {
                     let shared = |file| Update::Shared { room: room.clone(), file: Box::new(file) };
@@ -48,7 +51,6 @@ impl Updates {
                 update => return Some(update),
             }
         }
-        self.file.take()
     }
 }
 

@@ -3,16 +3,16 @@
 use distchat_crdt::RoomName;
 use thiserror::Error;
 
-/// An invalid nick: without the blanks around it, it does not have 1 to 32 characters, or it contains a control
-/// character.
+/// An invalid nick. A valid one has 1 to 32 characters besides the blanks around it, and no control character.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("your name has 1 to {max} characters, and no control characters: choose another", max = super::limits::MAX_NICK)]
 pub struct NickError;
 
 /// Why a room did not do what it was asked to. Nothing was changed, unless the method says otherwise.
 ///
-/// Creating, joining or accepting a private room, declining and dismissing save the decision first. It holds if the history fails
-/// afterwards, and the node does the rest later: [`crate::Node::aliases`] shows whether a new room is there.
+/// Some methods save the user's decision first: those that create, join or accept a private room, decline an invitation or
+/// dismiss a move. If writing the history fails afterwards, the decision still holds, and the node does the rest later.
+/// [`crate::Node::aliases`] shows whether a new room is there.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RoomError {
     /// The text is longer than a message's body can be.

@@ -133,7 +133,7 @@ pub struct Member {
     /// Whether the nick may be mistaken for another author: see [`Message::nick_shared`].
     pub nick_shared: bool,
     /// Whether a node of this author is in the room, and connected to this node or to one of its peers. Always true for
-    /// this node's author. A guest is online while their host, this node or a peer, says so.
+    /// this node's author. A guest is online while their host says so. The host is this node or a peer.
     pub online: bool,
     /// Whether this is this node's author.
     pub own: bool,
@@ -153,8 +153,8 @@ pub struct Receipt {
     pub on: Vec<AuthorId>,
     /// How many authors could have the message: those in `on`, and those in the room now.
     pub of: usize,
-    /// Whether the message was not written here since the node started. Then more authors may have it, because earlier
-    /// confirmations are not remembered.
+    /// Whether the message was written elsewhere, or before the node started. Then more authors may have it, because
+    /// earlier confirmations are not remembered.
     pub said_before: bool,
 }
 

@@ -93,7 +93,7 @@ pub struct FileStatus {
     /// Its state.
     #[serde(flatten)]
     pub state: FileState,
-    /// In a list of files: the room in which it was shared, if the user has moved on from that.
+    /// In a list of files: the room in which it was shared, if that is an earlier room of the listed one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<RoomName>,
 }
@@ -111,7 +111,7 @@ pub enum FileError {
     /// The file exceeds this limit: [`crate::MAX_FILE`], or less in a profile in memory.
     #[error("the file is larger than {}, which is the limit", ByteSize(*.0))]
     TooLarge(u64),
-    /// The file is in a conversation that is still a request.
+    /// The file is in a conversation whose contact request the user has not accepted.
     #[error("files from somebody new are not downloaded: accept their request first")]
     NotAccepted,
     /// The content is not here, or not all of it.

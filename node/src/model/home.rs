@@ -17,10 +17,10 @@ pub enum HomeGuard {
     /// Everybody enters.
     #[default]
     Off,
-    /// The profile is older than the guard, and its user has not chosen. Everybody enters, with a warning if they would
-    /// be held.
+    /// The profile is from a release without home networks, and its user has not chosen yet. Everybody enters, and the user
+    /// is warned of those who would be held back.
     Undecided,
-    /// Strangers are held.
+    /// Strangers are held back.
     On,
 }
 
@@ -37,6 +37,7 @@ pub struct NetworkId {
 impl NetworkId {
     /// Whether both are the same network: they have the same gateway or none, and a subnet in common.
     pub fn matches(&self, other: &Self) -> bool {
+        // Equal ids without any subnet match, too.
         self == other || (self.gateway == other.gateway && !self.subnets.is_disjoint(&other.subnets))
     }
 }
@@ -62,7 +63,7 @@ pub struct HeldPeer {
     pub person: Person,
     /// Where the peer is connected.
     pub address: Multiaddr,
-    /// The network whose becoming a home would admit the peer. `None` if this node has dialled it beyond a router.
+    /// The network that must become a home to admit the peer. `None` if this node has dialled the peer beyond a router.
     pub network: Option<NetworkId>,
     /// Whether it is time to ask the user: they were never asked about this room on this network.
     pub is_new: bool,

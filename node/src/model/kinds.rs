@@ -70,7 +70,7 @@ pub(crate) enum KindRole {
     /// The author's display name.
     Name,
     Topic,
-    /// Something for the courier of private rooms and conversations.
+    /// An envelope, an invitation, or news of a move or a relay. The node's courier acts on these.
     Mail,
     /// Something for the author's other devices.
     Decision,
@@ -119,6 +119,7 @@ pub(crate) struct Annotation<Text = String> {
     pub(crate) text: Text,
 }
 
+/// Returns the kind of the message that holds a record of this kind.
 pub(crate) fn record(kind: u16) -> u32 {
     FIRST_RECORD + u32::from(kind)
 }
@@ -132,13 +133,13 @@ pub(crate) fn target(message: &Message) -> Option<Key> {
 pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
     let with_target = |to: &Key, rest: &[u8]| [&to.to_bytes(), rest].concat();
     Ok(match post {
-        Post::Text { text } => (kind::TEXT, filled(text)?),
+        Post::Text { text } => (kind::TEXT, non_empty_bytes(text)?),
         Post::Nick { nick } => (kind::NICK, check_nick(nick)?.into()),
-        Post::Action { text } => (kind::ACTION, filled(text)?),
-        Post::Reply { to, text } => (kind::REPLY, with_target(to, &filled(text)?)),
+        Post::Action { text } => (kind::ACTION, non_empty_bytes(text)?),
+        Post::Reply { to, text } => (kind::REPLY, with_target(to, &non_empty_bytes(text)?)),
         Post::Reaction { to, emoji } => (kind::REACTION, with_target(to, emoji.as_bytes())),
         Post::Topic { text } => (kind::TOPIC, text.as_bytes().into()),
-        Post::Edit { to, text } => (kind::EDIT, with_target(to, &filled(text)?)),
+        Post::Edit { to, text } => (kind::EDIT, with_target(to, &non_empty_bytes(text)?)),
         Post::Retraction { to } => (kind::RETRACTION, with_target(to, b"")),
         Post::Pin { to, pinned: true } => (PIN, with_target(to, PINNED.as_bytes())),
         Post::Pin { to, pinned: false } => (PIN, with_target(to, UNPINNED.as_bytes())),
@@ -147,7 +148,7 @@ pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
 }
 
 /// Returns the bytes of a text that must not be empty.
-pub(crate) fn filled(text: &str) -> Result<Vec<u8>, RoomError> {
+pub(crate) fn non_empty_bytes(text: &str) -> Result<Vec<u8>, RoomError> {
     if text.is_empty() { Err(RoomError::Empty) } else { Ok(text.as_bytes().to_vec()) }
 }
 
@@ -190,7 +191,7 @@ pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Re
     line.bot = line.body.bot();
 }
 
-/// Returns each author's last reaction, unless it is one without an emoji, which withdraws those before.
+/// Returns each author's last reaction. An empty one withdraws the earlier ones, and is left out.
 pub(crate) fn current_reactions(all: &[Annotation]) -> impl Iterator<Item = &Annotation> {
     let last: BTreeMap<AuthorId, Key> = all.iter().map(|reaction| (reaction.author, reaction.key)).collect();
     all.iter().filter(move |reaction| last.get(&reaction.author) == Some(&reaction.key) && !reaction.text.is_empty())

@@ -13,6 +13,7 @@ pub(crate) fn text_start(text: &[u8], max: usize) -> Option<&str> {
     let start = text.get(..max).unwrap_or(text);
     match std::str::from_utf8(start) {
         Ok(whole) => Some(whole),
+        // An error without a length means that the bytes end within a character.
         Err(error) if start.len() == max && error.error_len().is_none() => {
             start.get(..error.valid_up_to()).and_then(|start| std::str::from_utf8(start).ok())
         }

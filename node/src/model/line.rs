@@ -80,7 +80,7 @@ pub struct Line {
     /// Whether its author is no member of the room's team now. Such a line notifies nobody, and is never [`Change::Added`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub non_member: bool,
-    /// Whether it is not known to be from before they left or were removed, either.
+    /// Whether its author is no member, and may have written it after they left or were removed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub after_removal: bool,
     /// Whom it calls with an `@`.
@@ -194,7 +194,8 @@ impl Line {
         quoted.is_by_user()
     }
 
-    /// Whether it asks for the user's attention: it has a [concern](Self::concern), or would have one from a current node.
+    /// Whether it asks for the user's attention: it has a [concern](Self::concern). A node of an earlier release sets no
+    /// concern, so direct messages, mentions and replies are recognised here, too.
     pub fn is_for(&self, room: &RoomName, nick: &str) -> bool {
         !self.body.is_deleted() && (self.concern.is_some() || room.is_conversation() || self.concerns(nick))
     }

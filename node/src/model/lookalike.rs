@@ -25,17 +25,20 @@ pub fn look(name: &str) -> String {
     let name = &name.replace(is_ignorable, "");
     // Capitals resemble other letters than small letters do, so take the skeleton before and after folding the case.
     let fold = |text: String| skeleton(&text.to_lowercase()).collect::<String>();
-    let whole = fold(fold(skeleton(name).collect())).replace('i', "l");
+    let folded_once = fold(skeleton(name).collect());
+    // A skeleton may have capitals again, such as `O` for `0`. And `I` has become `l`, so `i` must, too.
+    let whole = fold(folded_once).replace('i', "l");
     let trim = |text: &str| text.trim_matches(is_decoration).to_owned();
     let mut look = trim(&whole);
-    while let Some((name, word)) = look.rsplit_once(is_decoration)
+    // Strip the words at the end that look like digits of a key.
+    while let Some((rest, word)) = look.rsplit_once(is_decoration)
         && KEY_SUFFIX_LENGTHS.contains(&word.len())
         && word.chars().all(is_folded_hex_digit)
-        && !trim(name).is_empty()
+        && !trim(rest).is_empty()
     {
-        look = trim(name);
+        look = trim(rest);
     }
-    // If the name consists of nothing else, keep all of it.
+    // If the name consists only of decoration, keep all of it.
     if look.is_empty() { whole } else { look }
 }
 

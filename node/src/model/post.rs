@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{error::NickError, event::Message, limits::MAX_NICK};
 
-/// How many tokens a profile remembers: those of its latest posts that had one.
+/// How many [`PostToken`]s a profile remembers: those of its latest posts that had one.
 pub(crate) const MAX_TOKENS: usize = 16_384;
 
 /// Something to write into a room with [`crate::Room::post`]. Later releases add kinds.
@@ -120,7 +120,7 @@ impl Post {
 /// Checks a display name. Returns it without the whitespace around it.
 ///
 /// # Errors
-/// If it has no or more than 32 characters, or a control character.
+/// If it is empty, longer than 32 characters, or has a control character.
 pub fn check_nick(nick: &str) -> Result<&str, NickError> {
     let nick = nick.trim();
     let fits = (1..=MAX_NICK).contains(&nick.chars().count()) && !nick.chars().any(char::is_control);

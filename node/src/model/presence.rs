@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 pub struct Typist {
     /// The author. [`crate::Room::members`] has the name.
     pub author: AuthorId,
-    /// Whether this is not for the user's eyes: it is their own or a muted author, or they have
-    /// [turned typing off](crate::StateChange::Typing). Their guests see it all the same.
+    /// Whether to hide this from the user: the typist is the user or is muted, or the user has
+    /// [turned typing off](crate::StateChange::Typing). The user's guests see it all the same.
     pub hidden: bool,
 }
 

@@ -12,7 +12,7 @@ use super::event::Message;
 pub struct Query {
     /// Words as for [`crate::Node::search`]. May be empty if there is a filter.
     pub words: String,
-    /// Only these rooms, unless this is empty.
+    /// Only these rooms. An empty list stands for all rooms.
     pub rooms: Vec<RoomName>,
     /// Only authors who have had this name, or whose key begins with these digits, at least 4.
     pub author: Option<String>,

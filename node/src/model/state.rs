@@ -29,6 +29,7 @@ pub struct ProfileState {
     pub(crate) past: BTreeSet<RoomName>,
 }
 
+/// What the user has read and chosen in one room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct RoomMarks {
@@ -50,6 +51,7 @@ pub(crate) struct RoomMarks {
 }
 
 impl RoomMarks {
+    /// The key up to which the room counts as read.
     fn position(&self) -> Option<Key> {
         let Some(first_unread) = self.unread_from else { return self.read };
         let before_mark = preceding(first_unread);
@@ -71,7 +73,7 @@ impl RoomMarks {
     }
 }
 
-/// Returns the next smaller key, if there is one.
+/// Returns the next smaller key. For the smallest key, it returns the key itself.
 pub(crate) fn preceding(key: Key) -> Key {
     // Inverting all bits reverses the order of keys.
     let invert = |key: Key| Key::from_bytes(&key.to_bytes().map(|byte| !byte));
@@ -86,7 +88,7 @@ pub enum StateChange {
     /// The user has chosen a name. In each room, the node posts it before the user's next message. A [`crate::Post::Nick`]
     /// that is posted later holds in its room.
     Nick(String),
-    /// A room is added to the end of [`ProfileState::joined`], unless it is there, and is no longer
+    /// A room that is not in [`ProfileState::joined`] is added at its end. The room is no longer
     /// [closed](ProfileState::is_closed). This does not open it.
     Joined(RoomName),
     /// A room is removed from [`ProfileState::joined`]. [`crate::Node::leave_room`] does this, too.
@@ -117,7 +119,7 @@ pub enum StateChange {
     Forgotten(RoomName),
     /// Whether the user tells and sees who is typing, in all rooms.
     Typing(bool),
-    /// The node has opened a room, whose lifetime is this. Front ends must not keep on disk what is typed in such a room.
+    /// The node has opened a room, whose lifetime is this. Front ends must not keep on disk what is typed in a room that forgets.
     Lifetime {
         /// The room.
         room: RoomName,
@@ -145,8 +147,8 @@ pub enum StateChange {
         /// The first unread line. `None` takes the mark back.
         from: Option<Key>,
     },
-    /// The user has [closed](ProfileState::is_closed) a team's room, which removes it from [`ProfileState::joined`]. This has no
-    /// effect on other rooms.
+    /// The user has [closed](ProfileState::is_closed) a team's room, which removes it from [`ProfileState::joined`]. For a room
+    /// outside of a team, this has no effect.
     Closed {
         /// The room.
         room: RoomName,
@@ -200,8 +202,8 @@ impl Unread {
 }
 
 impl ProfileState {
-    /// The key up to which the user has read a room. `None` if they have never seen it; in a conversation, everything is
-    /// unread then.
+    /// The key up to which the user has read a room, or `None` if they have never seen it. A conversation that they have
+    /// never seen gives [`Key::MIN`], so that all of it is unread.
     pub fn read(&self, room: &RoomName) -> Option<Key> {
         let position = self.rooms.get(room).and_then(RoomMarks::position);
         if position.is_none() && room.is_conversation() { Some(Key::MIN) } else { position }
@@ -256,15 +258,23 @@ impl ProfileState {
         self.rooms.get(room).is_some_and(|marks| marks.closed)
     }
 
-    /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
-    /// those in which nothing is new since they were left, the own room, closed rooms of teams, and rooms that were replaced long ago.
+    /// Whether an open room stays out of the user's list. A [closed](Self::is_closed) room always does. So do these rooms,
+    /// which the node opens by itself, until the user joins them:
+    ///
+    /// - a conversation that is empty, or has nothing new since it was left
+    /// - the own room
+    /// - a room that was replaced long ago
     pub fn is_hidden(&self, room: &RoomInfo) -> bool {
         if self.is_closed(&room.name) {
             return true;
         }
-        let left_at = self.rooms.get(&room.name).map_or(0, |marks| marks.left_at);
-        let is_idle = room.name.is_conversation() && (self.is_notes(&room.name) || left_at == room.messages);
-        (is_idle || self.past.contains(&room.name)) && !self.joined.contains(&room.name)
+        if self.joined.contains(&room.name) {
+            return false;
+        }
+        let messages_when_left = self.rooms.get(&room.name).map_or(0, |marks| marks.left_at);
+        let has_nothing_new = room.messages == messages_when_left;
+        let is_hidden_conversation = room.name.is_conversation() && (has_nothing_new || self.is_notes(&room.name));
+        is_hidden_conversation || self.past.contains(&room.name)
     }
 
     /// Applies a change to this copy, and returns whether that made a difference.
@@ -291,9 +301,12 @@ impl ProfileState {
                 self.edit_marks(room, |marks| marks.closed = *closed)
             }
             StateChange::Left { room, messages } => {
-                let left_at = if room.is_conversation() { *messages } else { 0 };
                 let was_joined = self.unjoin(room);
-                let has_new_mark = self.edit_marks(room, |marks| marks.left_at = marks.left_at.max(left_at));
+                let has_new_mark = self.edit_marks(room, |marks| {
+                    if room.is_conversation() {
+                        marks.left_at = marks.left_at.max(*messages);
+                    }
+                });
                 was_joined || has_new_mark
             }
             StateChange::Read { room, up_to } => self.edit_marks(room, |marks| marks.read_up_to(*up_to)),
@@ -370,7 +383,9 @@ pub(crate) struct ReleasedRoom {
     pub(crate) read: Option<Key>,
     /// `None` in an entry that only a later chat has written.
     pub(crate) muted: Option<BTreeSet<AuthorId>>,
+    /// Its position in the list of joined rooms, or `None` if it is not joined.
     pub(crate) place: Option<usize>,
+    /// How many messages it had when it was left.
     pub(crate) hidden_at: u64,
 }
 

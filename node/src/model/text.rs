@@ -76,6 +76,7 @@ pub(crate) fn word_starts(text: &str, words: &str) -> Vec<std::ops::Range<usize>
                 && let Some(&start) = origins.get(at)
                 && !before.ends_with(continues_word)
             {
+                // One character may fold to several, so a match can end within the character at which it began.
                 let end = origins.iter().skip(at + word.len()).copied().find(|end| *end > start);
                 found.push(start..end.unwrap_or(text.len()));
             }
@@ -97,7 +98,8 @@ fn is_gap(c: char) -> bool {
     c.is_whitespace() || c.general_category_group() == unicode_properties::GeneralCategoryGroup::Punctuation
 }
 
-/// Whether people leave this mark out when they type. The vowels of Indic scripts and the voicing of kana are spelling.
+/// Whether people leave this mark out when they type. The vowels of Indic scripts and the voicing of kana do not count,
+/// because they make another word.
 fn is_accent(c: char) -> bool {
     !c.is_ascii()
         && matches!(c.general_category(), GeneralCategory::NonspacingMark | GeneralCategory::EnclosingMark)

@@ -1,4 +1,7 @@
 //! How a node tells its users what happens.
+//!
+//! A *reader* is any stream of updates. A *subscriber* is a reader that wants complete lines and their changes. A *notice* is
+//! an update about the node, a room or a peer. The *backlog* keeps the first updates for readers that come after the start.
 
 mod backlog;
 
@@ -53,7 +56,7 @@ pub enum Update {
         /// The record.
         record: Record,
     },
-    /// A line was edited or deleted. If the line arrives later than that, this follows it.
+    /// A line was edited or deleted. If the line arrives after its revision, this comes after the line.
     Revised {
         /// In which room.
         room: RoomName,
@@ -116,7 +119,7 @@ pub enum Update {
         /// What users should be told, if anything.
         event: Option<Box<super::team::TeamEvent>>,
     },
-    /// The user should be notified of an unread line. Of lines that arrive together, this comes for one of each author, and for
+    /// The user should be notified of an unread line. Lines that arrive together give one notification for each author, and
     /// five at most. It needs [`crate::Inbox::start_notifications`].
     Notification {
         /// In which room.
@@ -210,7 +213,7 @@ pub(crate) struct EventHub {
     early: Mutex<Option<VecDeque<Update>>>,
     /// Locked while an update is sent or a reader is made, so that a reader gets each update in exactly one way.
     backlog: Mutex<Backlog>,
-    /// Each subscriber holds a clone.
+    /// Counts the subscribers: each holds a clone, besides this one.
     subscribers: Arc<()>,
 }
 
@@ -219,6 +222,16 @@ pub(crate) struct EventHub {
 struct Channels {
     all: OnceLock<broadcast::Sender<Update>>,
     notices: OnceLock<broadcast::Sender<Update>>,
+}
+
+/// What a reader needs.
+#[derive(Clone, Copy)]
+enum Interest {
+    /// All updates, with complete lines and their changes. Such a reader is a subscriber.
+    CompleteLines,
+    /// All updates, but the bodies of new lines are enough.
+    BareLines,
+    Notices,
 }
 
 /// What a new reader does with the warnings that were emitted before anybody could read them.
@@ -247,21 +260,22 @@ impl EventHub {
         self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins a backlog, or drops it.
-    pub(crate) fn keep_backlog(&self, is_kept: bool) {
-        let mut backlog = self.backlog();
-        *backlog = Backlog::default();
-        backlog.is_complete = is_kept;
+    pub(crate) fn begin_backlog(&self) {
+        *self.backlog() = Backlog::recording();
     }
 
-    /// Whether anybody wants complete lines and their changes. They cost queries.
+    pub(crate) fn drop_backlog(&self) {
+        *self.backlog() = Backlog::default();
+    }
+
+    /// Whether anybody wants complete lines and their changes. They cost queries. A recording backlog counts as a subscriber.
     pub(crate) fn has_subscribers(&self) -> bool {
-        Arc::strong_count(&self.subscribers) > 1 || self.backlog().is_complete
+        Arc::strong_count(&self.subscribers) > 1 || self.backlog().is_recording()
     }
 
     /// Whether anybody would get a line.
     pub(crate) fn has_readers(&self) -> bool {
-        if self.backlog().is_complete {
+        if self.backlog().is_recording() {
             return true;
         }
         let guard = self.channels();
@@ -271,7 +285,7 @@ impl EventHub {
 
     /// Returns a reader of all updates. The first one also gets the warnings so far.
     pub(crate) fn subscribe(&self) -> Subscription<Update> {
-        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), EarlyWarnings::Take)
+        self.reader(Interest::CompleteLines, EarlyWarnings::Take)
     }
 
     /// Like [`Self::subscribe`], beginning with the backlog.
@@ -283,32 +297,34 @@ impl EventHub {
 
     /// Like [`Self::subscribe`], but leaves the warnings to another reader.
     pub(crate) fn subscribe_to_lines(&self) -> Subscription<Update> {
-        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), EarlyWarnings::Leave)
+        self.reader(Interest::CompleteLines, EarlyWarnings::Leave)
     }
 
     /// Like [`Self::subscribe`], for a reader that needs only the bodies of new lines.
     pub(crate) fn listen(&self) -> Subscription<Update> {
-        self.reader(|channels| &channels.all, None, EarlyWarnings::Take)
+        self.reader(Interest::BareLines, EarlyWarnings::Take)
     }
 
     /// Like [`Self::subscribe`], for a reader that needs only notices. It begins with those of the backlog.
     pub(crate) fn subscribe_to_notices(&self) -> Subscription<Update> {
         let backlog = self.backlog();
-        let later = self.reader(|channels| &channels.notices, None, EarlyWarnings::Take);
+        let later = self.reader(Interest::Notices, EarlyWarnings::Take);
         let earlier: Vec<Update> = backlog.notices().collect();
         Subscription::new(stream::iter(earlier).chain(later))
     }
 
-    fn reader(
-        &self,
-        channel: fn(&Channels) -> &OnceLock<broadcast::Sender<Update>>,
-        subscriber: Option<Arc<()>>,
-        early_warnings: EarlyWarnings,
-    ) -> Subscription<Update> {
+    fn reader(&self, interest: Interest, early_warnings: EarlyWarnings) -> Subscription<Update> {
+        let subscriber = matches!(interest, Interest::CompleteLines).then(|| self.subscribers.clone());
         let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
         // After the end, the reader gets a channel that is closed already.
         let receiver = match &*self.channels() {
-            Some(channels) => channel(channels).get_or_init(|| broadcast::Sender::new(EVENT_BUFFER)).subscribe(),
+            Some(channels) => {
+                let channel = match interest {
+                    Interest::CompleteLines | Interest::BareLines => &channels.all,
+                    Interest::Notices => &channels.notices,
+                };
+                channel.get_or_init(|| broadcast::Sender::new(EVENT_BUFFER)).subscribe()
+            }
             None => {
                 let (_, closed) = broadcast::channel(1);
                 closed

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 /// The pause before a failing disk is tested. It doubles with each failure, up to [`MAX_PAUSE`].
 const PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(15);
-/// Failures with less than this between them are one spell of trouble.
+/// A failure within this time after a pause belongs to the same *spell* of trouble.
 const SPELL: Duration = Duration::from_secs(60);
 
 /// How long to leave a failing disk alone. The pauses get longer until the disk has worked for a while.
@@ -15,20 +15,20 @@ const SPELL: Duration = Duration::from_secs(60);
 pub(crate) struct Backoff {
     pause: Duration,
     /// When the latest pause ends.
-    last: Option<Instant>,
+    pause_end: Option<Instant>,
 }
 
 impl Backoff {
     /// Records a failure. Returns how long to wait before the next test.
     pub(crate) fn failed(&mut self, now: Instant) -> Duration {
         self.pause = if self.is_spell(now) { (self.pause * 2).clamp(PAUSE, MAX_PAUSE) } else { PAUSE };
-        self.last = Some(now + self.pause);
+        self.pause_end = Some(now + self.pause);
         self.pause
     }
 
     /// Whether the disk has failed just before, so that this is still the same spell.
     pub(crate) fn is_spell(&self, now: Instant) -> bool {
-        self.last.is_some_and(|last| now < last + SPELL)
+        self.pause_end.is_some_and(|end| now < end + SPELL)
     }
 }
 

@@ -11,6 +11,7 @@ use super::private;
 /// Makes the names of the files in a directory durable (fsync). Some file systems cannot do that; they are used all the
 /// same, because refusing them would help nobody.
 pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
+    // Elsewhere, a directory cannot be opened like a file.
     if !cfg!(unix) {
         return Ok(());
     }

@@ -1,10 +1,11 @@
 //! One thread that looks once a second for changes of which the system does not tell: in files, and in interfaces.
 //!
-//! A timer of the runtime with a blocking task behind it wakes threads four or five times. This wakes one thread once, for all
-//! checks of a node together, and the runtime only when one of them has found something.
+//! A timer of the runtime with a blocking task would wake threads four or five times for each check. This wakes one thread
+//! once for all checks of a node together, and the runtime only when one of them has found something.
 
 use std::{
     fmt,
+    ops::ControlFlow,
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     thread,
@@ -16,7 +17,7 @@ use tokio::sync::oneshot;
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// A check, which returns whether it is to be run again.
-type Check = Box<dyn FnMut() -> bool + Send>;
+type Check = Box<dyn FnMut() -> ControlFlow<()> + Send>;
 
 /// A handle to the thread, which runs only while somebody waits.
 #[derive(Clone, Default)]
@@ -37,27 +38,26 @@ impl fmt::Debug for Poller {
 
 impl Poller {
     /// Calls `check` once a second until it returns something. The check may block for a moment, and its panic reaches
-    /// the caller. If this future is
-    /// cancelled, `check` is dropped in the next round.
+    /// the caller. If this future is cancelled, `check` is dropped in the next round.
     pub(crate) async fn until<T: Send + 'static>(&self, mut check: impl FnMut() -> Option<T> + Send + 'static) -> T {
         let (sender, found) = oneshot::channel();
         let mut sender = Some(sender);
         self.schedule().added.push(Box::new(move || {
-            let Some(waiting) = sender.take() else { return false };
+            let Some(waiting) = sender.take() else { return ControlFlow::Break(()) };
             if waiting.is_closed() {
-                return false;
+                return ControlFlow::Break(());
             }
-            match catch_unwind(AssertUnwindSafe(&mut check)).transpose() {
-                Some(result) => {
-                    // This fails if the caller has just stopped waiting.
-                    waiting.send(result).ok();
-                    false
-                }
-                None => {
+            let result = match catch_unwind(AssertUnwindSafe(&mut check)) {
+                Ok(None) => {
                     sender = Some(waiting);
-                    true
+                    return ControlFlow::Continue(());
                 }
-            }
+                Ok(Some(value)) => Ok(value),
+                Err(panic) => Err(panic),
+            };
+            // This fails if the caller has just stopped waiting.
+            waiting.send(result).ok();
+            ControlFlow::Break(())
         }));
         while let Err(error) = self.start() {
             tracing::warn!(%error, "changes of files and interfaces are not noticed until a thread can be started");
@@ -66,6 +66,7 @@ impl Poller {
         match found.await {
             Ok(Ok(value)) => value,
             Ok(Err(panic)) => resume_unwind(panic),
+            // The thread itself has panicked, and dropped the check.
             Err(closed) => resume_unwind(Box::new(closed)),
         }
     }
@@ -91,7 +92,7 @@ impl Poller {
                 return;
             }
             drop(schedule);
-            checks.retain_mut(|check| check());
+            checks.retain_mut(|check| check().is_continue());
         }
     }
 

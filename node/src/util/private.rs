@@ -56,7 +56,7 @@ pub(crate) fn directory(dir: &Path) -> Result<Vec<String>, Refused> {
     Ok(warnings)
 }
 
-/// Whether there is such a directory, and nothing in it can come from anybody but its user and root. Changes nothing.
+/// Whether the directory exists, and only its user and root can have put anything into it. Changes nothing.
 /// Blocks.
 ///
 /// The directory may belong to another user if this user is root, who can use the nodes of others.
@@ -64,9 +64,9 @@ pub(crate) fn is_closed(dir: &Path) -> bool {
     system::is_closed(dir)
 }
 
-/// Opens a file in such a directory. A new file is accessible to its owner only.
+/// Opens a file in a private directory. A new file is accessible to its owner only.
 pub(crate) fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
-    system::private(options);
+    system::restrict(options);
     options.open(path)
 }
 

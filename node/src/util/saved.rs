@@ -39,12 +39,12 @@ pub(crate) fn write(path: &Path, value: &impl Serialize) -> io::Result<()> {
     durable::write(path, &bytes)
 }
 
-/// Renames a file that cannot be read, so that it is not overwritten. Returns a warning that ends in `lost`. Blocks.
-pub(crate) fn set_aside(path: &Path, error: &io::Error, lost: &str) -> String {
+/// Renames a file that cannot be read, so that it is not overwritten. Returns a warning that ends in `consequence`. Blocks.
+pub(crate) fn set_aside(path: &Path, error: &io::Error, consequence: &str) -> String {
     if let Err(error) = fs::rename(path, path.with_extension("damaged")) {
         tracing::warn!(path = %path.display(), %error, "an unreadable file cannot be kept");
     }
-    format!("{} cannot be read ({error}): {lost}", path.display())
+    format!("{} cannot be read ({error}): {consequence}", path.display())
 }
 
 /// A value whose changes take effect at once, and reach its file in the background. Clones share the value.
@@ -58,15 +58,15 @@ pub(crate) struct Saved<T> {
 }
 
 impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T> {
-    /// Reads a file of a profile. If that fails, begins with the default, and returns a warning that ends in `lost`. Blocks.
-    pub(crate) fn load(directory: Option<&Path>, file: &str, lost: &str) -> (Self, Option<String>) {
+    /// Reads a file of a profile. If that fails, begins with the default, and returns a warning that ends in `consequence`. Blocks.
+    pub(crate) fn load(directory: Option<&Path>, file: &str, consequence: &str) -> (Self, Option<String>) {
         let path = directory.map(|directory| directory.join(file));
         let mut value = T::default();
         let mut warning = None;
         if let Some(path) = &path {
             match read(path) {
                 Ok(stored) => value = stored,
-                Err(error) => warning = Some(set_aside(path, &error, lost)),
+                Err(error) => warning = Some(set_aside(path, &error, consequence)),
             }
         }
         (Self { value: watch::Sender::new(value), due: watch::Sender::default(), path }, warning)
@@ -119,8 +119,9 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
                 () = sleep_until(deadline.unwrap_or_else(Instant::now)), if deadline.is_some() => false,
                 _ = due.changed() => continue,
             };
-            let was_due = self.due.send_replace(None);
-            if was_due.is_none() {
+            // The deadline is cleared before the value is read, so that an edit during the write sets a new one.
+            let has_unsaved_changes = self.due.send_replace(None).is_some();
+            if !has_unsaved_changes {
                 continue;
             }
 

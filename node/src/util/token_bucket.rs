@@ -52,6 +52,7 @@ impl TokenBucket {
                 self.filled += Duration::from_nanos((gained * NANOS_PER_SECOND).div_ceil(per_second) as u64);
             }
             _ => {
+                // The bucket is full. What `credit` has added beyond the burst stays.
                 self.left = self.left.max(self.burst());
                 self.filled = now.max(self.filled);
             }
@@ -82,9 +83,13 @@ impl TokenBucket {
         self.left = self.left(now).saturating_add_unsigned(tokens).min(most);
     }
 
-    /// How long to wait until a token is left, at least a timer's millisecond. `None` if one is left now.
+    /// How long to wait until the debt is paid off, at least a timer's millisecond. `None` if a token is left now.
     pub(crate) fn wait(&mut self, now: Instant) -> Option<Duration> {
-        let debt = u64::try_from(-self.left(now)).ok()?;
+        let left = self.left(now);
+        if left > 0 {
+            return None;
+        }
+        let debt = left.unsigned_abs();
         let micros = (debt * MICROS_PER_SECOND).div_ceil(self.rate.per_second);
         Some(Duration::from_micros(micros).max(MIN_WAIT))
     }

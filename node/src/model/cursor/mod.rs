@@ -1,6 +1,7 @@
 //! Where a reader is among the lines that have arrived in a room.
 //!
 //! A cursor has a position in each *part* of the room: the room itself, an earlier room that it continues, or a period.
+//! Each part has an *arrival log*, which lists its messages in the order in which they reached this device.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,7 +15,7 @@ use thiserror::Error;
 
 use super::{error::RoomError, line::Line};
 
-/// The first number of a cursor's text, which is hex numbers with hyphens between them. The last one is a checksum.
+/// The version of a cursor's text. The text is hex numbers with hyphens between them: this one first, and a checksum last.
 const FORMAT: u64 = 0xc1;
 /// How many pending lines a cursor remembers of each part.
 pub(crate) const MAX_PENDING: usize = 256;
@@ -22,7 +23,10 @@ pub(crate) const MAX_PENDING: usize = 256;
 /// A place between two entries of an arrival log. The default is before all.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Position {
+    /// The number of the entry before this place.
     pub(crate) number: i64,
+    /// Derived from that entry. If the log has no entry with this number and stamp, it was repaired or restored, and the
+    /// position is *stale*.
     pub(crate) stamp: i64,
 }
 
@@ -30,7 +34,7 @@ pub(crate) struct Position {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PartProgress {
     pub(crate) position: Position,
-    /// The numbers of passed lines that may be shown later, once their author has joined or followed.
+    /// The numbers of skipped lines that may be shown later, once their author has joined the team or the successor.
     pub(crate) pending: BTreeSet<i64>,
 }
 
@@ -44,7 +48,8 @@ pub struct Cursor {
     pub(crate) joined_ms: u64,
     /// Every line that arrived before this time has been read.
     pub(crate) read_ms: u64,
-    /// `read_ms` when a log was last found stale. Lines dated up to then count as history, unless they come late.
+    /// What `read_ms` was when a position was last found stale, or 0. Lines dated up to then count as history, except those
+    /// that have arrived late since.
     pub(crate) stale_ms: u64,
     pub(crate) parts: BTreeMap<u64, PartProgress>,
 }
@@ -67,18 +72,21 @@ fn checksum(numbers: &[u64]) -> u64 {
 
 impl Cursor {
     fn parse(text: &str) -> Option<Self> {
-        let mut numbers: Vec<u64> =
-            text.split('-').map(|hex| u64::from_str_radix(hex, 16).ok()).collect::<Option<_>>()?;
+        let mut numbers: Vec<u64> = Vec::new();
+        for hex in text.split('-') {
+            numbers.push(u64::from_str_radix(hex, 16).ok()?);
+        }
         let sum = numbers.pop()?;
         if sum != checksum(&numbers) {
             return None;
         }
-        let (&[FORMAT, room, joined_ms, read_ms, stale_ms], mut rest) = numbers.split_first_chunk()? else {
+        let (&[format, room, joined_ms, read_ms, stale_ms], mut rest) = numbers.split_first_chunk::<5>()?;
+        if format != FORMAT {
             return None;
-        };
+        }
 
         let mut parts = BTreeMap::new();
-        while let Some((&[part, number, stamp, count], after_header)) = rest.split_first_chunk() {
+        while let Some((&[part, number, stamp, count], after_header)) = rest.split_first_chunk::<4>() {
             let count = usize::try_from(count).ok()?;
             if count > MAX_PENDING {
                 return None;

@@ -11,7 +11,7 @@ pub(crate) struct Decision {
     pub(crate) field: Field,
     /// `None` takes the field's value away.
     pub(crate) value: Option<Value>,
-    /// The decisions about this field that the user's device had applied.
+    /// The earlier decisions about this field that the deciding device had applied. This one overrides them.
     pub(crate) replaces: Vec<Key>,
 }
 
@@ -23,9 +23,11 @@ pub(crate) enum RoomKey {
     Private(Topic),
 }
 
+/// A setting that the user's devices share. Each comment describes the field's [`Value`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Field {
+    /// The name of a device.
     Device(DeviceId),
     /// When the user took a device off the list, in milliseconds since 1970.
     Unlisted(DeviceId),
@@ -37,16 +39,16 @@ pub(crate) enum Field {
     MovedAt(Topic),
     /// When the user moved from this public room to a private one, in milliseconds since 1970.
     Continues(Topic, RoomName),
-    /// 0 for a request, and 1 once the user has decided about it.
+    /// 0 for a contact request, and 1 once the user has answered it.
     Contact(AuthorId),
     Blocked(AuthorId),
     /// 1 if verified, and 2 after a mismatch.
     Trust(AuthorId),
     /// A further alias of the conversation with this author.
     Called(AuthorId),
-    /// A contact, and a key that has had their name before.
+    /// Whether the second key has had this contact's name before.
     Former(AuthorId, AuthorId),
-    /// What a device that is new to a private room or a conversation calls it, if it can. Unset once it is forgotten.
+    /// The alias that a device prefers when it learns of a private room or a conversation. A forgotten room has none.
     Alias(Topic),
     /// Whether the node opens a private room or a conversation by itself.
     Member(Topic),
@@ -54,15 +56,16 @@ pub(crate) enum Field {
     Relay(Topic),
     /// The last proposal of a relay that the user has answered there.
     Answered(Topic),
+    /// Whether the user has declined the invitation with this key.
     Declined(Topic, Key),
-    /// The room, and the mark of a successor.
+    /// Whether the user has dismissed a move of this room. The second value is no topic, but the successor's mark.
     Dismissed(Topic, Topic),
-    /// What a device that is new to a team calls it, if it can.
+    /// The name that a device prefers when it learns of a team.
     Team(distchat_crdt::team::TeamId),
     /// Whether the user has left this room of a team, so that it is not received.
     #[serde(rename = "closed")]
     Left(Topic),
-    /// A subnet of a public room's home, behind the gateway with this hardware address.
+    /// Whether a network is a home of this public room: the hardware address of its gateway, and one of its subnets.
     Home(Topic, Option<String>, String),
     Nick,
     TypingOff,
@@ -123,7 +126,8 @@ impl Field {
         )
     }
 
-    /// Whether the greatest of concurrent values wins, and not the last. So only a device that has seen a block can lift it.
+    /// Whether the greatest of concurrent values wins, and not the last. Any value is greater than none, so only a device
+    /// that has seen a block can lift it.
     pub(super) fn is_ranked(&self) -> bool {
         self.only_grows() || matches!(self, Self::Replaced(_) | Self::Blocked(_) | Self::Trust(_))
     }
@@ -132,6 +136,7 @@ impl Field {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Value {
+    /// The "yes" of a field that says whether something holds. Its "no" is to have no value.
     Set,
     Number(u64),
     Text(String),

@@ -4,8 +4,8 @@
 //! of the profile's files that hold such fields.
 //!
 //! Nothing records a user's action when it happens. Instead each part remembers what it was when it last agreed with the
-//! [`Ledger`]. What differs from that is the user's doing, and is posted. Then the part follows the ledger, and remembers
-//! the result, so that applying a decision never causes one.
+//! [`Ledger`]. What differs from that is the user's doing, and is posted as *news*. Then the part follows the ledger,
+//! and remembers the result, so that applying a decision never causes one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -100,7 +100,7 @@ impl Agreed {
         self.0.is_empty()
     }
 
-    /// Whether the ledger has a decision about this field that was not there the last time.
+    /// Whether the decisions about this field have changed since the part last agreed. True if it has never agreed on it.
     pub(crate) fn has_missed(&self, field: &Field, ledger: &Ledger) -> bool {
         self.0.get(field).is_none_or(|base| base.seen != ledger.keys(field))
     }
@@ -167,14 +167,16 @@ pub(crate) trait Follower {
         (values, news)
     }
 
-    /// Gives up the values of the fields that the ledger has, because they are those of an old copy.
+    /// Lets the ledger win in all fields that it has, because this part is an old copy: its values no longer count as news.
+    /// Always returns true, which makes the caller save the part.
     fn yield_to(&mut self, ledger: &Ledger) -> bool {
         let known = self.values().into_iter().filter(|(field, _)| ledger.has(field)).collect();
         self.agreed().assume(known);
         true
     }
 
-    /// Follows the ledger, which has the [news](Self::news) of the values `posted`. Returns whether anything has changed.
+    /// Follows the ledger, and returns whether anything has changed. `posted` are the values that [`Self::news`] has
+    /// returned, whose decisions are in the ledger by now.
     fn agree(&mut self, posted: &Values, ledger: &Ledger) -> bool {
         let before = self.values();
         let posted = by_field(posted);
@@ -206,9 +208,11 @@ pub(crate) trait Follower {
         let followed = by_field(&after);
         let mut agreed = self.agreed().clone();
         for field in ledger.fields_of(Self::PART).chain(followed.keys().copied()) {
+            // Such a field is compared with the ledger alone.
             if field.only_grows() {
                 continue;
             }
+            // Of a field that the user has changed again, the posted value is remembered, so that the change remains news.
             let values = if is_settled(field) { &followed } else { &posted };
             let value = values.get(field).copied().cloned();
             let base = agreed.0.entry(field.clone()).or_default();

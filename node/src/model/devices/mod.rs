@@ -65,7 +65,7 @@ pub(crate) struct Identity {
     /// The same on all devices that were linked from each other, so that they know each other at first sight.
     pub(crate) group: Option<DeviceId>,
     pub(crate) name: String,
-    /// The id that it has left to a clone, when it accepted that.
+    /// Its former id. A device that accepts a clone with the same id takes a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) was: Option<DeviceId>,
 }
@@ -92,13 +92,13 @@ pub enum LinkState {
     Expired,
 }
 
-/// A key that somebody who has it has given up. That may be its owner or a thief.
+/// A key that was given up. Anybody who has the key can do that: its owner, or a thief.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Retirement {
     /// The retired key.
     pub author: AuthorId,
-    /// The time of the earliest such message, as it says.
+    /// The time of the earliest message that retires it, by the clock of that message's writer.
     pub time: Timestamp,
     /// The keys that are offered in its place. If there are several, they are rivals, and at most one is the owner's.
     pub offered: Vec<AuthorId>,

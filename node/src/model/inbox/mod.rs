@@ -81,14 +81,15 @@ pub struct Thread {
 /// The time before which no mention is unread, because the user had not joined on any device.
 #[derive(Default)]
 pub(crate) struct NewsStart {
-    /// 0 if it is not known.
+    /// When the user joined, or 0 if that is not known.
     pub(crate) joined_ms: u64,
     /// Who has invited the user to the team, and when by their own clock.
     pub(crate) invited: Option<(AuthorId, u64)>,
 }
 
 impl NewsStart {
-    /// Returns that time by a sender's clock, which may be slow. Only the inviter's is known.
+    /// Returns that time by a sender's clock. The clock may be slow, so the time is moved back by [`FUTURE_LIMIT_MS`]. For
+    /// the inviter, the time of the invitation is a closer bound.
     pub(crate) fn ms_for(&self, sender: AuthorId) -> u64 {
         let earliest_ms = self.joined_ms.saturating_sub(FUTURE_LIMIT_MS);
         match self.invited {
@@ -112,10 +113,12 @@ fn can_concern(line: &Line) -> bool {
     !(line.is_by_user() || line.muted || line.after_removal || line.body.is_deleted())
 }
 
-/// A line that has once concerned the user still does after a namesake has come, a name has changed, or its thread has expired.
+/// Keeps a line of the inbox a concern when its reason is gone: a namesake has come, a name has changed, or its thread has
+/// expired. An edited line is not kept, because its author may have taken the mention out.
 pub(crate) fn uphold(line: &mut Line) {
-    if can_concern(line) && !line.edited {
-        line.concern.get_or_insert(if line.quote.is_some() { Concern::Thread } else { Concern::Mention });
+    if line.concern.is_none() && can_concern(line) && !line.edited {
+        let likely_reason = if line.quote.is_some() { Concern::Thread } else { Concern::Mention };
+        line.concern = Some(likely_reason);
     }
 }
 
@@ -143,6 +146,7 @@ impl Recipient<'_> {
         } else if has_written_in_thread {
             Some(Concern::Thread)
         } else {
+            // `@all` comes before `@here`.
             line.mentions.iter().filter_map(|mention| names::room_mention(&mention.text)).min()
         }
     }

@@ -13,7 +13,7 @@ use crate::model::{
         fold,
         links::links,
         mention::continues_word,
-        quoted::quoted,
+        quoted::{is_in_word, quoted},
     },
 };
 
@@ -28,7 +28,7 @@ pub(crate) fn room_mention(typed: &str) -> Option<Concern> {
     is_room_mention(typed).then_some(Concern::All)
 }
 
-/// The people of a room, by their folded names and by each word of those.
+/// The people of a room, by their [folded](fold) names and by each word of those.
 #[derive(Debug, Default)]
 pub(crate) struct Names {
     whole: BTreeMap<String, BTreeSet<AuthorId>>,
@@ -48,8 +48,10 @@ impl Names {
             names.whole.entry(nick).or_default().insert(author);
         }
         // If a guest and a member share a word, the member wins, because a guest's name stays in the room for good.
-        guest_words.append(&mut names.words);
-        Self { words: guest_words, ..names }
+        for (word, guests) in guest_words {
+            names.words.entry(word).or_insert(guests);
+        }
+        names
     }
 
     /// Returns the different mentions of a text. Links, code, quotes and mail addresses have none.
@@ -61,8 +63,8 @@ impl Names {
         let mut ignored = links(text);
         ignored.extend(quoted(text));
         let places = text.match_indices('@').filter_map(|(at, _)| text.split_at_checked(at));
-        // The `@` counts as a letter here, so that the one in a mail address begins no word.
-        let word_starts = places.filter(|(before, _)| !before.ends_with(|c| continues_word(c, Some('a'))));
+        // An `@` behind a letter or a digit is part of a mail address.
+        let word_starts = places.filter(|(before, _)| !before.ends_with(is_in_word));
         for (before, rest) in word_starts.take(MAX_MENTIONS) {
             if rest.starts_with(SILENT_AT) || ignored.iter().any(|range| range.contains(&before.len())) {
                 continue;

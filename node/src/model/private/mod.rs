@@ -96,7 +96,7 @@ pub struct Move {
     pub left_out: Vec<Person>,
     /// Identifies the invitation for [`crate::Node::accept_invitation`], once it has come.
     pub invitation: Option<Key>,
-    /// Whether `room` is itself a successor of the room that was moved, so that the members are split.
+    /// Whether this successor is a *rival* of `room`: both continue the same earlier room, so the members are split.
     pub is_rival: bool,
     /// Whether this rival was made before `room`. If everybody chooses the earlier one, all end up together.
     pub is_earlier: bool,
@@ -116,7 +116,7 @@ pub enum Exclusion {
     Blocked,
     /// Their key is retired.
     Retired,
-    /// A retired key has offered theirs, as a thief could, and the user has not accepted it.
+    /// Their key was offered in place of a retired one, and the user has not accepted it. A thief could make that offer.
     Unconfirmed,
     /// A [`Move`] that the user has not dismissed leaves them out.
     Removed,
@@ -195,7 +195,7 @@ pub enum PrivateError {
     /// The conversation's other author is unknown.
     #[error("these direct messages are not yours, or the other person is not known in this profile")]
     ForeignConversation,
-    /// There is no place for a further request.
+    /// There is no place for a further contact request.
     #[error(
         "too many people have asked to send you direct messages: further ones are refused until you accept or block \
          some"
@@ -207,7 +207,8 @@ pub enum PrivateError {
     /// A successor cannot have this label, because the alias means another room.
     #[error("you already have a room {0}: choose another label")]
     LabelTaken(RoomName),
-    /// Only a room with a successor can be thinned out. Otherwise its peers would send everything again.
+    /// An author's messages can be deleted (*thinned out*) only in a room that has a successor. In any other room, peers
+    /// would send them again.
     #[error(
         "{0} is still in use, so the other computers would send everything again: name the old room, such as \
          p/team-old, or `move` to a new room first"

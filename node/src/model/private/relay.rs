@@ -10,8 +10,8 @@ use crate::model::serial;
 
 /// How many relays the open rooms of a node can use.
 pub(crate) const MAX_RELAYS: usize = 8;
-/// By how much a relay's clock may differ without a warning: more than its news can be delayed, and less than a room that forgets
-/// allows between peers.
+/// By how much a relay's clock may differ without a warning. This is more than a frame from the relay can be delayed. It is
+/// less than the difference between peers that a room that forgets tolerates.
 pub(crate) const CLOCK_TOLERANCE_MS: u64 = 3 * 60_000;
 
 /// The relay of an open private room.
@@ -41,7 +41,8 @@ pub struct RoomRelay {
 }
 
 impl RoomRelay {
-    /// Says that the clocks differ, if they do. The relay's clock decides nothing, but without peers no other tells of a wrong one.
+    /// Says that the clocks differ, if they do. The relay's clock decides nothing. But while there are no peers, only it can
+    /// show that this computer's clock is wrong.
     pub fn clock_warning(&self) -> Option<String> {
         self.clock_offset_ms.map(|offset_ms| clock_warning(&self.relay, offset_ms))
     }
@@ -49,6 +50,7 @@ impl RoomRelay {
 
 pub(crate) fn clock_warning(place: &str, offset_ms: i64) -> String {
     let minutes = CLOCK_TOLERANCE_MS / 60_000;
+    // The offset is the relay's, and the sentence is about this computer.
     let direction = if offset_ms < 0 { "ahead of" } else { "behind" };
     format!(
         "this computer's clock is more than {minutes} minutes {direction} that of the relay {place}; if it is wrong, \
@@ -85,13 +87,14 @@ pub enum RelayState {
 pub enum Nat {
     /// The port stays. There may be no router at all.
     KeepsPort,
-    /// The port is another. If it is another for each destination, too, only a public peer can be reached directly.
+    /// The router changes the port. If it chooses a new one for each destination, only a public peer can be reached directly.
     ChangesPort,
     /// UDP does not reach the relay, or the node does not listen by QUIC.
     NoUdp,
 }
 
 impl Nat {
+    /// `keeps_port` is as the relay reports it: `None` if it has seen no UDP from the node.
     pub(crate) fn of(keeps_port: Option<bool>) -> Self {
         match keeps_port {
             Some(true) => Self::KeepsPort,
@@ -142,7 +145,7 @@ pub enum PunchFailure {
     Firewall,
 }
 
-/// A member has chosen a relay for a private room that this profile does not use.
+/// A member has chosen a relay for a private room, and this profile does not use that relay there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RelayProposal {
@@ -156,7 +159,7 @@ pub struct RelayProposal {
     pub relay: Option<String>,
     /// The relay that the room has here.
     pub current: Option<String>,
-    /// Whether only the token differs from that.
+    /// Whether only the token differs from the current relay's.
     pub is_new_token: bool,
     /// Whether the user has said no. They can still say yes.
     pub is_declined: bool,

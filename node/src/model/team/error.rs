@@ -76,7 +76,8 @@ pub enum TeamError {
         "this computer does not know who is in {0} now, so its rooms stay offline: connect to a member who is up to date, or `forget` a room that you have imported"
     )]
     Behind(String),
-    /// An admin with another device, or on a restored profile, steps down only after hearing from the team.
+    /// An admin wants to step down, but this node may lack their entries from another device or from after a backup. Stepping
+    /// down would void those, so the node must hear from a member first.
     #[error(
         "this would undo what you have done in the team on another device, or since this backup: try again when a member is online"
     )]

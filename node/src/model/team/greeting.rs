@@ -14,18 +14,20 @@ use super::JoinRefusal;
 /// How many bytes of an id stand for an entry in [`Greeting::have`].
 pub(crate) const PREFIX: usize = 8;
 
-/// The removals that a node has, and who is not known to have heard of them.
+/// A hash of the removals in a node's roster, and the members who may not have heard of them yet.
 pub(crate) type Unaware = (Epoch, BTreeSet<AuthorId>);
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Greeting {
     pub(crate) heads: BTreeSet<EntryId>,
-    /// The sender has stored this, and enforces it.
+    /// The epoch that the sender has stored, and enforces at its gate.
     pub(crate) epoch: Option<Epoch>,
-    /// All entries of the sender, if it lacks a head of the receiver, or gives the receiver no entries.
+    /// The first [`PREFIX`] bytes of the id of each entry that the sender has. It is sent if the heads may not show what the
+    /// sender lacks: it does not know a head of the receiver, or the receiver is no member and has other heads.
     pub(crate) have: Option<Blob<{ PREFIX * MAX_ENTRIES }>>,
     pub(crate) entries: Vec<Entry>,
+    /// The sender's request to join by an invitation.
     pub(crate) claim: Option<Claim>,
     /// Sent only to a receiver who is a member.
     pub(crate) unaware: Option<Unaware>,

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub use self::error::{JoinRefusal, TeamError};
 use super::person::Person;
 
-/// How many teams a profile has, and how many members and rooms a team. Archived rooms count.
+/// How many teams a profile can have, and how many members and rooms a team can have. Archived rooms count.
 pub(crate) const MAX_TEAMS: usize = 16;
 pub(crate) const MAX_MEMBERS: usize = 300;
 pub(crate) const MAX_ROOMS: usize = 128;
@@ -40,11 +40,12 @@ pub struct Team {
     pub log: Vec<TeamEvent>,
     /// What an admin should look at: removals that were undone, and invitations that several people have used.
     pub alerts: Vec<TeamEvent>,
-    /// Whether another member or the relay is known to have all changes that this node has, and none is still being told.
+    /// Whether another member or the relay is known to have all changes that this node has, and no exchange of changes is
+    /// under way.
     pub is_in_sync: bool,
 }
 
-/// Whether the user is in a team. Its rooms have no network unless they are a member.
+/// Whether the user is in a team. Its rooms are online only while the user is a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -75,9 +76,9 @@ pub struct TeamMember {
     pub own: bool,
     /// Whether they are connected to this node.
     pub online: bool,
-    /// Whether they are not known to have heard of the last removal. Until then, the removed can read what they write.
+    /// Whether this member may not have heard of the last removal. Until they do, the removed can read what this member writes.
     pub is_unaware: bool,
-    /// The others who have used the same invitation. A removal takes them, too, unless they are admins.
+    /// The others who have used the same invitation. Removing this member also removes those of them who are no admins.
     pub came_with: Vec<Person>,
 }
 
@@ -110,7 +111,7 @@ pub enum TeamChange {
     Cancel(AuthorId),
     /// Makes a room read-only, or undoes that.
     Archive(RoomName, bool),
-    /// Sets the relay, or none. A member who is no admin can only give this device an address.
+    /// Sets the relay, or none. If the user is no admin, the address applies only to this device.
     Relay(Option<RelayAddress>),
 }
 

@@ -73,16 +73,18 @@ fn is_address(text: &str, place: &Range<usize>) -> bool {
         return true;
     }
     let is_part_of_word = after.strip_prefix(['\'', '’', '@']).is_some_and(|rest| rest.starts_with(is_in_word));
-    if is_part_of_word {
-        return false;
-    }
+    !is_part_of_word && is_address_in_clause(before, name, after)
+}
 
+/// Decides by the neighbouring words whether a name without an `@` addresses somebody.
+fn is_address_in_clause(before: &str, name: &str, after: &str) -> bool {
     let before = before.trim_end_matches([' ', '*']);
     let after = after.trim_start_matches([' ', '*']);
     let word_before = before.rsplit(|c| !is_in_word(c)).next().unwrap_or_default();
     let word_after = after.split(|c| !is_in_word(c)).next().unwrap_or_default();
     let begins_clause = word_before.is_empty();
     let ends_clause = word_after.is_empty();
+    // "Will: look", or "Will, look".
     if after.starts_with(':') || (begins_clause && ends_clause) {
         return true;
     }
@@ -99,14 +101,20 @@ fn is_address(text: &str, place: &Range<usize>) -> bool {
         let is_among_first_two = begins_clause || !earlier.ends_with(is_in_word);
         return is_among_first_two || ends_clause || follows_opener || precedes_request;
     }
+
+    // The name is also a plain word, so it needs more evidence. "The bill" has none.
     if is_among(word_before, ARTICLES_AND_PREPOSITIONS) {
         return false;
     }
     if ends_clause {
+        // "Good point Will", "hi will" and "good point mark", but not "I will".
         return has_capital || is_greeted || is_lower_case_word;
     }
+    // "Will can you look"
     let is_request = precedes_request && (begins_clause || is_greeted);
-    is_request || (has_capital && follows_opener) || (is_lower_case_word && is_greeted)
+    // "ok Will that works", or "hi mark look at this"
+    let is_called_first = (has_capital && follows_opener) || (is_lower_case_word && is_greeted);
+    is_request || is_called_first
 }
 
 fn is_among(word: &str, list: &str) -> bool {

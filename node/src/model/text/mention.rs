@@ -12,8 +12,7 @@ pub(crate) fn continues_word(c: char, edge: Option<char>) -> bool {
     continues_name(c, edge, is_one_letter_name)
 }
 
-/// Whether a character continues the name beside it, whose outermost character is `edge`. Scripts without spaces have no
-/// such rule, except that one character alone is too common to be a name there.
+/// Whether a character continues the name beside it, whose outermost character is `edge`.
 fn continues_name(c: char, edge: Option<char>, is_one_letter_name: bool) -> bool {
     let is_letter =
         |c: char| c.is_alphanumeric() || c == '_' || c.general_category_group() == GeneralCategoryGroup::Mark;
@@ -23,6 +22,7 @@ fn continues_name(c: char, edge: Option<char>, is_one_letter_name: bool) -> bool
     }
     match (is_unspaced(c), is_unspaced(edge)) {
         (false, false) => true,
+        // In a script without spaces, a name may end anywhere. But a single character occurs in too many words for that.
         (true, true) => is_one_letter_name,
         _ => false,
     }

@@ -59,13 +59,16 @@ fn quotation_length(text: &str) -> Option<usize> {
     let end = inner.find(|c| c == opening || closing.contains(c) || limit.contains(c))?;
     let (content, rest) = inner.split_at_checked(end)?;
     let after = rest.strip_prefix("``").or_else(|| rest.strip_prefix(|c| closing.contains(c)))?;
+    // A mark that stands right before a word opens another quotation, and does not close this one.
     let leans_on_next = content.ends_with(' ') && after.starts_with(|c: char| !c.is_whitespace());
     let opens_another = after.starts_with(is_in_word) || (rest.starts_with(opening) && leans_on_next);
     if opens_another { None } else { Some(text.len() - after.len()) }
 }
 
-pub(super) fn is_in_word(c: char) -> bool {
-    continues_word(c, Some('a'))
+/// Whether a character can be part of a word in a script with spaces.
+pub(crate) fn is_in_word(c: char) -> bool {
+    let any_spaced_letter = 'a';
+    continues_word(c, Some(any_spaced_letter))
 }
 
 #[cfg(test)]

@@ -9,23 +9,31 @@ const FOR_LATER_READERS: usize = 4096;
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
     updates: Vec<Update>,
-    /// Whether it has all updates so far, and takes more.
-    pub(super) is_complete: bool,
+    /// Whether it takes further updates. Once it has stopped, later ones may be missing.
+    is_recording: bool,
 }
 
 impl Backlog {
+    pub(super) fn recording() -> Self {
+        Self { updates: Vec::new(), is_recording: true }
+    }
+
+    pub(super) fn is_recording(&self) -> bool {
+        self.is_recording
+    }
+
     pub(super) fn record(&mut self, update: &Update, has_reader: bool) {
-        if self.is_complete && is_news(update) {
+        if self.is_recording && is_news(update) {
             self.updates.push(update.clone());
             let limit = if has_reader { FOR_LATER_READERS } else { EVENT_BUFFER };
-            self.is_complete = self.updates.len() < limit;
+            self.is_recording = self.updates.len() < limit;
         }
     }
 
     /// Returns the updates, and a warning if later ones are missing.
     pub(super) fn all(&self) -> impl Iterator<Item = Update> {
         let message = "some messages may have arrived before this program could show them; the history has them";
-        let gap = if self.is_complete {
+        let gap = if self.is_recording {
             None
         } else {
             Some(Update::Event(Event::Warning { code: "lagged".into(), message: message.into() }))

@@ -23,4 +23,4 @@ pub(super) fn is_closed(dir: &Path) -> bool {
     dir.is_dir()
 }
 
-pub(super) fn private(_: &mut OpenOptions) {}
+pub(super) fn restrict(_: &mut OpenOptions) {}

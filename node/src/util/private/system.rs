@@ -15,9 +15,12 @@ use super::{Refused, Unsafe};
 
 /// How many symbolic links may be on the way, as with the kernel.
 const MAX_LINKS: usize = 40;
+/// The number of the user root, and of its group.
+const ROOT: u32 = 0;
 const GROUP_AND_OTHERS: u32 = 0o077;
 const GROUP_WRITES: u32 = 0o020;
 const EVERYBODY_WRITES: u32 = 0o002;
+/// In a directory with this bit, such as `/tmp`, users cannot move or delete each other's files.
 const STICKY: u32 = 0o1000;
 
 fn refuse<T>(path: &Path, why: impl Into<String>) -> Result<T, Refused> {
@@ -35,7 +38,7 @@ fn own_uid() -> u32 {
 
 /// Whether this belongs to the directory's user or to root.
 fn is_trusted(metadata: &Metadata, user: u32) -> bool {
-    metadata.uid() == user || metadata.uid() == 0
+    metadata.uid() == user || metadata.uid() == ROOT
 }
 
 /// Checks that no other user can make the path to the directory lead elsewhere. May return a warning for the user.
@@ -106,7 +109,7 @@ fn writing_group(metadata: &Metadata) -> Option<u32> {
     let sticky = metadata.mode() & STICKY != 0;
     let writes = metadata.mode() & GROUP_WRITES != 0 && !sticky;
     let group = metadata.gid();
-    let is_shared = group != 0 && group != own_uid();
+    let is_shared = group != ROOT && group != own_uid();
     if writes && is_shared { Some(group) } else { None }
 }
 
@@ -127,7 +130,9 @@ fn check_parent(dir: &Path, user: u32) -> Result<(), Refused> {
 }
 
 fn check_not_world_writable(dir: &Path) -> Result<(), Refused> {
-    if lstat(dir)?.mode() & (EVERYBODY_WRITES | STICKY) == EVERYBODY_WRITES {
+    let mode = lstat(dir)?.mode();
+    let is_sticky = mode & STICKY != 0;
+    if mode & EVERYBODY_WRITES != 0 && !is_sticky {
         return refuse(dir, "everybody can write to it; fix that with `chmod o-w`");
     }
     Ok(())
@@ -145,7 +150,7 @@ pub(super) fn make_private(path: &Path, mode: u32) -> io::Result<bool> {
 /// Whether there is a directory to which only its user and root can write, and whose path and entries pass the checks.
 pub(super) fn is_closed(dir: &Path) -> bool {
     let Ok(metadata) = fs::metadata(dir) else { return false };
-    let user = if own_uid() == 0 { metadata.uid() } else { own_uid() };
+    let user = if own_uid() == ROOT { metadata.uid() } else { own_uid() };
     metadata.mode() & (GROUP_WRITES | EVERYBODY_WRITES) == 0
         && check_path_of(dir, user).is_ok()
         && checked_entries(dir, user).is_ok()
@@ -198,7 +203,7 @@ fn checked_entries(dir: &Path, user: u32) -> Result<Vec<(PathBuf, Metadata)>, Re
     Ok(contents)
 }
 
-/// New files are for their owner only, and no link is followed to another one.
-pub(super) fn private(options: &mut OpenOptions) {
+/// New files are for their owner only. Opening follows no symbolic link, and does not block on a pipe.
+pub(super) fn restrict(options: &mut OpenOptions) {
     options.mode(0o600).custom_flags((OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed());
 }
