@@ -14,6 +14,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 
 use super::Capabilities;
+use super::connection::HostRole;
 use super::events::{Events, Subscribe};
 use super::holder::{self, FoundNode, OpenError};
 use super::operation::{Operation, OperationEffect};
@@ -22,7 +23,7 @@ use super::problem::Problem;
 use super::remote::{Greeted, PendingRequest, Remote};
 use super::room::Room;
 use super::server::RpcServer;
-use super::wire::{FrontEnd, NodeSummary, RpcRequest};
+use super::wire::{FrontEnd, LEVEL_0_5, NodeSummary, RpcRequest};
 
 /// How long another process's node may take, at shutdown, to take up the last requests.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -43,7 +44,7 @@ struct ClientState {
     location: watch::Sender<NodeLocation>,
     server: Mutex<Option<RpcServer>>,
     /// The task that maintains the connection to another process's node.
-    keeper: Mutex<Option<JoinHandle<()>>>,
+    connection_task: Mutex<Option<JoinHandle<()>>>,
     /// See [`Client::keep_events`].
     kept_events: Mutex<Option<Events>>,
     /// See [`Client::events_from_start`]. The socket brings these only once, whichever reader asks first.
@@ -65,20 +66,23 @@ impl Client {
     pub async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
         let config = config.into();
         Ok(match holder::attach_or_start(&config).await? {
-            FoundNode::Here(node) => Self::host(node, front_end, /* is_stand_in */ false),
+            FoundNode::Here(node) => Self::host(node, front_end, HostRole::Permanent),
             FoundNode::There(greeted) => Self::attached(*greeted, None, config, front_end),
         })
     }
 
-    /// Like [`Client::open`], for a program that runs unattended. A node that it starts goes to a daemon that asks for it.
+    /// Like [`Client::open`], for a program that runs unattended. If it starts the node, it does so as a
+    /// [stand-in](holder).
     pub async fn follow(config: Builder, front_end: FrontEnd) -> Result<Self, OpenError> {
         let mut server = None;
+        // After starting the node, the next round attaches to it through its socket.
         let greeted = loop {
             let host = match holder::attach_or_start(&config).await? {
-                FoundNode::Here(node) => Self::host(node, front_end, /* is_stand_in */ true),
+                FoundNode::Here(node) => Self::host(node, front_end, HostRole::StandIn),
                 FoundNode::There(greeted) => break greeted,
             };
             server = lock(&host.0.server).take();
+            // Without a socket, no daemon can ask for the node, so it is used directly.
             if server.is_none() {
                 return Ok(host);
             }
@@ -90,13 +94,13 @@ impl Client {
 
     /// Starts the node in this process and lets other programs use it. Never uses another process's node.
     pub async fn start(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
-        Ok(Self::host(holder::start(config.into()).await?, front_end, /* is_stand_in */ false))
+        Ok(Self::host(holder::start(config.into()).await?, front_end, HostRole::Permanent))
     }
 
-    fn host(node: Node, front_end: FrontEnd, is_stand_in: bool) -> Self {
+    fn host(node: Node, front_end: FrontEnd, role: HostRole) -> Self {
         let mut warnings = Vec::new();
         let shared = Arc::default();
-        let server = RpcServer::start(&node, &shared, front_end, is_stand_in).unwrap_or_else(|error| {
+        let server = RpcServer::start(&node, &shared, front_end, role).unwrap_or_else(|error| {
             warnings.push(format!("other programs cannot connect to this distchat: {error}"));
             None
         });
@@ -108,7 +112,7 @@ impl Client {
             host_pid: None,
             location: watch::Sender::new(NodeLocation::Here(Arc::new(ClientSession::new(node, shared)))),
             server: Mutex::new(server),
-            keeper: Mutex::new(None),
+            connection_task: Mutex::new(None),
             kept_events: Mutex::new(None),
             first_events: Mutex::new(None),
         }))
@@ -116,7 +120,8 @@ impl Client {
 
     /// `server` is given if this process runs the node as a stand-in: see [`holder`].
     fn attached(greeted: Greeted, server: Option<RpcServer>, config: Builder, front_end: FrontEnd) -> Self {
-        let (remote, mut attached) = greeted.attach(server.is_some());
+        let is_own_node = server.is_some();
+        let (remote, mut attached) = greeted.attach(is_own_node);
         attached.addresses.clone_from(&config.config().connect);
         let hello = Arc::clone(&remote.hello);
         let client = Self(Arc::new(ClientState {
@@ -124,21 +129,21 @@ impl Client {
             profile: hello.profile.clone(),
             directory: Some(attached.directory.clone()),
             warnings: hello.warnings.clone(),
-            host_pid: server.is_none().then_some(hello.pid),
+            host_pid: if is_own_node { None } else { Some(hello.pid) },
             location: watch::Sender::new(NodeLocation::There(remote)),
             server: Mutex::new(server),
-            keeper: Mutex::new(None),
+            connection_task: Mutex::new(None),
             kept_events: Mutex::new(None),
             first_events: Mutex::new(None),
         }));
         let inner = Arc::clone(&client.0);
-        let keeper = tokio::spawn(async move {
+        let connection_task = tokio::spawn(async move {
             let serve = |server| *lock(&inner.server) = Some(server);
             if let Err(problem) = holder::keep(attached, config, front_end, serve).await {
                 inner.location.send_replace(NodeLocation::Nowhere(problem.message.into()));
             }
         });
-        *lock(&client.0.keeper) = Some(keeper);
+        *lock(&client.0.connection_task) = Some(connection_task);
         client
     }
 
@@ -147,10 +152,15 @@ impl Client {
         self.0.host_pid
     }
 
+    /// Whether another process ran the node when this client began, so that the node outlives this program.
+    pub(crate) fn is_attached(&self) -> bool {
+        self.0.host_pid.is_some()
+    }
+
     /// Whether another process runs the node, and is a chat in a terminal.
     pub fn is_attached_to_chat(&self) -> bool {
         let is_chat = |remote: Remote| remote.hello.front_end == FrontEnd::Chat && !remote.hello.page;
-        self.attached_to().is_some() && self.remote().is_some_and(is_chat)
+        self.is_attached() && self.remote().is_some_and(is_chat)
     }
 
     pub fn author(&self) -> AuthorId {
@@ -214,13 +224,15 @@ impl Client {
     }
 
     pub async fn open_room(&self, name: &RoomName) -> Result<Room, Problem> {
-        self.attend_room(name.clone(), false).await?;
+        let is_visit = false;
+        self.attend_room(name.clone(), is_visit).await?;
         Ok(Room::new(self.clone(), name.clone()))
     }
 
     /// Opens a room only to read it. Unless somebody else needs the room, the node leaves it when this program ends.
     pub async fn visit_room(&self, name: &RoomName) -> Result<Room, Problem> {
-        self.attend_room(name.clone(), true).await?;
+        let is_visit = true;
+        self.attend_room(name.clone(), is_visit).await?;
         Ok(Room::new(self.clone(), name.clone()))
     }
 
@@ -273,7 +285,7 @@ impl Client {
         }
     }
 
-    /// Returns the connection to the node, if another process runs it.
+    /// Returns the connection to the node, if it is used through the socket.
     pub(super) fn remote(&self) -> Option<Remote> {
         if let NodeLocation::There(remote) = &*self.0.location.borrow() { Some(remote.clone()) } else { None }
     }
@@ -286,10 +298,10 @@ impl Client {
                 NodeLocation::Here(session) => perform(&session, &request).await,
                 NodeLocation::There(remote) => {
                     let (reply, answer) = oneshot::channel();
-                    remote.order(PendingRequest { request: request.clone(), reply }).await;
+                    remote.submit(PendingRequest { request: request.clone(), reply }).await;
                     let answer =
                         answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
-                    if remote.level() > 0 {
+                    if remote.level() >= LEVEL_0_5 {
                         return answer;
                     }
                     super::compat::state::complete(self, &request.fields(), answer).await
@@ -314,7 +326,7 @@ impl Client {
     /// Like [`Client::events`], with the messages that arrived while this program waited for the node to start.
     pub async fn events_from_start(&self) -> Events {
         let first = lock(&self.0.first_events).take();
-        // This also has the node send its events.
+        // This is needed even if `first` is returned: it asks the node to send its events.
         let later = self.events_by(Node::subscribe_from_start).await;
         first.unwrap_or(later)
     }
@@ -352,11 +364,11 @@ impl Client {
             // the node completes them even though this program leaves.
             let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.watch()).await;
         }
-        let keeper = lock(&self.0.keeper).take();
-        if let Some(keeper) = keeper {
-            keeper.abort();
+        let connection_task = lock(&self.0.connection_task).take();
+        if let Some(connection_task) = connection_task {
+            connection_task.abort();
             // The error only says that the task was aborted.
-            let _ = keeper.await;
+            let _ = connection_task.await;
         }
         let server = lock(&self.0.server).take();
         if let Some(server) = server {
@@ -375,6 +387,7 @@ impl Client {
 /// Carries out a request that is JSON already.
 async fn perform(session: &ClientSession, request: &RpcRequest) -> Result<String, Problem> {
     let fields = request.fields();
+    // The caller is of this release, so today's operations come first. On the socket, the released forms do.
     let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
     let operation = operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?;
     let call = operation.call(&fields)?;

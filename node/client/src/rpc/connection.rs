@@ -16,7 +16,7 @@ use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{TaskTracker, task_tracker::TaskTrackerToken};
 
-use super::compat::{Watched, Watcher, teams};
+use super::compat::{UpdateStream, Watcher, teams};
 use super::operation::{encode, verb_of};
 use super::operations::ClientSession;
 use super::operations::Shared;
@@ -24,7 +24,7 @@ use super::problem::Problem;
 use super::requests::{self, Answered, RunningRequests};
 use super::socket::Stream;
 use super::unaccepted;
-use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, NodeSummary, VERSION};
+use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_REQUEST, NodeSummary, VERSION};
 
 /// How many unanswered requests a program may have.
 const MAX_IN_FLIGHT: usize = 256;
@@ -43,6 +43,15 @@ const MAX_BATCHED_ANSWER_BYTES: usize = 4096;
 /// How many bytes of a batch go into one write.
 const WRITE_BUFFER: usize = 64 * 1024;
 
+/// For how long a program keeps the node that it has started: see [`super::holder`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HostRole {
+    /// Until the program ends.
+    Permanent,
+    /// Only until a daemon asks for the node.
+    StandIn,
+}
+
 /// The node, and what kind of program runs it.
 #[derive(Debug)]
 pub(super) struct RpcHost {
@@ -52,27 +61,26 @@ pub(super) struct RpcHost {
     pub(super) stop: CancellationToken,
     /// The connections and webhooks that still need the node for their requests.
     pub(super) asking: TaskTracker,
-    /// See [`super::holder`].
-    is_stand_in: bool,
+    role: HostRole,
     gives_way: AtomicBool,
 }
 
 impl RpcHost {
-    pub(super) fn new(node: Node, shared: Arc<Shared>, front_end: FrontEnd, is_stand_in: bool) -> Self {
+    pub(super) fn new(node: Node, shared: Arc<Shared>, front_end: FrontEnd, role: HostRole) -> Self {
         Self {
             node,
             shared,
             front_end,
             stop: CancellationToken::new(),
             asking: TaskTracker::new(),
-            is_stand_in,
+            role,
             gives_way: AtomicBool::new(false),
         }
     }
 
     /// Stops the node for a daemon.
     fn give_way(&self) -> Result<(), Problem> {
-        if !self.is_stand_in {
+        if self.role == HostRole::Permanent {
             return Err(Problem::new("in-use", "the program that has started this node keeps it until it ends"));
         }
         self.gives_way.store(true, Ordering::Relaxed);
@@ -110,48 +118,49 @@ fn state(node: &Node) -> NodeSummary {
 struct RpcConnection<'a> {
     host: &'a RpcHost,
     lines: Framed<Stream, LinesCodec>,
-    open: RunningRequests,
+    running: RunningRequests,
     /// See [`RpcHost::asking`].
     asking: Option<TaskTrackerToken>,
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
-    events: Option<Watched>,
+    events: Option<UpdateStream>,
     watcher: Watcher,
+    /// Whether a request has shown that the client can decode the names of teams' rooms.
     knows_teams: bool,
     /// Whether the node has ever had a team. Events may follow after the last one is forgotten.
     has_teams: bool,
-    known: NodeSummary,
+    sent_state: NodeSummary,
     state_sent_at: Instant,
     /// The number of the last request that was taken up.
-    last: Option<u64>,
+    last_request: Option<u64>,
 }
 
 /// Serves a program until it disconnects or the node stops, and then completes its requests that change something.
 pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
-    let mut lines = Framed::new(stream, LinesCodec::new_with_max_length(MAX_QUESTION));
+    let mut lines = Framed::new(stream, LinesCodec::new_with_max_length(MAX_REQUEST));
     lines.set_backpressure_boundary(WRITE_BUFFER);
     let mut connection = RpcConnection {
         host: &host,
         lines,
-        open: RunningRequests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.shared))),
+        running: RunningRequests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.shared))),
         asking: Some(host.asking.token()),
         out: VecDeque::new(),
         events: None,
         watcher: Watcher::default(),
         knows_teams: false,
         has_teams: false,
-        known: NodeSummary::default(),
+        sent_state: NodeSummary::default(),
         state_sent_at: Instant::now(),
-        last: None,
+        last_request: None,
     };
     // A disconnect is no error: the program may leave at any time.
     if let Err(error) = connection.run().await {
         tracing::debug!(%error, "somebody who was attached is gone");
     }
-    let RpcConnection { open, lines, asking: _asking, .. } = connection;
+    let RpcConnection { running, lines, asking: _asking, .. } = connection;
     // The remaining requests need no socket, but this program keeps its place until they are complete.
     drop(lines);
-    open.finish().await;
+    running.finish().await;
 }
 
 impl RpcConnection<'_> {
@@ -167,8 +176,8 @@ impl RpcConnection<'_> {
             tokio::select! {
                 biased;
                 () = self.host.stop.cancelled() => return self.say_goodbye().await,
-                answered = self.open.next() => self.answer_all(answered),
-                line = self.lines.next(), if self.open.len() < MAX_IN_FLIGHT => match line {
+                answered = self.running.next() => self.answer_all(answered),
+                line = self.lines.next(), if self.running.len() < MAX_IN_FLIGHT => match line {
                     Some(line) => self.take_up_all(&line?).await?,
                     None => return Ok(()),
                 },
@@ -216,7 +225,7 @@ impl RpcConnection<'_> {
         self.answer(first);
         while self.out.len() < BATCH
             && self.out.back().is_none_or(|line| line.len() < MAX_BATCHED_ANSWER_BYTES)
-            && let Some(next) = tokio::task::unconstrained(self.open.next()).now_or_never()
+            && let Some(next) = tokio::task::unconstrained(self.running.next()).now_or_never()
         {
             self.answer(next);
         }
@@ -274,7 +283,7 @@ impl RpcConnection<'_> {
         }
     }
 
-    /// Sends the state if it has changed.
+    /// Sends a changed state to a program that watches. If only times have changed, [`TIME_UPDATE_INTERVAL`] applies.
     fn send_state(&mut self) {
         if self.events.is_none() {
             return;
@@ -282,10 +291,13 @@ impl RpcConnection<'_> {
         let state = state(&self.host.node);
         let pause =
             TIME_UPDATE_INTERVAL * u32::try_from(1 + state.rooms.len() / ROOMS_PER_INTERVAL).unwrap_or(u32::MAX);
-        let recent = self.state_sent_at.elapsed() < pause;
-        if state != self.known && !(recent && state.timeless() == self.known.timeless()) {
+        if state == self.sent_state {
+            return;
+        }
+        let is_pause_over = self.state_sent_at.elapsed() >= pause;
+        if is_pause_over || state.without_times() != self.sent_state.without_times() {
             self.state_sent_at = Instant::now();
-            self.known = state.clone();
+            self.sent_state = state.clone();
             self.send(&FromNode::State { state });
         }
     }
@@ -295,7 +307,7 @@ impl RpcConnection<'_> {
         self.take_up(first).await;
         while self.out.is_empty()
             && !self.host.stop.is_cancelled()
-            && self.open.len() < MAX_IN_FLIGHT
+            && self.running.len() < MAX_IN_FLIGHT
             && let Some(line) = self.lines.next().now_or_never().flatten()
         {
             self.take_up(&line?).await;
@@ -311,6 +323,7 @@ impl RpcConnection<'_> {
         let numbered = |request: Value| Ok((Numbered::deserialize(&request)?.id, request));
         let (id, mut request) = match serde_json::from_str(line).and_then(numbered) {
             Ok(numbered) => numbered,
+            // A request whose number cannot be read is answered as number 0.
             Err(error) => return self.send(&FromNode::Problem { id: 0, problem: Problem::invalid_request(error) }),
         };
         if verb_of(&request) == GIVE_WAY {
@@ -323,13 +336,13 @@ impl RpcConnection<'_> {
             Ok(parsed) => parsed,
             Err(problem) => return self.send(&FromNode::Problem { id, problem }),
         };
-        self.last = Some(id);
+        self.last_request = Some(id);
         self.knows_teams |= teams::are_asked_for(&request);
         if verb_of(&request) == "watch" && self.events.is_none() {
             self.watcher = Watcher::deserialize(&request).unwrap_or_default();
             self.events = Some(self.watcher.watch(&self.host.node));
         }
-        if let Some(answered) = self.open.take_up(id, parsed) {
+        if let Some(answered) = self.running.take_up(id, parsed) {
             self.answer(answered);
         }
     }
@@ -337,8 +350,8 @@ impl RpcConnection<'_> {
     /// Answers the requests in progress, except those that take long, and says good-bye.
     async fn say_goodbye(&mut self) -> Result<(), LinesCodecError> {
         let until = Instant::now() + SHUTDOWN_TIMEOUT;
-        while self.open.are_due()
-            && let Ok(answered) = tokio::time::timeout_at(until, self.open.next()).await
+        while self.running.is_any_worth_awaiting()
+            && let Ok(answered) = tokio::time::timeout_at(until, self.running.next()).await
         {
             self.answer(answered);
             self.write().await?;
@@ -346,6 +359,7 @@ impl RpcConnection<'_> {
         if self.watcher.to_end
             && let Some(mut events) = self.events.take()
         {
+            // This lets the server stop the node, which ends the events.
             self.asking = None;
             while let Some(update) = events.next().await {
                 // The rooms close with the node, but nobody has left them.
@@ -355,7 +369,7 @@ impl RpcConnection<'_> {
                 }
             }
         }
-        self.send(&FromNode::Bye { bye: self.last, daemon: self.host.gives_way.load(Ordering::Relaxed) });
+        self.send(&FromNode::Bye { bye: self.last_request, daemon: self.host.gives_way.load(Ordering::Relaxed) });
         self.write().await
     }
 }
@@ -369,7 +383,7 @@ fn limited(line: String, max: usize) -> Result<String, Problem> {
     Err(Problem::new("answer-too-long", message))
 }
 
-async fn next(events: &mut Option<Watched>) -> Option<Update> {
+async fn next(events: &mut Option<UpdateStream>) -> Option<Update> {
     match events {
         Some(events) => events.next().await,
         None => std::future::pending().await,

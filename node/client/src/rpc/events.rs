@@ -11,7 +11,7 @@ pub enum Notification {
     Update(Update),
     /// The node behind the socket has ended.
     Gone,
-    /// There is a node again. It repeats what was written since its start, unless it is of a released version.
+    /// There is a node again. It repeats what was written since its start, unless its release is too old for that.
     Back,
 }
 

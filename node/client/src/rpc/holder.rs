@@ -11,6 +11,7 @@ use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use super::connection::HostRole;
 use super::operation::OperationEffect;
 use super::problem::Problem;
 use super::remote::{self, Attached, PendingRequest};
@@ -49,8 +50,9 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenE
     let until = Instant::now() + SOCKET_TIMEOUT;
     let mut has_waited = false;
     loop {
-        // A socket that another user has prepared could lead to another node of this user, who would then speak there
-        // under the wrong name. So a directory that is not safe is left to the start, which corrects or refuses it.
+        // Only a private directory is searched for a socket. Elsewhere, another user could plant one that leads to a
+        // different profile's node, where this user would post under the wrong name. The start below corrects or
+        // refuses such a directory.
         if let Some(directory) = config.config().private_directory().await?
             && let Some(mut greeted) = remote::greet(&directory).await?
         {
@@ -69,7 +71,7 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenE
     }
 }
 
-/// Starts the node in this process. Has a stand-in give way, and waits for a command to end.
+/// Starts the node in this process. If a stand-in runs it, asks that to give way. If a command does, waits for its end.
 pub(super) async fn start(config: Builder) -> Result<Node, StartError> {
     let until = Instant::now() + DAEMON_START_TIMEOUT;
     loop {
@@ -77,10 +79,14 @@ pub(super) async fn start(config: Builder) -> Result<Node, StartError> {
             Err(error) if error.exit_code() == EXIT_IN_USE && Instant::now() < until => error,
             started => return started,
         };
-        match ask_once(config.config(), GIVE_WAY).await {
-            Some((hello, Some(Err(_)))) if hello.front_end != FrontEnd::Command => return Err(in_use),
-            _ => tokio::time::sleep(RETRY_PAUSE).await,
+        if let Some((hello, answer)) = ask_once(config.config(), GIVE_WAY).await {
+            let has_refused = matches!(answer, Some(Err(_)));
+            let ends_soon = hello.front_end == FrontEnd::Command;
+            if has_refused && !ends_soon {
+                return Err(in_use);
+            }
         }
+        tokio::time::sleep(RETRY_PAUSE).await;
     }
 }
 
@@ -94,18 +100,18 @@ pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPee
 
 /// Returns the version and the process id of the profile's node, if it is running and answers.
 pub(crate) async fn running_version(config: &Config) -> Option<(String, u32)> {
-    let directory = config.private_directory().await.ok()??;
-    let (remote, _attached) = remote::attach(directory).await.ok()??;
+    let Ok(Some(directory)) = config.private_directory().await else { return None };
+    let Ok(Some((remote, _attached))) = remote::attach(directory).await else { return None };
     Some((remote.hello.version.clone(), remote.hello.pid))
 }
 
 /// Returns the first line of the profile's node, if one runs, and its answer to a request, if it gives one.
 async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Result<String, Problem>>)> {
-    let directory = config.private_directory().await.ok()??;
-    let (remote, attached) = remote::attach(directory).await.ok()??;
+    let Ok(Some(directory)) = config.private_directory().await else { return None };
+    let Ok(Some((remote, attached))) = remote::attach(directory).await else { return None };
     let (reply, mut answer) = oneshot::channel();
     remote
-        .order(PendingRequest { request: RpcRequest::new(OperationEffect::Idempotent, &json!({"do": verb})), reply })
+        .submit(PendingRequest { request: RpcRequest::new(OperationEffect::Idempotent, &json!({"do": verb})), reply })
         .await;
     let answer = tokio::select! {
         answer = &mut answer => answer.ok(),
@@ -149,7 +155,7 @@ async fn next_node(
         for warning in node.warnings() {
             tracing::warn!("{warning}");
         }
-        match RpcServer::start(&node, &Arc::default(), front_end, true) {
+        match RpcServer::start(&node, &Arc::default(), front_end, HostRole::StandIn) {
             Ok(Some(server)) => serve(server),
             Ok(None) => {}
             Err(error) => {

@@ -2,9 +2,11 @@
 //!
 //! All user interfaces (chat, commands, service) talk to a [`Client`]. Behind it is the profile's node: in this
 //! process, or in another process that started first and is reached through a [`socket`] in the profile's directory.
-//! The same [`operations`](mod@operations) are carried out in both cases, so callers need not know which it is. When the other process ends,
-//! the client waits for its node to come back if it was a service, and otherwise starts the node in this process: see
-//! [`holder`].
+//! The same [`operations`](mod@operations) are carried out in both cases, so callers need not know which it is. The method
+//! of the client that calls an operation is its *stub*.
+//!
+//! When the other process ends, the client starts the node itself. If that process was a service, the client first
+//! gives it time to come back. See [`holder`].
 //!
 //! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
 //! [`remote`] is the client's end. [`compat`] adapts both to released versions: a *released* node or client is one of an

@@ -10,6 +10,9 @@ use distchat_node::{
 };
 use serde::{Deserialize, Serialize};
 
+/// The code for a request that the node cannot read. Its spelling is part of the released protocol.
+pub(super) const INVALID_REQUEST: &str = "question";
+
 /// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
@@ -31,7 +34,7 @@ impl Problem {
     }
 
     pub(crate) fn invalid_request(why: impl fmt::Display) -> Self {
-        Self::new("question", format!("invalid request: {why}"))
+        Self::new(INVALID_REQUEST, format!("invalid request: {why}"))
     }
 
     /// Returns the error that there is no room for typed lines.

@@ -18,7 +18,7 @@ use super::operation::OperationEffect;
 use super::problem::Problem;
 use super::socket::{self, Stream};
 use super::wire::{
-    AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, NodeSummary, RawAnswer, RpcRequest, VERSION,
+    AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_REQUEST, NodeSummary, RawAnswer, RpcRequest, VERSION,
 };
 
 /// How many requests may wait to be sent. Callers with further ones wait.
@@ -47,11 +47,11 @@ pub(super) struct Remote {
     /// The greeting of the first node.
     pub(super) hello: std::sync::Arc<Hello>,
     level: watch::Receiver<u32>,
-    orders: mpsc::Sender<PendingRequest>,
+    requests: mpsc::Sender<PendingRequest>,
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<NodeSummary>,
     pub(super) notifications: broadcast::Sender<Notification>,
-    /// The state that this client keeps in place of a released node, as last read. Empty with a later node.
+    /// The state that this client keeps in place of a node before 0.5, as last read. Empty with a later node.
     pub(super) profile: watch::Sender<ProfileState>,
 }
 
@@ -62,10 +62,10 @@ impl Remote {
     }
 
     /// Queues a request, in the order in which callers are first polled. If the connection has ended, its reply is dropped.
-    pub(super) async fn order(&self, order: PendingRequest) {
+    pub(super) async fn submit(&self, pending: PendingRequest) {
         // The channel alone would let a new caller overtake one that has waited and is about to be woken.
         let _turn = self.turn.lock().await;
-        let _ = self.orders.send(order).await;
+        let _ = self.requests.send(pending).await;
     }
 }
 
@@ -73,7 +73,8 @@ type RemoteLines = Framed<Stream, LinesCodec>;
 
 /// Connects to the node that uses `directory`. Returns `None` if there is none.
 pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attached)>, Problem> {
-    Ok(greet(&directory).await?.map(|greeted| greeted.attach(false)))
+    let is_own = false;
+    Ok(greet(&directory).await?.map(|greeted| greeted.attach(is_own)))
 }
 
 /// A connection on which the node has sent its first line.
@@ -90,12 +91,12 @@ impl Greeted {
     pub(super) fn attach(self, is_own: bool) -> (Remote, Attached) {
         let Self { directory, lines, hello, from_start } = self;
         let level = watch::Sender::new(hello.level);
-        let (orders, order_receiver) = mpsc::channel(MAX_QUEUED_REQUESTS);
+        let (requests, request_receiver) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let (state, state_receiver) = watch::channel(hello.state.clone());
         let notifications = broadcast::Sender::new(if is_own { OWN_EVENT_BUFFER } else { EVENT_BUFFER });
         let remote = Remote {
             hello: std::sync::Arc::new(hello),
-            orders,
+            requests,
             level: level.subscribe(),
             turn: Default::default(),
             state: state_receiver,
@@ -109,7 +110,7 @@ impl Greeted {
             from_start: from_start || is_own,
             addresses: Vec::new(),
             profile: remote.profile.subscribe(),
-            orders: order_receiver,
+            requests: request_receiver,
             state,
             notifications,
             unanswered: BTreeMap::new(),
@@ -175,7 +176,7 @@ pub(super) struct Attached {
     /// What this program was told to connect to. Each later node does so, too.
     pub(super) addresses: Vec<Multiaddr>,
     profile: watch::Receiver<ProfileState>,
-    orders: mpsc::Receiver<PendingRequest>,
+    requests: mpsc::Receiver<PendingRequest>,
     state: watch::Sender<NodeSummary>,
     notifications: broadcast::Sender<Notification>,
     unanswered: BTreeMap<u64, PendingRequest>,
@@ -207,8 +208,9 @@ struct Takeover {
 impl Attached {
     /// Goes on with another node, and begins to restore the previous node's rooms on it.
     pub(super) fn resume(&mut self, Greeted { lines, hello, .. }: Greeted) {
-        // If only the connection was lost, the node's first events have come already.
-        self.from_start = self.watching && hello.state.peer_id != self.state.borrow().peer_id;
+        // If it is the same node, and only the connection was lost, its first events have come already.
+        let is_other_node = hello.state.peer_id != self.state.borrow().peer_id;
+        self.from_start = self.watching && is_other_node;
         self.front_end = hello.front_end;
         self.lines = Some(lines);
         self.level.send_replace(hello.level);
@@ -217,10 +219,10 @@ impl Attached {
 
     /// Answers all requests, because there will be no other node.
     pub(super) fn fail(mut self, problem: &Problem) {
-        let waiting = std::iter::from_fn(|| self.orders.try_recv().ok());
+        let waiting = std::iter::from_fn(|| self.requests.try_recv().ok());
         // A caller may have given up.
-        for order in self.unanswered.into_values().chain(waiting) {
-            let _ = order.reply.send(Err(problem.clone()));
+        for pending in self.unanswered.into_values().chain(waiting) {
+            let _ = pending.reply.send(Err(problem.clone()));
         }
     }
 
@@ -298,8 +300,8 @@ impl Attached {
             return;
         };
         self.state.send_replace(state);
-        for order in held {
-            self.ask(order);
+        for pending in held {
+            self.ask(pending);
         }
         if self.gone {
             self.gone = false;
@@ -320,22 +322,28 @@ impl Attached {
         }
     }
 
+    /// Whether the latest node recognizes a repeated post by its token.
+    fn node_knows_tokens(&self) -> bool {
+        super::Capabilities::of_level(*self.level.borrow()).tokens
+    }
+
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
     fn enqueue(&mut self, request: &RpcRequest) -> Result<u64, Problem> {
-        if request.may_be_done && !super::Capabilities::of_level(*self.level.borrow()).tokens {
+        if request.may_be_done && !self.node_knows_tokens() {
             return Err(node_gone());
         }
         let id = self.next_id;
         let adapted = compat::request_for(*self.level.borrow(), request).map(|fields| fields.to_string());
         let json = adapted.as_deref().unwrap_or(&request.json);
+        // The request stays text, so further fields are put before its closing brace.
         let fields = json.strip_suffix('}').unwrap_or(json);
         let flags = compat::flags_for(*self.level.borrow());
         let from_start = if self.from_start && request.verb == "watch" { r#","from_start":true"# } else { "" };
         let line = format!(r#"{fields}{flags}{from_start},"id":{id}}}"#);
-        if line.len() > MAX_QUESTION {
+        if line.len() > MAX_REQUEST {
             let length = line.len();
-            let message = format!("the request has {length} bytes, and the limit is {MAX_QUESTION}: do it in parts");
+            let message = format!("the request has {length} bytes, and the limit is {MAX_REQUEST}: do it in parts");
             return Err(Problem::new("too-long", message));
         }
         self.next_id += 1;
@@ -351,21 +359,23 @@ impl Attached {
         let mut unflushed = false;
         let mut writable = true;
         loop {
-            let waiting = !self.unwritten.is_empty();
+            let takes_requests = self.takeover.is_none() && self.unwritten.len() < MAX_QUEUED_REQUESTS;
+            let has_unwritten = !self.unwritten.is_empty();
             tokio::select! {
-                order = self.orders.recv(), if self.takeover.is_none() && self.unwritten.len() < MAX_QUEUED_REQUESTS => {
-                    let Some(order) = order else { return Ended::Unwanted };
-                    self.remember_for_next_node(&order.request);
-                    self.ask(order);
+                pending = self.requests.recv(), if takes_requests => {
+                    let Some(pending) = pending else { return Ended::Unwanted };
+                    self.remember_for_next_node(&pending.request);
+                    self.ask(pending);
                 }
                 line = stream.next() => {
                     let Some(Ok(line)) = line else { return Ended::Lost(bye) };
                     self.receive_line(&line, &mut bye);
                 }
-                ready = poll_fn(|cx| match waiting {
+                // Writes one line as soon as the sink takes it, and flushes once no line is left.
+                ready = poll_fn(|cx| match has_unwritten {
                     true => sink.poll_ready_unpin(cx),
                     false => sink.poll_flush_unpin(cx),
-                }), if writable && (waiting || unflushed) => {
+                }), if writable && (has_unwritten || unflushed) => {
                     let line = if ready.is_ok() { self.unwritten.pop_front() } else { None };
                     unflushed = line.is_some();
                     let written = match line {
@@ -428,8 +438,8 @@ impl Attached {
             FromNode::Problem { id, problem } => self.answered(id, Err(compat::or_too_old(problem))),
             FromNode::Event { event } => self.receive(FromNode::Update { update: event.into() }),
             FromNode::Update { update } => {
-                // Any program may have left the room. When a node ends, it closes its connections before its rooms. An
-                // event may be late: if the room is open again, the state says so already.
+                // Any program may have left the room, and then the next node must not open it. A node that shuts down
+                // sends no such event. The event may be late, so it is ignored if the state lists the room again.
                 if let Update::Event(Event::Room { room, state: RoomState::Left, .. }) = &update
                     && !self.is_open(room)
                 {
@@ -478,31 +488,33 @@ impl Attached {
         }
     }
 
-    /// Fails the requests that the node may or may not have carried out before it ended and that must not be repeated.
-    /// A post with a token can be repeated safely, so it is kept.
-    /// If the node said good-bye, `bye` names the last request that it took up. Requests that were never written were not
-    /// carried out.
+    /// Fails the unanswered requests that the lost node may have carried out, and that must not be done twice.
+    ///
+    /// The others are kept for the next node:
+    /// - those that were never written
+    /// - those behind the last one that the node took up, as its `bye` says
+    /// - those that can be repeated, which includes a post with a token
     fn fail_uncertain_requests(&mut self, bye: Option<Goodbye>) {
-        let unwritten = self.unwritten.front().map(|(id, _)| *id);
-        let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
-        for (&id, order) in &mut self.unanswered {
+        let first_unwritten = self.unwritten.front().map(|(id, _)| *id);
+        let was_written = |id: u64| first_unwritten.is_none_or(|first| id < first);
+        for (&id, pending) in &mut self.unanswered {
             let may_be_taken_up = match bye {
                 None => true,
                 Some(Goodbye { last_request }) => last_request.is_some_and(|last| id <= last),
             };
-            if written(id) && may_be_taken_up && order.request.effect == OperationEffect::Once {
-                order.request.may_be_done = true;
+            if was_written(id) && may_be_taken_up && pending.request.effect == OperationEffect::Once {
+                pending.request.may_be_done = true;
             }
         }
 
-        let is_repeatable = |request: &RpcRequest| {
-            super::Capabilities::of_level(*self.level.borrow()).tokens && request.fields()["token"].is_string()
-        };
-        let uncertain =
-            self.unanswered.extract_if(.., |_, order| order.request.may_be_done && !is_repeatable(&order.request));
+        let knows_tokens = self.node_knows_tokens();
+        let is_repeatable = |request: &RpcRequest| knows_tokens && request.fields()["token"].is_string();
+        let uncertain = self
+            .unanswered
+            .extract_if(.., |_, pending| pending.request.may_be_done && !is_repeatable(&pending.request));
         // A caller may have given up.
-        for (_, order) in uncertain {
-            let _ = order.reply.send(Err(node_gone()));
+        for (_, pending) in uncertain {
+            let _ = pending.reply.send(Err(node_gone()));
         }
     }
 }

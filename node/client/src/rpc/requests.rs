@@ -1,7 +1,7 @@
 //! The unanswered requests of one attached program.
 //!
-//! Each runs in a task of its own. A request whose turn it is at a room holds up those of other programs, so it must
-//! proceed however slowly its own program reads. A request that changes something is completed even if its program
+//! Each runs in a task of its own. While it is a request's turn at a room, the requests of other programs wait. So it must
+//! proceed even if its own program reads slowly. A request that changes something is completed even if its program
 //! leaves. If a request panics, it gets an error as its answer, and no other request is affected.
 
 use std::any::Any;
@@ -69,7 +69,7 @@ impl RunningRequests {
     }
 
     /// Whether any request is worth waiting for at the end. A bot always has `arrivals` open, and repeats that on the next node.
-    pub(super) fn are_due(&self) -> bool {
+    pub(super) fn is_any_worth_awaiting(&self) -> bool {
         self.running.values().any(|request| request.verb != "arrivals")
     }
 

@@ -24,8 +24,9 @@ impl Room {
         Self { client, name, since_move: false }
     }
 
-    /// Says whether lines of earlier rooms are read. A script gets them only if it asks: it may read those rooms, too.
-    /// A team's room always has them.
+    /// Says whether lines of earlier rooms are read. A team's room always has them.
+    ///
+    /// A script gets them only if it asks, because it would see them twice if it also reads the earlier rooms.
     pub fn with_earlier(self, is_wanted: bool) -> Self {
         Self { since_move: !is_wanted && self.name().team().is_none(), ..self }
     }
@@ -57,7 +58,7 @@ impl Room {
         self.store_post(post, token.or_else(|| self.token())).await
     }
 
-    /// Posts all of the texts or none. A released node cannot do that.
+    /// Posts all of the texts or none. A node before 0.5 cannot do that.
     pub(crate) async fn post_texts(&self, texts: Vec<String>) -> Result<Vec<Message>, Problem> {
         self.store_texts(texts, self.token()).await
     }
@@ -88,6 +89,7 @@ impl Room {
             next = remaining_page(page, &lines);
             pages.push(lines);
         }
+        // Reading backwards brings the newest page first.
         pages.sort_by_key(|lines| lines.first().map(|line| line.key));
         Ok(pages.into_iter().flatten().collect())
     }

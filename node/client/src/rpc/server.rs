@@ -9,12 +9,12 @@ use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use super::connection::{self, RpcHost};
+use super::connection::{self, HostRole, RpcHost};
 use super::operations::Shared;
 use super::socket::{Socket, Stream};
 use super::wire::{FrontEnd, Full, VERSION};
 
-/// How many programs may be attached at once.
+/// How many programs may be attached at once. Each takes one *place*.
 const MAX_ATTACHED: usize = 64;
 /// How many more connections are accepted to wait for a place. Further ones stay in the operating system's backlog.
 const MAX_WAITING: usize = 64;
@@ -40,11 +40,11 @@ impl RpcServer {
         node: &Node,
         shared: &Arc<Shared>,
         front_end: FrontEnd,
-        is_stand_in: bool,
+        role: HostRole,
     ) -> std::io::Result<Option<Self>> {
         let Some(directory) = node.directory() else { return Ok(None) };
         let socket = Socket::listen(directory)?;
-        let host = RpcHost::new(node.clone(), Arc::clone(shared), front_end, is_stand_in);
+        let host = RpcHost::new(node.clone(), Arc::clone(shared), front_end, role);
         Ok(Some(Self { stop: host.stop.clone(), task: tokio::spawn(serve(socket, host)) }))
     }
 
@@ -65,7 +65,7 @@ async fn serve(socket: Socket, host: RpcHost) {
     tokio::join!(host.asking.track_future(shared.hooks.serve(&node, &stop)), accept(socket, host, ADMISSION_TIMEOUT));
 }
 
-async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
+async fn accept(socket: Socket, host: RpcHost, admission_timeout: Duration) {
     let host = Arc::new(host);
     let places = Arc::new(Semaphore::new(MAX_ATTACHED));
     let mut attached = JoinSet::new();
@@ -74,7 +74,7 @@ async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
             () = host.stop.cancelled() => break,
             accepted = socket.accept(), if attached.len() < MAX_ATTACHED + MAX_WAITING => match accepted {
                 Ok(stream) => {
-                    attached.spawn(receive(stream, Arc::clone(&host), Arc::clone(&places), wait));
+                    attached.spawn(receive(stream, Arc::clone(&host), Arc::clone(&places), admission_timeout));
                 }
                 Err(error) => {
                     tracing::warn!(%error, "the node's socket cannot accept a connection");
@@ -101,11 +101,11 @@ async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
 }
 
 /// Serves an attached program once there is a place for it.
-async fn receive(stream: Stream, host: Arc<RpcHost>, places: Arc<Semaphore>, wait: Duration) {
+async fn receive(stream: Stream, host: Arc<RpcHost>, places: Arc<Semaphore>, admission_timeout: Duration) {
     let place = tokio::select! {
         // The closed connection tells the program that the node is gone.
         () = host.stop.cancelled() => return,
-        place = tokio::time::timeout(wait, places.acquire()) => place,
+        place = tokio::time::timeout(admission_timeout, places.acquire()) => place,
     };
     match place {
         Ok(_place) => connection::attend(stream, host).await,
@@ -142,7 +142,7 @@ mod tests {
     async fn excess_client_is_refused_until_a_place_is_free() {
         let directory = tempfile::tempdir().unwrap();
         let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
-        let host = RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, false);
+        let host = RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, HostRole::Permanent);
         let stop = host.stop.clone();
         let socket = Socket::listen(directory.path()).unwrap();
         let serving = tokio::spawn(accept(socket, host, Duration::from_millis(50)));

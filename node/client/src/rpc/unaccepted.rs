@@ -5,6 +5,7 @@
 use distchat_node::{Node, RoomName, Standing};
 use serde_json::Value;
 
+/// The JSON field that is set to `true`.
 const MARK: &str = "request";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,6 +27,7 @@ pub(super) fn mark_update(node: &Node, json: String) -> String {
     marked(node, None, &json, JsonKind::Update).unwrap_or(json)
 }
 
+/// Returns the JSON with its marks, or `None` if it needs none.
 fn marked(node: &Node, conversation: Option<String>, json: &str, kind: JsonKind) -> Option<String> {
     if conversation.is_none() && !json.contains(r#""room":"dm/"#) {
         return None;
@@ -47,8 +49,10 @@ fn marked(node: &Node, conversation: Option<String>, json: &str, kind: JsonKind)
     Some(value.to_string())
 }
 
-/// Marks the messages that belong to one of `rooms`, and returns whether there was any. `is_unaccepted` says whether the
-/// enclosing object belongs to one. Other objects get no mark, because an encoded enum must have exactly one field.
+/// Marks the messages that belong to one of `rooms`, and returns whether anything was marked. In an update, an object
+/// that names such a room is marked, too. Other objects are not, because an encoded enum must have exactly one field.
+///
+/// `is_unaccepted` says whether the enclosing object belongs to one of `rooms`.
 fn mark_messages(value: &mut Value, rooms: &[String], is_unaccepted: bool, kind: JsonKind) -> bool {
     match value {
         Value::Array(items) => {

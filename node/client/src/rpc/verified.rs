@@ -24,6 +24,7 @@ pub enum Step {
 pub struct VerifiedRoom {
     pub room: RoomName,
     pub messages: u64,
+    /// How many of the messages are valid.
     pub fine: u64,
     pub fingerprint: Fingerprint,
     pub problems: Vec<HistoryProblem>,

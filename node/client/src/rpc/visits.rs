@@ -78,8 +78,8 @@ impl Visits {
             let mut leaving = Box::pin(join_all(unneeded.map(|(room, _)| leave(room))));
             // The node opens and leaves rooms in the order of the first polls. This one happens under the lock, so that
             // whoever opens such a room from now on opens it again.
-            let left = tokio::task::unconstrained(&mut leaving).now_or_never();
-            left.is_none().then_some(leaving)
+            let is_done = tokio::task::unconstrained(&mut leaving).now_or_never().is_some();
+            if is_done { None } else { Some(leaving) }
         };
         if let Some(leaving) = leaving {
             // An error only means that the room is not open any more.

@@ -27,10 +27,14 @@ use super::problem::Problem;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;
-/// Increased by additions that a client must know of before it uses them. Release 0.4 has level 0, and 0.5 has 1.
-pub(super) const LEVEL: u32 = 2;
+/// Increased by additions that a client must know of before it uses them.
+pub(super) const LEVEL: u32 = LEVEL_0_6;
+/// The level of release 0.4 and of the 0.5 preview, and those of later releases.
+pub(super) const LEVEL_0_4: u32 = 0;
+pub(super) const LEVEL_0_5: u32 = 1;
+pub(super) const LEVEL_0_6: u32 = 2;
 /// Maximum length of a request in bytes. Enough for a text of maximum length with every character escaped.
-pub(super) const MAX_QUESTION: usize = 1 << 20;
+pub(super) const MAX_REQUEST: usize = 1 << 20;
 /// Maximum length of a line from the node in bytes. More than [`MAX_FOUND`] messages of maximum length take.
 pub(super) const MAX_ANSWER: usize = 256 << 20;
 /// Maximum size of the messages in one exported page, in bytes. As base64 they take a third more.
@@ -117,7 +121,7 @@ pub struct NodeSummary {
 
 impl NodeSummary {
     /// Returns a copy without the fields that change as time passes.
-    pub(super) fn timeless(&self) -> Self {
+    pub(super) fn without_times(&self) -> Self {
         let mut state = self.clone();
         for room in &mut state.rooms {
             room.horizon = Timestamp::default();

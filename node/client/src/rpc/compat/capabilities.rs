@@ -1,5 +1,7 @@
 //! What a running node can do, which may be of an older release than its client.
 
+use crate::rpc::wire::{LEVEL_0_5, LEVEL_0_6};
+
 /// The abilities that release 0.4 or 0.5 lacks, and that a front end must know of beforehand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Capabilities {
@@ -20,8 +22,8 @@ impl Capabilities {
 
     /// Returns those of a node with this [level](crate::rpc::wire::LEVEL).
     pub(in crate::rpc) const fn of_level(level: u32) -> Self {
-        let since_0_5 = level >= 1;
-        let since_0_6 = level >= 2;
+        let since_0_5 = level >= LEVEL_0_5;
+        let since_0_6 = level >= LEVEL_0_6;
         Self { tokens: since_0_5, typing: since_0_5, mutes: since_0_5, inbox: since_0_6, teams: since_0_6 }
     }
 }

@@ -1,5 +1,5 @@
-//! Released versions have messages, revisions and reactions in place of lines. A node answers with these, and a client makes
-//! lines of them.
+//! The releases before 0.5 have messages, revisions and reactions in place of lines. Today's node still answers with
+//! these, and today's client makes lines of them.
 
 use distchat_node::{
     Body, Change, Event, Key, Line, Message, Page, ProfileState, Reaction, Revision, RoomName, Update,
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::rpc::operations::ClientSession;
-use crate::rpc::wire::PAGE;
+use crate::rpc::wire::{LEVEL_0_5, PAGE};
 use crate::rpc::{Problem, Room, operations};
 
 /// Selects messages of a room.
@@ -20,6 +20,7 @@ pub enum Which {
     After(Key),
 }
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
@@ -46,10 +47,14 @@ operations! {
     }
 }
 
-/// Returns an update of a node of this level, and the change of lines that a released node means by it.
+/// Translates an update from a node of this level into one or two of today's.
+///
+/// A node before 0.5 knows no lines. So its message becomes a line, and whatever changes a line is followed by a reload.
 pub(in crate::rpc) fn updates_of(level: u32, state: &ProfileState, mut update: Update) -> [Option<Update>; 2] {
-    let changed = match &mut update {
-        _ if level > 0 => None,
+    if level >= LEVEL_0_5 {
+        return [Some(update), None];
+    }
+    let changed_room = match &mut update {
         Update::Event(Event::Message { room, message }) => {
             let mut line = Line::from(Message::clone(message));
             line.muted = state.is_muted(room, line.author);
@@ -64,11 +69,11 @@ pub(in crate::rpc) fn updates_of(level: u32, state: &ProfileState, mut update: U
         }
         _ => None,
     };
-    [Some(update), changed.map(|room| Update::Line { room, change: Change::Reload })]
+    [Some(update), changed_room.map(|room| Update::Line { room, change: Change::Reload })]
 }
 
 impl Room {
-    /// Reads a page from a released node. Of the keys of [`Page::These`], it reads the first. The lines have no delivery, and
+    /// Reads a page from a node before 0.5. Of the keys of [`Page::These`], it reads the first. The lines have no delivery, and
     /// quote only lines of the same page.
     pub(in crate::rpc) async fn released_lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
         let (which, count) = match page {
@@ -76,7 +81,7 @@ impl Room {
             Page::Before(key, count) => (Which::Before(key), count),
             Page::After(key, count) => (Which::After(key), count),
             Page::These(ref keys) => (Which::Before(keys.first().map_or(Key::MIN, |key| key.next())), 1),
-            _ => return Err(super::or_too_old(Problem::new("question", ""))),
+            _ => return Err(super::node_too_old()),
         };
         let mut lines: Vec<Line> = self.message_page(which, count).await?.into_iter().map(Line::from).collect();
         if let Page::These(keys) = &page {
@@ -116,6 +121,7 @@ fn add_reaction(line: &mut Line, Reaction { emoji, author, .. }: &Reaction) {
         group.authors.push(*author);
         return;
     }
+    // `Reactions` is non-exhaustive, so this crate can make one only by deserializing it.
     let fields = json!({"emoji": emoji, "authors": [author]});
     let group = serde_json::from_value::<distchat_node::Reactions>(fields);
     line.reactions.extend(group.ok());

@@ -18,8 +18,8 @@ use serde_json::{Value, json};
 pub(super) use self::lines::updates_of;
 pub(super) use self::verbs::released_operation;
 use super::operation::verb_of;
-use super::problem::Problem;
-use super::wire::{FromNode, NodeSummary, RpcRequest};
+use super::problem::{INVALID_REQUEST, Problem};
+use super::wire::{FromNode, LEVEL_0_4, LEVEL_0_6, NodeSummary, RpcRequest};
 
 /// The state as every release can decode it. `rooms` and `peers` have only public rooms. `private` repeats both lists with
 /// the private rooms added, and `teams` with the rooms of teams as well. Each is present only if it adds something.
@@ -95,10 +95,10 @@ pub(super) struct Watcher {
     pub(super) to_end: bool,
 }
 
-pub(super) type Watched = BoxStream<'static, Update>;
+pub(super) type UpdateStream = BoxStream<'static, Update>;
 
 impl Watcher {
-    pub(super) fn watch(self, node: &Node) -> Watched {
+    pub(super) fn watch(self, node: &Node) -> UpdateStream {
         if self.lines {
             return if self.from_start { node.subscribe_from_start() } else { node.subscribe() }.boxed();
         }
@@ -141,7 +141,7 @@ impl Watcher {
     }
 }
 
-/// Returns a request as it is sent to a node of this [`super::wire::LEVEL`], unless it is sent as it is.
+/// Adapts a request to a node of this [`super::wire::LEVEL`]. Returns `None` if it is to be sent unchanged.
 pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
     let changes = match (&*request.verb, level) {
         ("watch", _) => {
@@ -151,8 +151,9 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
             })
         }
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
-        ("post", 0) => request.fields().get_mut("post")?.take(),
-        ("find", 0) => {
+        // Each kind of post is a verb of its own there, so the post's fields, with its `do`, move up into the request.
+        ("post", LEVEL_0_4) => request.fields().get_mut("post")?.take(),
+        ("find", LEVEL_0_4) => {
             let query = Query::deserialize(&request.fields()["query"]).ok().filter(|query| !query.has_filter())?;
             json!({"do": "search", "words": query.words, "private": true})
         }
@@ -163,16 +164,19 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
     Some(fields)
 }
 
-/// Returns the fields by which each request asks a node of this level for teams, and says that its keys need no check.
+/// Returns the JSON fields that are appended to each request for a node of this level.
+///
+/// `teams` says that this client knows teams. `exact` says that it does not round keys, so that they need no check.
 pub(super) fn flags_for(level: u32) -> &'static str {
-    if level > 1 { r#","teams":true,"exact":true"# } else { "" }
+    if level >= LEVEL_0_6 { r#","teams":true,"exact":true"# } else { "" }
 }
 
 /// Explains why a node calls a request invalid. A stub makes only valid ones, so the node does not know it yet.
 pub(super) fn or_too_old(problem: Problem) -> Problem {
-    if problem.code != "question" {
-        return problem;
-    }
+    if problem.code == INVALID_REQUEST { node_too_old() } else { problem }
+}
+
+fn node_too_old() -> Problem {
     Problem::new("node-too-old", "the distchat that is running is an older release, which cannot do this: restart it")
 }
 

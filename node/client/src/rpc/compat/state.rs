@@ -1,4 +1,4 @@
-//! A released node keeps no state of the profile, so its clients do that in its place. Only the client that makes a change
+//! A node before 0.5 keeps no state of the profile, so its clients do that in its place. Only the client that makes a change
 //! learns of it at once.
 
 use distchat_node::{Key, Page, Post, ProfileState, RoomError, RoomName, StateChange, Unread, Update};
@@ -21,17 +21,17 @@ pub(in crate::rpc) fn complete<'a>(
     let completing = async move {
         let room = || RoomName::deserialize(&request["room"]).map_err(Problem::invalid_request);
         let is_unknown_verb = answer.as_ref().is_err_and(|problem| problem.code == "node-too-old");
-        let kept = match super::verb_of(request) {
-            "profile-state" if is_unknown_verb => return encode(&stored(client, None).await?),
+        let saved = match super::verb_of(request) {
+            "profile-state" if is_unknown_verb => return encode(&read_state(client).await?),
             "change-state" if is_unknown_verb => {
                 let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
-                stored(client, Some(change)).await?;
+                access_state(client, Some(change)).await?;
                 return encode(&());
             }
             "unread" if is_unknown_verb => {
                 let name = room()?;
                 let info = client.room_info(&name).ok_or(RoomError::Left(name))?;
-                let read = stored(client, None).await?.read(&info.name);
+                let read = read_state(client).await?.read(&info.name);
                 let room = Room::new(client.clone(), info.name.clone());
                 let lines = room.lines(Page::Before(Key::last_of(info.horizon), SEARCHED_LINES)).await?;
                 return encode(&Unread::among(&lines, read, &info));
@@ -41,7 +41,7 @@ pub(in crate::rpc) fn complete<'a>(
             "open" if answer.is_ok() && request["visit"] != true => introduce(client, room()?).await,
             _ => Ok(()),
         };
-        if let Err(problem) = kept {
+        if let Err(problem) = saved {
             tracing::warn!(%problem, "the profile's state is not kept beside an older node");
         }
         answer
@@ -55,8 +55,12 @@ async fn leave(client: &Client, room: RoomName) -> Result<(), Problem> {
     client.change_state(StateChange::Left { room, messages }).await
 }
 
-/// Returns the state in the profile's directory, after making a change there and reporting it to this client.
-async fn stored(client: &Client, change: Option<StateChange>) -> Result<ProfileState, Problem> {
+async fn read_state(client: &Client) -> Result<ProfileState, Problem> {
+    access_state(client, None).await
+}
+
+/// Returns the state in the profile's directory, after making the change, if any, and reporting it to this client.
+async fn access_state(client: &Client, change: Option<StateChange>) -> Result<ProfileState, Problem> {
     let directory = client.directory().map(ToOwned::to_owned).unwrap_or_default();
     let update = change.clone();
     let result = tokio::task::spawn_blocking(move || ProfileState::beside_released_node(&directory, change.as_ref()));
@@ -73,10 +77,11 @@ async fn stored(client: &Client, change: Option<StateChange>) -> Result<ProfileS
 
 /// Posts the user's name in a room where they have none yet. It must not begin a conversation.
 async fn introduce(client: &Client, room: RoomName) -> Result<(), Problem> {
+    // The profile's name is only a default, so it counts as no name.
     let is_unnamed = client.room_info(&room).is_some_and(|info| info.nick.is_none_or(|nick| nick == client.profile()));
     if is_unnamed
         && !room.is_conversation()
-        && let Some(nick) = stored(client, None).await?.nick.filter(|nick| nick != client.profile())
+        && let Some(nick) = read_state(client).await?.nick.filter(|nick| nick != client.profile())
     {
         client.store_post(room, Post::Nick { nick }, None).await?;
     }

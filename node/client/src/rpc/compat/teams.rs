@@ -22,16 +22,19 @@ pub(in crate::rpc) fn are_asked_for(request: &Value) -> bool {
 /// Returns JSON without the items of lists and maps that are about teams, or `None` if all of it is.
 pub(in crate::rpc) fn hidden(json: &str) -> Option<String> {
     let mut value = serde_json::from_str(json).ok()?;
-    let is_anything_left = strip(&mut value, false);
+    let is_room_field = false;
+    let is_anything_left = strip(&mut value, is_room_field);
     if is_anything_left { Some(value.to_string()) } else { None }
 }
 
-/// Removes what is about teams, and returns whether anything is left. A text is a room's name only in one of the [`ROOM_FIELDS`].
-fn strip(value: &mut Value, is_name: bool) -> bool {
+/// Removes the items about teams from the lists and maps in a value. Returns false if the value itself is about a team.
+///
+/// A text counts as a room's name only if it stands in one of the [`ROOM_FIELDS`].
+fn strip(value: &mut Value, is_room_field: bool) -> bool {
     match value {
-        Value::String(text) => !(is_name && is_team_room(text)),
+        Value::String(text) => !(is_room_field && is_team_room(text)),
         Value::Array(items) => {
-            items.retain_mut(|item| strip(item, is_name));
+            items.retain_mut(|item| strip(item, is_room_field));
             true
         }
         Value::Object(fields) => {
@@ -40,8 +43,8 @@ fn strip(value: &mut Value, is_name: bool) -> bool {
                 return false;
             }
             for (key, value) in fields {
-                let is_left = strip(value, ROOM_FIELDS.contains(&key.as_str()));
-                if !is_left {
+                let is_kept = strip(value, ROOM_FIELDS.contains(&key.as_str()));
+                if !is_kept {
                     return false;
                 }
             }

@@ -9,6 +9,7 @@ use crate::rpc::{Operation, Problem, Step, VerifiedRoom, operations, verb_of};
 /// Returns the operation for a request, if it has a released form.
 pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<ClientSession>> {
     let verb = match verb_of(request) {
+        // Verbs with the same kind of answer share an operation. Its `Post` is still read from the request's own verb.
         "act" | "reply" => "say",
         "set-topic" | "set-nick" | "edit" | "delete" => "react",
         // A client that does not know teams gets the old operation, even if it knows private rooms.
@@ -19,6 +20,7 @@ pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<C
     Operation::find(&[OPERATIONS, super::lines::OPERATIONS], verb)
 }
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, without stubs;
 

@@ -40,6 +40,7 @@ const KEY_FIELDS: [(&[&str], KeyRole); 16] = [
 
 /// Replaces the ids in a request by keys, and checks its keys.
 pub(super) async fn resolve(node: &Node, request: &mut Value) -> Result<(), Problem> {
+    // With this field, a client says that it sends only whole keys, and does not round them.
     if request["exact"] == true {
         return Ok(());
     }
@@ -89,7 +90,8 @@ impl Scope {
                 Ok(None) if role == KeyRole::Message => self.find(node, id, None).await,
                 found => found,
             };
-            // An unknown message may still arrive. An operation that needs to read the room reports its error itself.
+            // Only a known message with another time is refused. An unknown one may still arrive, and a room that cannot
+            // be read is reported by the operation. A place may have any time, so only a rounded one is refused there.
             if let Ok(Some(key)) = found
                 && key.time != time
                 && (role != KeyRole::Place || is_rounded(key.time, time))

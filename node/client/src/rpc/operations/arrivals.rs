@@ -8,11 +8,13 @@ use super::ClientSession;
 use crate::rpc::wire::PAGE;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
-    /// Returns at most [`PAGE`] lines after a cursor, and waits up to `wait_ms` for it to move. Without one, it begins at the end
-    /// and answers at once, so that the caller has a cursor to save.
+    /// Returns at most [`PAGE`] lines after a cursor, and waits up to `wait_ms` for something to arrive.
+    ///
+    /// Without a cursor, it answers at once with no lines and the cursor of the room's end, for the caller to save.
     #[operation("arrivals", Read)]
     fn arrivals(
         &self,
@@ -27,7 +29,8 @@ operations! {
         let Some(cursor) = cursor.filter(|cursor| !cursor.trim().is_empty()) else {
             let end = arrivals.end().await?;
             let mut page = arrivals.read(&end, 1).await?;
-            // What has arrived meanwhile is left for the next request: a caller that crashed over it could not resume.
+            // A line that has just arrived is left for the next request. The caller has no cursor yet, so it could not
+            // get the line again after a crash.
             page.has_more |= !page.lines.is_empty();
             page.lines = Vec::new();
             page.cursor = end;

@@ -7,6 +7,7 @@ use distchat_node::{Device, DeviceError, DeviceId, LinkOffer, LinkState, Retirem
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
@@ -25,6 +26,7 @@ operations! {
         Ok(self.node.forget_device(device).await?)
     }
 
+    /// After the node's start, waits a few seconds for the decisions of the user's other devices.
     #[operation("await-devices", Read)]
     fn await_devices(&self) {
         self.node.await_devices().await;
@@ -45,16 +47,19 @@ operations! {
         Ok(self.offer().as_ref().map(LinkOffer::state))
     }
 
+    /// Allows or refuses the device that has used this client's code.
     #[operation("answer-link", Once, page = Owner)]
     fn answer_link(&self, allow: bool) {
         Ok(self.offer().as_ref().ok_or(DeviceError::NobodyAsks)?.answer(allow)?)
     }
 
+    /// Returns the public rooms that a new device should get.
     #[operation("rooms-for-devices", Idempotent, answer = "names")]
     fn rooms_for_devices(&self) -> Vec<RoomName> {
         Ok(self.node.rooms_for_devices().await?)
     }
 
+    /// Posts this device's decisions now, and applies those that have come from the user's other devices.
     #[operation("agree-now", Idempotent)]
     fn agree_now(&self) {
         self.node.agree_now().await;

@@ -16,7 +16,8 @@ pub const UPLOAD_PART: usize = 512 << 10;
 /// How many uploads a program may have begun.
 const MAX_UPLOADS: usize = 16;
 
-/// The uploads that a program has begun. Their numbers are random, so the next node mistakes none for its own.
+/// The uploads that a program has begun. Their numbers are random, so that after a restart of the node an old
+/// number does not name another upload.
 #[derive(Debug, Default)]
 pub(super) struct Uploads(Mutex<BTreeMap<u32, Upload>>);
 
@@ -37,6 +38,7 @@ impl ClientSession {
     }
 }
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 

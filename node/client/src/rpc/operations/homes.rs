@@ -5,6 +5,7 @@ use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, RoomName};
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
@@ -23,6 +24,7 @@ operations! {
         Ok(self.node.held_peers().await?)
     }
 
+    /// Notes that the user was asked about the held peers of a room, and has not let them in.
     #[operation("keep-held", Idempotent, page = Owner)]
     fn keep_held(&self, room: RoomName) {
         Ok(self.node.keep_held(&room).await?)

@@ -9,6 +9,7 @@ use crate::hooks::{Hook, HookError, KeepOpen};
 use crate::rpc::visits::Visits;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
@@ -42,7 +43,9 @@ operations! {
 }
 
 impl ClientSession {
-    /// To be called before a room is forgotten. That must work on a full disk, so a failure is only a warning.
+    /// Lets the webhooks follow their rooms to any successors. Call it before a room is forgotten.
+    ///
+    /// Forgetting must work on a full disk, so a failure is only a warning.
     pub(super) async fn follow_hooks(&self) {
         if let Err(error) = self.hooks.follow(&self.node).await {
             tracing::warn!("a webhook may lose its room, so check `distchat hook list`: {error}");

@@ -12,9 +12,11 @@ use crate::rpc::{Problem, operations};
 /// How many notifications are remembered as given.
 const MAX_CLAIMS: usize = 1024;
 
-/// The notifications that some program has given, with the command that got each. A process runs one node.
+/// The notifications that some program has given, with the command that got each. This can be a static,
+/// because a process runs only one node.
 static CLAIMS: Mutex<VecDeque<(Key, Option<String>)>> = Mutex::new(VecDeque::new());
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 

@@ -1,5 +1,7 @@
 //! The node's operations, by subject. They are the same for a client on the socket and for the program that runs the node.
 //!
+//! They are declared with the macro [`operations!`](macro@crate::operations), which explains the attributes.
+//!
 //! Operations whose order matters take effect in the order in which their futures are first polled.
 
 mod arrivals;

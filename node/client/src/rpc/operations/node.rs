@@ -16,16 +16,17 @@ pub(crate) const CRASHES: &str = "crashes whoever looks";
 /// A room that connected peers are in.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen {
-    /// The first digits of the room's network name.
+    /// The first digits of the room's gossip topic, which is all that peers tell of it.
     pub topic: String,
     pub name: Option<RoomName>,
     pub peers: usize,
 }
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
-    /// From now on, the connection sends updates and states. A node in this process has nothing to do.
+    /// Asks for updates and states from now on. The socket's connection sees to that, so nothing is left to do here.
     #[operation("watch", Idempotent)]
     fn watch(&self) {
         Ok(())
@@ -90,7 +91,12 @@ operations! {
     /// With `remember`, later runs dial the address, too, once it has worked.
     #[operation("connect", Idempotent)]
     fn connect(&self, address: Multiaddr, #[serde(default)] remember: bool) {
-        Ok(if remember { self.node.remember(address).await } else { self.node.connect(address).await }?)
+        if remember {
+            self.node.remember(address).await?;
+        } else {
+            self.node.connect(address).await?;
+        }
+        Ok(())
     }
 
     #[operation("addresses", Read)]

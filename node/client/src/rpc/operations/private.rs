@@ -7,6 +7,7 @@ use distchat_node::{
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
@@ -25,7 +26,7 @@ operations! {
         Ok(self.node.create_private(&label).await?.name().clone())
     }
 
-    /// This is no option of `create-private`, which an older node would ignore.
+    /// This is a verb of its own, because an older node would ignore a lifetime in `create-private`.
     #[operation("create-forgetting", Once, answer = "room")]
     fn create_forgetting(&self, label: RoomName, lifetime: Lifetime) -> RoomName {
         Ok(self.node.create_forgetting(&label, lifetime).await?.name().clone())
@@ -76,6 +77,7 @@ operations! {
         Ok(self.node.check_thinnable(&room)?)
     }
 
+    /// Deletes an author's messages in an earlier room, and returns their number.
     #[operation("thin-room", Idempotent, answer = "deleted")]
     fn thin_room(&self, room: RoomName, author: AuthorId) -> u64 {
         Ok(self.node.thin_room(&room, author).await?)
@@ -116,6 +118,7 @@ operations! {
         Ok(self.node.dismiss_moves(&room).await?)
     }
 
+    /// Finds a person, and makes a contact of them. `find-contact` and `find-person` change nothing.
     #[operation("contact", Idempotent)]
     fn contact(&self, who: String) -> Contact {
         Ok(self.node.contact(&who).await?)
@@ -156,11 +159,13 @@ operations! {
         Ok(self.node.rebind(&nick, author).await?)
     }
 
+    /// Returns the user's unconfirmed direct messages that another node has in an envelope.
     #[operation("carried", Idempotent, answer = "keys")]
     fn carried(&self, room: RoomName) -> Vec<Key> {
         Ok(self.node.carried(&room).await?)
     }
 
+    /// Seals all undelivered direct messages in envelopes now.
     #[operation("hand-over", Idempotent)]
     fn hand_over(&self) {
         Ok(self.node.hand_over().await?)

@@ -5,6 +5,7 @@ use distchat_node::{FarPeer, Key, Lifetime, RelayAddress, RelayProposal, RoomNam
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
@@ -43,7 +44,9 @@ operations! {
         Ok(self.node.far_peers())
     }
 
-    /// It only waits for what the node does anyway, so it can be cancelled.
+    /// Deposits and fetches the mail of these rooms, or of all if the list is empty.
+    ///
+    /// It counts as `Read`, and can be cancelled, because it only waits for what the node does anyway.
     #[operation("exchange-mail", Read, answer = "relays")]
     fn exchange_mail(&self, #[serde(default)] rooms: Vec<RoomName>) -> Vec<RoomRelay> {
         Ok(if rooms.is_empty() { self.node.exchange_mail().await } else { self.node.exchange_mail_of(&rooms).await })

@@ -10,6 +10,7 @@ use crate::rpc::base64::Bytes;
 use crate::rpc::wire::{EXPORT_PAGE, Exported, PAGE};
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
@@ -17,8 +18,8 @@ operations! {
     #[operation("open", Idempotent)]
     fn attend_room(&self, room: RoomName, #[serde(default)] visit: bool) {
         // The node opens private rooms by itself, and a visitor must not close these.
-        let is_kept = room.is_alias() && self.node.room(&room).is_some() && !self.visits.knows(&room);
-        let visitor = if visit && !is_kept { Some(self.visitor) } else { None };
+        let is_opened_by_node = room.is_alias() && self.node.room(&room).is_some() && !self.visits.knows(&room);
+        let visitor = if visit && !is_opened_by_node { Some(self.visitor) } else { None };
         self.visits.open(&room, visitor);
         let opened = match visit {
             false => self.node.join(&room).await.map_err(Problem::from),

@@ -1,10 +1,11 @@
-//! The operations on the profile's state. With a released node, `compat::state` stands in.
+//! The operations on the profile's state. With a node before 0.5, `compat::state` stands in.
 
 use distchat_node::{ProfileState, RoomName, StateChange, Unread};
 
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 

@@ -5,6 +5,7 @@ use distchat_node::{AuthorId, Lifetime, Person, RelayAddress, RoomName, Secret, 
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
 
+// Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 

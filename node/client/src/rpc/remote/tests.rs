@@ -18,7 +18,7 @@ fn post(text: String) -> RpcRequest {
 /// Gives the client a request. Returns where its answer will arrive.
 fn order(remote: &Remote, request: RpcRequest) -> oneshot::Receiver<Result<String, Problem>> {
     let (reply, answer) = oneshot::channel();
-    remote.orders.try_send(PendingRequest { request, reply }).unwrap();
+    remote.requests.try_send(PendingRequest { request, reply }).unwrap();
     answer
 }
 
@@ -112,7 +112,7 @@ async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
         let (remote, attached, mut stream) = attach_to_test(next).await;
         let left = running.await.unwrap().unwrap();
         for order in left.unanswered.into_values() {
-            remote.orders.try_send(order).unwrap();
+            remote.requests.try_send(order).unwrap();
         }
         let running = tokio::spawn(attached.run());
         let mut line = String::new();
