@@ -28,8 +28,9 @@ fn parse(text: &str, default_host: Option<IpAddr>) -> Result<Multiaddr, String> 
     if text.starts_with('/') {
         return text.parse().map_err(|error| format!("{error}"));
     }
+    let is_only_port = text.bytes().all(|byte| byte.is_ascii_digit());
     let (host, port) = match text.rsplit_once(':') {
-        _ if text.bytes().all(|byte| byte.is_ascii_digit()) => ("", Some(text)),
+        _ if is_only_port => ("", Some(text)),
         // Without brackets, all of an IPv6 address is the host.
         Some((host, port)) if host.ends_with(']') || !host.contains(':') => (host, Some(port)),
         _ => (text, None),
@@ -47,7 +48,7 @@ fn parse(text: &str, default_host: Option<IpAddr>) -> Result<Multiaddr, String> 
 
 fn host(text: &str) -> Result<Protocol<'_>, String> {
     let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
-    // The interface of a link-local address need not be known.
+    // A link-local address may name its interface, as in `fe80::1%eth0`. That part is ignored.
     let bare = match bare.split_once('%') {
         Some((ip, _interface)) if ip.contains(':') => ip,
         _ => bare,

@@ -17,9 +17,10 @@ const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// How long peers may be in the room without a transfer or an agreement.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
 
-/// Waits until an open room is in sync with its peers, and at most `alone` for the first of them. The error says what has
-/// failed, and why. If no peer comes, a relay's mailbox stands in for them.
-pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(), String> {
+/// Waits until an open room is in sync with its peers. The error says what has failed, and why.
+///
+/// If no peer comes within `first_peer_timeout`, it is enough to have fetched the mailbox of a relay.
+pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) -> Result<(), String> {
     // Another process's node reports its state only to programs that want its events.
     let _notices = node.notices().await;
     let mut relays = mailbox::exchange(node, name).await;
@@ -27,10 +28,11 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
         sleep(POLL_INTERVAL).await;
         relays = mailbox::exchange(node, name).await;
     }
-    let has_mail = relays.iter().any(|relay| relay.is_fetched);
+    let is_mailbox_fetched = relays.iter().any(|relay| relay.is_fetched);
     // The relay knows whether anybody is to be expected from elsewhere.
-    let is_nobody_at_relay = has_mail && relays.iter().all(|relay| relay.peers == 0);
-    let alone = if is_nobody_at_relay { alone.min(DISCOVERY_TIME) } else { alone };
+    let is_nobody_at_relay = is_mailbox_fetched && relays.iter().all(|relay| relay.peers == 0);
+    let first_peer_timeout =
+        if is_nobody_at_relay { first_peer_timeout.min(DISCOVERY_TIME) } else { first_peer_timeout };
 
     let mut state = SyncState::Alone;
     let mut since = Instant::now();
@@ -41,16 +43,17 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
             state = current;
             since = Instant::now();
         }
+        let has_timed_out = since.elapsed() >= first_peer_timeout;
         let why = match state {
             _ if info.is_some_and(|info| info.state == RoomState::Paused) => {
                 "it is paused: it is full, or its history cannot be written"
             }
             SyncState::InSync if since.elapsed() >= SETTLE_TIME => return wait_until_stored(node, name).await,
-            SyncState::Alone if since.elapsed() >= alone && has_mail => return Ok(()),
-            SyncState::Alone if since.elapsed() >= alone && !relays.is_empty() => {
+            SyncState::Alone if has_timed_out && is_mailbox_fetched => return Ok(()),
+            SyncState::Alone if has_timed_out && !relays.is_empty() => {
                 "nobody else is online in it, and its relay sends nothing"
             }
-            SyncState::Alone if since.elapsed() >= alone => "nobody else is online in it",
+            SyncState::Alone if has_timed_out => "nobody else is online in it",
             SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK_AFTER => {
                 "the other computers send nothing"
             }

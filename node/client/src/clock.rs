@@ -20,7 +20,7 @@ pub(crate) fn is_set() -> bool {
 }
 
 fn timestamp(millis: u64) -> Timestamp {
-    // Message times end in the year 6429, and those that can be shown in 9999.
+    // The time of a message always fits: it ends in the year 6429, and `Timestamp` in 9999.
     i64::try_from(millis).ok().and_then(|millis| Timestamp::from_millisecond(millis).ok()).unwrap_or(Timestamp::MAX)
 }
 
@@ -31,9 +31,10 @@ pub fn rfc3339(millis: u64) -> String {
 
 /// Returns the time zone that `TZ` names, or else the system's, which changes when a laptop travels.
 fn system_zone() -> TimeZone {
+    const CACHED_FOR: Duration = Duration::from_secs(1);
     static KNOWN: Mutex<Option<(Instant, TimeZone)>> = Mutex::new(None);
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    known.take_if(|(since, _)| since.elapsed() >= Duration::from_secs(1));
+    known.take_if(|(since, _)| since.elapsed() >= CACHED_FOR);
     let read = || {
         // Jiff would keep the old one for five minutes.
         jiff::tz::reset_system_time_zone_cache();
@@ -82,7 +83,7 @@ pub fn day(date: Date) -> String {
     date.strftime("%A, %-d %B %Y").to_string()
 }
 
-/// Returns a duration in words, rounded.
+/// Returns a duration in words, rounded down to the largest unit that fits at least twice.
 pub fn about(millis: u64) -> String {
     const MINUTE: u64 = 60;
     const HOUR: u64 = 60 * MINUTE;

@@ -10,8 +10,8 @@ use crate::private::via::Via;
 use crate::units::Moment;
 use crate::{devices, files, homes, hooks, private, team};
 
-/// Stands for the message that a post is about, until that has been chosen.
-pub const TARGET: Key = Key::MIN;
+/// A placeholder for the key of the line that a post is about. The selected line or a default takes its place.
+pub const KEY_CHOSEN_LATER: Key = Key::MIN;
 
 /// A command of the user. Unless it names a room, it is about the current one.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +22,7 @@ pub enum Command {
     Rooms,
     /// List the profile's rooms, and those that others are in.
     Catalogue,
+    /// Show what the rooms take on disk.
     Usage,
     Fingerprint,
     Crash(Option<RoomName>),
@@ -38,7 +39,7 @@ pub enum Command {
 
     /// Open a room or a conversation for the posts of a script, without joining it.
     WriteTo(RoomName),
-    /// Something to write. If it is about [`TARGET`], the newest line that fits is chosen.
+    /// Something to write. If it is about [`KEY_CHOSEN_LATER`], the newest line that fits is chosen.
     Post(Post),
     /// Post about the stored line with this id prefix, or else the newest that fits, and deliver the post to the others.
     ChangeLine {
@@ -49,7 +50,7 @@ pub enum Command {
     Deliver(DeliveryWait),
 
     Lines(Page),
-    /// Read a stored room, which need not be open. With `sync`, it catches up first.
+    /// Read a stored room, which need not be open. With `sync`, the room catches up first.
     Read {
         listing: Listing,
         sync: bool,
@@ -106,7 +107,8 @@ pub enum Command {
     Quit,
 }
 
-/// What the user has agreed to in answer to a question, with the people and rooms that the question has named. It does not catch up or ask again.
+/// What the user has agreed to in answer to a question, with the people and rooms that the question has named.
+/// It is carried out without catching up or asking again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Agreed {
     Team(Box<team::TeamAction>),
@@ -117,6 +119,7 @@ pub enum Agreed {
         roll: Roll,
     },
     ForgetRoom,
+    /// Delete this author's messages from the room.
     Thin(AuthorId),
 }
 

@@ -8,8 +8,9 @@ use super::private::report::PrivateReport;
 use super::report::Report;
 use super::rpc::Client;
 
-/// Replaces the numbers of messages in a report by those of lines. They stay if the node cannot count lines, like one of
-/// release 0.4.
+/// Makes a list of members or rooms count only lines. This applies to all text output.
+///
+/// The numbers stay as they are if the node cannot count lines, like one of release 0.4.
 pub(crate) async fn count_lines(node: &Client, report: &mut Report) {
     match report {
         Report::Members { room, members } => of_members(node, room, members).await,
@@ -24,7 +25,9 @@ pub(crate) async fn count_lines(node: &Client, report: &mut Report) {
     }
 }
 
-/// Returns a report with numbers of lines, if it is one whose released text counts messages of all kinds.
+/// Like [`count_lines`], for the reports that must keep counting all kinds of messages in a pipe.
+///
+/// Returns the corrected copy, or `None` if the report stays as it is.
 pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
     match report {
         Report::Fingerprint { room, info } => {

@@ -1,4 +1,4 @@
-//! The output gate: escapes all text from elsewhere before a person sees it.
+//! Escapes all text from elsewhere before a person sees it.
 //!
 //! Messages, nicks and errors may contain terminal commands, characters that reorder a line, and invisible characters.
 //! Everything that is shown goes through [`visible`], which replaces such characters with visible ones, or drops
@@ -16,6 +16,11 @@ use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCa
 const ZERO_WIDTH_JOINER: char = '\u{200d}';
 const ZERO_WIDTH_NON_JOINER: char = '\u{200c}';
 const BLACK_FLAG: char = '🏴';
+/// These select a style, for characters that have both.
+const TEXT_STYLE: char = '\u{fe0e}';
+const EMOJI_STYLE: char = '\u{fe0f}';
+/// Ends the tag characters that name a flag's region.
+const CANCEL_TAG: char = '\u{e007f}';
 const KEYCAP: char = '\u{20e3}';
 /// How many combining marks a character may have, including those that take up space. Tibetan and Hebrew use up to
 /// five, Burmese six. A larger stack would cover the lines around it.
@@ -35,15 +40,23 @@ fn is_hidden(c: char) -> bool {
         | GeneralCategory::Format
         | GeneralCategory::LineSeparator
         | GeneralCategory::ParagraphSeparator => true,
-        // Invisible by Unicode's Default_Ignorable_Code_Point, though in other categories: joiners of combining marks,
-        // the fillers of Hangul and Khmer, variation selectors, and ranges kept for more of the kind. Noncharacters too.
-        _ => {
-            matches!(code,
-                0x34f | 0x115f | 0x1160 | 0x17b4 | 0x17b5 | 0x180b..=0x180f | 0x2065 | 0x3164
-                | 0xfdd0..=0xfdef | 0xfe00..=0xfe0f | 0xffa0 | 0xfff0..=0xfff8 | 0xe0000..=0xe0fff)
-                || code & 0xfffe == 0xfffe
-        }
+        _ => is_invisible_code(code) || is_noncharacter(code),
     }
+}
+
+/// The default ignorable code points of Unicode that are outside of the category Format.
+fn is_invisible_code(code: u32) -> bool {
+    let is_grapheme_joiner = code == 0x34f;
+    let is_hangul_filler = matches!(code, 0x115f | 0x1160 | 0x3164 | 0xffa0);
+    let is_khmer_inherent_vowel = matches!(code, 0x17b4 | 0x17b5);
+    let is_variation_selector = matches!(code, 0x180b..=0x180f | 0xfe00..=0xfe0f);
+    let is_in_ignorable_range = matches!(code, 0x2065 | 0xfff0..=0xfff8 | 0xe0000..=0xe0fff);
+    is_grapheme_joiner || is_hangul_filler || is_khmer_inherent_vowel || is_variation_selector || is_in_ignorable_range
+}
+
+fn is_noncharacter(code: u32) -> bool {
+    let is_at_end_of_plane = code & 0xfffe == 0xfffe;
+    is_at_end_of_plane || matches!(code, 0xfdd0..=0xfdef)
 }
 
 fn is_mark(c: char) -> bool {
@@ -54,7 +67,7 @@ fn is_mark(c: char) -> bool {
 fn is_plain(text: &str) -> bool {
     // Without an early exit, the compiler tests many bytes at once.
     let is_printable_ascii = text.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
-    is_printable_ascii || !text.chars().any(is_hidden) && !has_excess_marks(text)
+    is_printable_ascii || (!text.chars().any(is_hidden) && !has_excess_marks(text))
 }
 
 /// Whether any character of the text has more marks than it may have.
@@ -82,10 +95,9 @@ fn joins_emoji(before: Option<char>, c: char, after: Option<char>) -> bool {
     let Some(before) = before else { return false };
     match c {
         ZERO_WIDTH_JOINER => {
-            (is_pictograph(before) || is_skin_tone(before) || before == '\u{fe0f}') && after.is_some_and(is_pictograph)
+            (is_pictograph(before) || is_skin_tone(before) || before == EMOJI_STYLE) && after.is_some_and(is_pictograph)
         }
-        // These select text or emoji style, for characters that have both.
-        '\u{fe0e}' | '\u{fe0f}' => {
+        TEXT_STYLE | EMOJI_STYLE => {
             is_pictograph(before)
                 || (after == Some(KEYCAP) && (before.is_ascii_digit() || before == '#' || before == '*'))
         }
@@ -111,17 +123,23 @@ fn is_spelling(before: Option<char>, c: char, after: Option<char>) -> bool {
 
 /// Whether an invisible character can be left out. Overrides and tags stay visible: honest text has none.
 fn is_harmless(c: char) -> bool {
+    let is_direction_override = matches!(c, '\u{202d}' | '\u{202e}');
+    let is_tag = matches!(c, '\u{e0000}'..=CANCEL_TAG);
     DefaultIgnorableCodePoint::for_char(c)
         && matches!(c.general_category(), GeneralCategory::Format | GeneralCategory::NonspacingMark)
-        && !matches!(c, '\u{202d}' | '\u{202e}' | '\u{e0000}'..='\u{e007f}')
+        && !is_direction_override
+        && !is_tag
 }
 
 /// Returns the tags at the start of the text if they name a region, such as Scotland after a black flag.
 fn region_tags(text: &str) -> Option<&str> {
-    let is_tag = |c| matches!(c, '\u{e0030}'..='\u{e0039}' | '\u{e0061}'..='\u{e007a}');
-    let count = text.chars().take(8).take_while(|c| is_tag(*c)).count();
-    // A region is three to six tags and then the cancel tag. Each tag has four bytes.
-    text.get(..4 * (count + 1)).filter(|tags| (3..=6).contains(&count) && tags.ends_with('\u{e007f}'))
+    const MIN_TAGS: usize = 3;
+    const MAX_TAGS: usize = 6;
+    let is_digit_or_letter_tag = |c: &char| matches!(c, '\u{e0030}'..='\u{e0039}' | '\u{e0061}'..='\u{e007a}');
+    let count = text.chars().take(MAX_TAGS).take_while(is_digit_or_letter_tag).count();
+    // All tags have the same length, and the cancel tag follows those of the region.
+    let tags = text.get(..(count + 1) * CANCEL_TAG.len_utf8())?;
+    (count >= MIN_TAGS && tags.ends_with(CANCEL_TAG)).then_some(tags)
 }
 
 /// Returns the text without anything that controls a terminal or is invisible. What is spelling or part of an emoji stays.
@@ -132,7 +150,9 @@ pub fn visible(text: &str) -> Cow<'_, str> {
     // A name or a message must not vanish altogether.
     let drops_harmless = !text.chars().all(is_harmless);
     let mut shown = String::with_capacity(text.len() + 16);
+    // The last character that was shown, if the next one may join on to it.
     let mut before = None;
+    // The combining marks on the current character, and the joiners in the current emoji.
     let mut marks = 0;
     let mut joiners = 0;
     let mut rest = text.chars();
@@ -154,7 +174,9 @@ pub fn visible(text: &str) -> Cow<'_, str> {
             }
             continue;
         }
-        if !(stays && is_hidden(c)) {
+        // An invisible character does not end a stack of marks, so it cannot be used to get round the limit.
+        let stays_invisible = stays && is_hidden(c);
+        if !stays_invisible {
             push_omitted_marks(&mut shown, std::mem::take(&mut marks));
         }
         if c == ZERO_WIDTH_JOINER {
@@ -226,8 +248,9 @@ impl EscapeScanner {
     }
 }
 
-/// Escapes JSON text: writes as `\uXXXX` what a terminal would obey, not show, or stack up. The value stays the same,
-/// because such characters occur only within strings, where a serializer escapes no more than the lowest 32.
+/// Escapes JSON text: writes as `\uXXXX` what a terminal would obey, not show, or stack up.
+///
+/// A serializer escapes only the first 32 code points. The value stays the same, as the others occur only in strings.
 pub fn json(text: String) -> String {
     if is_plain(&text) {
         return text;

@@ -17,7 +17,7 @@ const COMMON_NAMES: &str = "general lobby random chat main team office all every
                       party games social test";
 /// The characters that a typo may have left out or replaced.
 const ALPHABET: &str = "abcdefghijklmnopqrstuvwxyz0123456789-_.#";
-/// How many rooms of peers are looked at, and how many are suggested.
+/// How many rooms of peers are looked at.
 pub const SEEN: usize = 200;
 const MAX_SUGGESTIONS: usize = 3;
 
@@ -36,6 +36,10 @@ impl Solitude {
         Self { alone_since: Some(Instant::now()) }
     }
 
+    fn has_had_peer(&self) -> bool {
+        self.alone_since.is_none()
+    }
+
     /// Whether it is time to suggest the doctor. Call it every few seconds. A node without a network expects nobody.
     pub fn is_long(&mut self, node: &Client) -> bool {
         let Some(since) = self.alone_since else { return false };
@@ -50,17 +54,20 @@ impl Solitude {
     /// Waits until [`Self::is_long`], or returns `None` when a peer comes or a relay serves the node.
     pub async fn wait(mut self, node: Client) -> Option<&'static str> {
         while !self.is_long(&node) {
-            // Give up once a peer has come.
-            self.alone_since?;
+            if self.has_had_peer() {
+                return None;
+            }
             tokio::time::sleep(INTERVAL).await;
         }
         if mailbox::is_served(&node).await { None } else { Some(DOCTOR) }
     }
 }
 
-/// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if the
-/// node cannot say: this is only a hint. If peers are in `own`, too, they have not let the user in. Then it returns only the
-/// [new room](new_room) that they may have opened instead.
+/// Suggests rooms to a user who is alone in `own`: those that peers are in and this node is not, with their numbers of
+/// peers, the largest first. This is only a hint, so an error gives an empty list.
+///
+/// Peers who are in `own`, too, have not let the user in. Then the only suggestion is the [new room](new_room) that
+/// they may have opened instead.
 pub async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
     if own.is_alias() {
         return Vec::new();
@@ -103,8 +110,7 @@ fn recognised(node: &Client, seen: Vec<Seen>, names: impl Iterator<Item = RoomNa
     rooms
 }
 
-/// Says so if the user is alone in a public room, although peers have been in one of its name for a while. These hold this
-/// node back.
+/// Returns a notice if the peers in a public room hold this node back. It checks twice, because entering takes a moment.
 pub async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
     if !is_kept_out(node, room).await {
         return None;
@@ -122,7 +128,7 @@ pub async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
 
 /// Whether the user is alone in a public room, while more peers are in one of its name than this node holds back.
 async fn is_kept_out(node: &Client, room: &RoomName) -> bool {
-    // A room that was thinned out is paused, and has no network.
+    // After `forget --from`, a room is paused and offline, so it has no peers anyway.
     let is_alone =
         node.room_info(room).is_some_and(|info| info.state != distchat_node::RoomState::Paused && info.peers == 0);
     if !is_alone || room.is_alias() || node.peers().is_empty() {
@@ -144,14 +150,20 @@ fn guesses(own: &str) -> impl Iterator<Item = RoomName> {
     let mut names: Vec<String> =
         COMMON_NAMES.split(' ').flat_map(|name| [name.to_owned(), format!("#{name}")]).collect();
     for at in (0..=own.len()).filter(|at| own.is_char_boundary(*at)) {
-        let (before, from) = own.split_at(at);
-        let mut rest = from.chars();
+        let (before, from_here) = own.split_at(at);
+        let mut rest = from_here.chars();
         let here = rest.next();
         let after = rest.as_str();
-        names.push(format!("{before}{after}"));
-        names.extend(ALPHABET.chars().flat_map(|c| [format!("{before}{c}{from}"), format!("{before}{c}{after}")]));
+        let omitted = format!("{before}{after}");
+        names.push(omitted);
+        for c in ALPHABET.chars() {
+            let inserted = format!("{before}{c}{from_here}");
+            let replaced = format!("{before}{c}{after}");
+            names.extend([inserted, replaced]);
+        }
         if let (Some(here), Some(next)) = (here, rest.next()) {
-            names.push(format!("{before}{next}{here}{}", rest.as_str()));
+            let swapped = format!("{before}{next}{here}{}", rest.as_str());
+            names.push(swapped);
         }
     }
     names.into_iter().filter_map(|name| RoomName::parse(&name).ok())

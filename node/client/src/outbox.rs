@@ -1,8 +1,13 @@
 //! Sends what a user has written, in order, and many messages at a time.
 //!
-//! The invariant: posts reach their rooms in the order given. A command waits until all posts before it are on disk, and
-//! everything after it waits until it is done. So does an edit or a retraction, which reads its line first, and the first
-//! post of a person without a name. The transfer of a file only begins in its turn.
+//! The invariant: posts reach their rooms in the order given. Ordinary posts run together. The exceptions are:
+//!
+//! | Job | Waits for the jobs before it | Later jobs wait for it |
+//! | --- | --- | --- |
+//! | a command | yes | yes |
+//! | an edit or a retraction, which reads its line first | yes | yes |
+//! | a post that may have to give the person a name first | no | yes |
+//! | the transfer of a file | yes | no |
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -46,8 +51,8 @@ enum QueuedJob {
 
 pub struct Outbox {
     node: Client,
-    /// Whether a post opens its room if that is not open. A node that was restarted has only those open that this program
-    /// has opened, and a chat also shows those of other programs.
+    /// Whether a post opens its room if that is not open. A chat needs this after a restart of the node: it also shows
+    /// the rooms that other programs had opened, and the new node may lack these.
     pub opens_rooms: bool,
     policy: Policy,
     /// The name that a script has chosen.
@@ -154,7 +159,7 @@ impl Outbox {
         }
         if let Finished::Command { from, outcome } = &mut finished {
             if let Some(action) = outcome.transfer.take() {
-                self.transfers.takes_name = self.policy.is_person();
+                self.transfers.takes_name = self.policy.is_person_in_chat();
                 self.transfers.start(&self.node, from.clone(), action);
             }
             if let Some(nick) = outcome.nick.take() {
@@ -208,16 +213,16 @@ impl Outbox {
 
     /// Starts a post, and if it is a short text, those that wait behind it for the same room.
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
-        let takes_name = self.policy.is_person() && profile::may_lack_name(&self.node, &room);
+        let takes_name = self.policy.is_person_in_chat() && profile::may_lack_name(&self.node, &room);
         self.slow_post_runs = post.is_revision() || takes_name;
         let can_batch = is_short_text(&post) && self.node.capabilities().tokens;
-        let most = if can_batch { BATCH.min(WINDOW - self.posts) } else { 1 };
+        let batch_size = if can_batch { BATCH.min(WINDOW - self.posts) } else { 1 };
         let mut posts = vec![(number, post)];
         let fits = |job: &mut QueuedJob| match job {
             QueuedJob::Post { room: destination, post, .. } => *destination == room && is_short_text(post),
             QueuedJob::Command { .. } => false,
         };
-        while posts.len() < most
+        while posts.len() < batch_size
             && let Some(QueuedJob::Post { number, post, .. }) = self.waiting.pop_front_if(fits)
         {
             posts.push((number, post));
@@ -226,10 +231,13 @@ impl Outbox {
         let node = self.node.clone();
         let opens_rooms = self.opens_rooms;
         let posting = async move {
-            // Only the node knows for certain whether the room is open.
             let must_open = opens_rooms && node.room(&room).is_none();
-            let opening = || async { node.open_room(&node.resolve(&room, Vec::new()).await?).await };
-            let open = if must_open { Box::pin(opening()).await } else { Ok(Room::new(node.clone(), room.clone())) };
+            let open = if must_open {
+                Box::pin(resolve_and_open(&node, &room)).await
+            } else {
+                // Only the node knows for certain whether the room is open, so it is left to refuse the post.
+                Ok(Room::new(node.clone(), room.clone()))
+            };
             let posted = match open {
                 Ok(open) if takes_name => Box::pin(post_with_name(&open, &posts)).await,
                 Ok(open) => post_all(&open, &posts).await,
@@ -253,6 +261,11 @@ impl Outbox {
 
 fn is_short_text(post: &Post) -> bool {
     matches!(post, Post::Text { text } if (1..=MAX_BATCHED_TEXT_BYTES).contains(&text.len()))
+}
+
+async fn resolve_and_open(node: &Client, room: &RoomName) -> Result<Room, Problem> {
+    let resolved = node.resolve(room, Vec::new()).await?;
+    node.open_room(&resolved).await
 }
 
 async fn post_with_name(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {

@@ -4,6 +4,10 @@ use std::time::Duration;
 
 use crate::text::Wording;
 
+/// What a user types before the name of a command. Texts that suggest a command take one of these as their `prefix`.
+pub(crate) const CHAT_PREFIX: &str = "/";
+pub(crate) const SHELL_PREFIX: &str = "distchat ";
+
 /// How a front end wants its commands carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
@@ -41,9 +45,10 @@ pub enum Stdin {
 /// How long a command waits for other computers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WaitPolicy {
-    /// The program runs on and finishes the rest later, while typed lines wait behind the command.
+    /// For a chat. Typed lines wait behind the command, and the node can finish the rest later.
     Briefly,
     /// The program ends with the command. If it runs the node, it catches up first and hands its messages over afterwards.
+    /// `linger` is the time from `--linger`, which it waits for others.
     ToTheEnd { linger: Duration },
 }
 
@@ -72,11 +77,12 @@ impl Policy {
         matches!(self.asking, Asking::InPopup | Asking::WithButtons)
     }
 
-    /// Whether a person chats. Only they join rooms for later runs, and have mutes.
-    pub(crate) fn is_person(self) -> bool {
+    /// False for a script, and for any command in a shell. Only a person in a chat joins rooms for later runs, and has mutes.
+    pub(crate) fn is_person_in_chat(self) -> bool {
         self.asks_in_doubt() && self.is_for_people()
     }
 
+    /// Whether the output is text, and not JSON.
     pub(crate) fn is_for_people(self) -> bool {
         self.reader != ResultReader::Program
     }
@@ -92,6 +98,6 @@ impl Policy {
 
     /// Returns what stands before a command's name in a hint.
     pub(crate) fn prefix(self) -> &'static str {
-        if self.is_shell() { "distchat " } else { "/" }
+        if self.is_shell() { SHELL_PREFIX } else { CHAT_PREFIX }
     }
 }

@@ -15,7 +15,7 @@ pub enum OutputFormat {
 }
 
 impl OutputFormat {
-    /// Returns a view for people, in their time zone.
+    /// Returns the format for people, in their time zone.
     pub fn text(is_chat: bool) -> Self {
         let mut view = TextView::new(Clock::local());
         view.wording = Wording::of_stdout();
@@ -26,19 +26,19 @@ impl OutputFormat {
 /// The program's output.
 pub struct Printer {
     pub stdout: SessionOutput,
-    view: OutputFormat,
+    format: OutputFormat,
     diagnostics: Diagnostics,
 }
 
 impl Printer {
     /// Writes data to `stdout`, and notices to `diagnostics`.
-    pub fn to(stdout: SessionOutput, view: OutputFormat, diagnostics: Diagnostics) -> Self {
-        Self { stdout, view, diagnostics }
+    pub fn to(stdout: SessionOutput, format: OutputFormat, diagnostics: Diagnostics) -> Self {
+        Self { stdout, format, diagnostics }
     }
 
     /// Tells the user something.
     pub fn say(&mut self, report: &Report) {
-        let lines = match &mut self.view {
+        let lines = match &mut self.format {
             OutputFormat::Json { all_events: false } => json::render(report),
             OutputFormat::Json { all_events: true } => match json::optional(report) {
                 Some(line) => vec![line],
@@ -60,19 +60,19 @@ impl Printer {
 
     /// Whether [`Printer::tick`] has to be called about once a second.
     pub fn needs_tick(&self) -> bool {
-        matches!(&self.view, OutputFormat::Text(view) if view.needs_tick())
+        matches!(&self.format, OutputFormat::Text(view) if view.needs_tick())
     }
 
     /// Shows what has become due.
     pub fn tick(&mut self, now_millis: u64) {
-        if let OutputFormat::Text(view) = &mut self.view {
+        if let OutputFormat::Text(view) = &mut self.format {
             let lines = view.tick(now_millis);
             self.push(lines);
         }
     }
 
     pub fn reader(&self) -> ResultReader {
-        match &self.view {
+        match &self.format {
             OutputFormat::Text(view) => ResultReader::People(view.wording),
             OutputFormat::Json { .. } => ResultReader::Program,
         }
@@ -80,6 +80,6 @@ impl Printer {
 
     /// Whether a person reads the output, who is told more than a program.
     pub fn is_text(&self) -> bool {
-        matches!(self.view, OutputFormat::Text(_))
+        matches!(self.format, OutputFormat::Text(_))
     }
 }

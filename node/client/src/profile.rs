@@ -18,16 +18,19 @@ pub async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Probl
     if let Some(on) = on {
         node.change_state(StateChange::Typing(on)).await?;
     }
-    let notice = match (node.profile_state().await?.typing_off, node.capabilities().typing) {
-        (true, _) => "typing indicators are off: nobody sees when you type, and you do not see when others do",
-        (false, true) => "typing indicators are on: others see when you type, and you see when they do",
-        (false, false) => "typing indicators are on, but the distchat that is running is an older release: restart it",
+    let notice = if node.profile_state().await?.typing_off {
+        "typing indicators are off: nobody sees when you type, and you do not see when others do"
+    } else if node.capabilities().typing {
+        "typing indicators are on: others see when you type, and you see when they do"
+    } else {
+        "typing indicators are on, but the distchat that is running is an older release: restart it"
     };
     Ok(Report::Notice(notice.to_owned()))
 }
 
-/// Posts a name in these rooms. A person's name also goes to all others, before their next post there; a script's does not.
-/// A room that has failed is reported, and does not keep the name from the others.
+/// Posts a name in these rooms. Returns an error report for each room that fails, and goes on with the rest.
+///
+/// A person's name is also saved, so that every other room gets it before their next post there. A script's is not.
 pub(crate) async fn set_nick(
     node: &Client,
     rooms: Vec<RoomInfo>,
@@ -41,12 +44,12 @@ pub(crate) async fn set_nick(
     let has_conversation = rooms.iter().any(|info| info.name.is_conversation());
     let contacts = if has_conversation { node.contacts().await? } else { Vec::new() };
     // A name must not begin a conversation, or answer a request.
-    let is_silent = |info: &RoomInfo| {
+    let is_skipped = |info: &RoomInfo| {
         let partner = contacts.iter().find(|contact| contact.room == info.name);
         partner.is_some_and(|partner| info.messages == 0 || partner.standing != Standing::Accepted)
     };
     let mut problems = Vec::new();
-    for room in rooms.iter().filter(|info| !is_silent(info)).filter_map(|info| node.room(&info.name)) {
+    for room in rooms.iter().filter(|info| !is_skipped(info)).filter_map(|info| node.room(&info.name)) {
         if let Err(problem) = room.post(Post::Nick { nick: nick.into() }).await {
             problems.push(Report::from(problem));
         }
@@ -82,7 +85,7 @@ pub async fn take_login_name(room: &Room) -> Result<(), Problem> {
     if !may_lack_name(node, room.name()) {
         return Ok(());
     }
-    // The room's summary may lag behind, so this asks its task.
+    // The room's summary may lag behind, so this asks its task. The user is the first in the list.
     let lacks_name = room.members(1).await?.iter().any(|member| member.own && is_nameless(member));
     if lacks_name && node.profile_state().await?.nick.is_none() {
         node.change_state(StateChange::Nick(login)).await?;
@@ -96,11 +99,11 @@ pub fn is_unknown(member: &Member) -> bool {
 }
 
 /// Whether a member goes by the digits of their key.
-fn is_nameless(member: &Member) -> bool {
+pub(crate) fn is_nameless(member: &Member) -> bool {
     member.nick == member.author.short()
 }
 
-/// Opens a room for a script that posts. A `nick` holds only in this room.
+/// Opens a room. If a script has chosen a `nick`, posts it there; it holds only in this room.
 pub(crate) async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
     let room = node.open_room(name).await?;
     if let Some(nick) = nick {

@@ -147,7 +147,7 @@ pub struct BackupReport {
 pub struct Row {
     /// `None` if this profile does not know the name.
     pub room: Option<RoomName>,
-    /// The first digits of the room's network name.
+    /// The first digits of the room's gossip topic, which is all that peers tell of it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topic: Option<String>,
     pub messages: u64,
@@ -222,7 +222,8 @@ pub fn clock_off(offset_ms: i64) -> String {
     format!("this computer's clock is about {about} {direction} the clocks of other computers; if it is wrong, set it")
 }
 
-/// Returns the notice about lines that are dated in the future, given oldest first, and `more` behind them. It is escaped.
+/// Returns the notice about lines that are dated in the future, given oldest first. It is escaped.
+/// `more` is the number of further such lines.
 pub fn future<'a>(lines: impl IntoIterator<Item = &'a Line>, more: u64, now_ms: u64) -> Option<String> {
     const NAMED: usize = 3;
     const NICK_CHARS: usize = 16;

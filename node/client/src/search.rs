@@ -19,6 +19,9 @@ const SEARCHED_ROOMS: usize = 64;
 /// The filters of other chats. Any other word with a colon may be a part of a text.
 const FOREIGN_FILTERS: [&str; 9] = ["has", "is", "to", "with", "on", "during", "before", "after", "mentions"];
 
+/// The value of [`Query::author`] that matches everybody.
+const ANY_AUTHOR: Option<String> = None;
+
 /// A page of hits.
 #[derive(Debug)]
 pub struct Results {
@@ -33,8 +36,9 @@ pub async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
     Ok(results.found)
 }
 
-/// Returns the hits before a place, for a person. One that the current room shows counts as in that room, so that a reply does
-/// not go to an earlier room.
+/// Returns the hits before a place, for a person.
+///
+/// A hit in an earlier room is reported in the current room if that shows it, so that a reply goes to the current room.
 pub async fn page(
     node: &Client,
     current: Option<&RoomName>,
@@ -67,9 +71,9 @@ pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<K
     query.rooms = vec![room.name().clone()];
     query.before = before;
     let authors = match &query.author {
-        None => vec![None],
+        None => vec![ANY_AUTHOR],
         Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(me.to_string())],
-        // The node would also take the names that people have in other rooms.
+        // The name is looked up here, because the node would also match the names that people have in other rooms.
         Some(who) => called(&room.members(SEARCHED_MEMBERS).await?, who),
     };
     let results = by_authors(room.client(), &query, authors).await?;
@@ -99,10 +103,12 @@ async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(R
             }
             query.rooms.extend(meant);
         }
+        // An unknown room is kept, too: an empty list would search all rooms.
         query.rooms.push(room);
     }
     let authors = match &query.author {
-        None => vec![None],
+        None => vec![ANY_AUTHOR],
+        // Somebody else may be called "me", so the word is also searched as a name.
         Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(node.author().to_string()), Some(who.clone())],
         Some(who) => {
             let authors = authors(node, who).await?;
@@ -166,6 +172,7 @@ fn called(members: &[Member], who: &str) -> Vec<Option<String>> {
     keys.into_iter().map(Some).collect()
 }
 
+/// Runs a query once for each of these values of [`Query::author`], and merges the hits into one page.
 async fn by_authors(node: &Client, query: &Query, authors: Vec<Option<String>>) -> Result<Results, Problem> {
     let mut found = Found { hits: Vec::new(), indexing: None };
     let mut query = query.clone();
@@ -211,6 +218,7 @@ fn query(text: &str) -> Result<Query, String> {
         let mut unquoted = |start: &str, what: &str| read_value(start, &mut rest, what);
         match word.split_once(':').filter(|(_, value)| !value.is_empty()) {
             Some(("in", room)) => {
+                // The name of a public room may really begin with `#`, so that is dropped only before an alias.
                 let room = room.strip_prefix('#').filter(|name| name.contains('/')).unwrap_or(room);
                 query.rooms.push(RoomName::parse_local(room).map_err(|why| format!("{word}: {why}"))?)
             }

@@ -35,7 +35,7 @@ pub struct SessionOptions {
     pub requests: bool,
     /// A notice that another process's node is used.
     pub attached: Option<String>,
-    /// What a person is told in its place, if that process is a chat, too.
+    /// What a person is told in place of `attached`, if that process is a chat, too.
     pub second_window: Option<String>,
 }
 
@@ -83,7 +83,7 @@ pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_p
 /// Who must have the messages before a program leaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keeper {
-    /// Relays do not matter, because the room is public.
+    /// Any peer. This is for a public room, which has no relay.
     Peer,
     /// A member, and the relay if there is one.
     Member,
@@ -102,12 +102,14 @@ pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
     let _ = tokio::time::timeout(time, handing_over(&node, time, delivered)).await;
 }
 
-/// Waits for something that takes at most `time`. If the node ends with this program, direct messages that are not
-/// delivered soon are sealed meanwhile, early enough for others to fetch the envelopes.
+/// Awaits `waiting`, which the caller limits to `time`.
+///
+/// If the node ends with this program, undelivered direct messages are sealed in envelopes meanwhile. That happens in
+/// the first half of `time`, so that others can still fetch the envelopes.
 pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl Future<Output = T>) -> T {
     let hand_over = async {
         tokio::time::sleep(DIRECT_DELIVERY_TIMEOUT.min(time / 2)).await;
-        if node.attached_to().is_none()
+        if !node.is_attached()
             && let Err(problem) = node.hand_over().await
         {
             tracing::warn!(%problem, "direct messages stay here until the next start");
@@ -134,27 +136,28 @@ pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_
     outcome
 }
 
+/// Whether `keeper` has all messages that were written here.
 async fn is_kept(node: &Client, keeper: Keeper) -> bool {
     let relays = if keeper == Keeper::Peer { Vec::new() } else { node.relays().await.unwrap_or_default() };
     let is_at_relay = |info: &RoomInfo| {
         let has_it = relays.iter().any(|relay| relay.room == info.name && relay.is_deposited);
         has_it && info.peers == 0 && keeper == Keeper::MemberOrRelay
     };
-    let others = node.rooms().into_iter().filter(|info| !is_at_relay(info)).collect();
+    let needing_member = node.rooms().into_iter().filter(|info| !is_at_relay(info)).collect();
     // Only its author deposits a message, so a member who has it does not replace the relay.
-    is_delivered(node, others).await && !relays.iter().any(mailbox::is_depositing)
+    is_delivered(node, needing_member).await && !relays.iter().any(mailbox::is_depositing)
 }
 
-/// Whether others have the messages that were written in these rooms. Has them request receipts from their peers.
+/// Whether others have the messages that were written in these rooms. Makes the rooms ask their peers for receipts.
 pub async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
     let mut all = true;
     // Asking the rooms one by one would wake a thread for each. But through a socket, a batch would hold up other requests.
-    let batch_size = if node.attached_to().is_none() { ASKED_AT_ONCE } else { 1 };
+    let batch_size = if node.is_attached() { 1 } else { ASKED_AT_ONCE };
     for batch in rooms.chunks(batch_size) {
         let open: Vec<_> = batch.iter().filter_map(|info| node.room(&info.name)).collect();
         let asking: Vec<_> = open.iter().map(|room| room.delivered()).collect();
         let answers = futures::future::join_all(asking).await;
-        // A room that cannot answer now may come back.
+        // A room that cannot answer now may be restarted, so it counts as not delivered.
         all &= answers.into_iter().all(|answer| answer.unwrap_or(false));
     }
     all

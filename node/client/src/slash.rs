@@ -6,7 +6,7 @@ use distchat_node::{Lifetime, LinkCode, NotifyLevel, Page, Post, RelayAddress, R
 
 use super::{
     address,
-    command::{Command, TARGET},
+    command::{Command, KEY_CHOSEN_LATER},
     devices, emoji, files, homes,
     private::{
         PrivateAction,
@@ -41,8 +41,9 @@ const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash 
 pub const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
         let text = arg.required("the name of a room")?;
-        let is_invitation =
-            via::invitation::names_relay(text) || via::invitation::to_team(text) != Ok(None) || room(text)?.is_secret();
+        // A damaged invitation counts, too: `accept` says what is wrong with it.
+        let is_to_team = matches!(via::invitation::to_team(text), Ok(Some(_)) | Err(_));
+        let is_invitation = is_to_team || via::invitation::names_relay(text) || room(text)?.is_secret();
         if is_invitation {
             return Ok(Command::Private(PrivateAction::Accept(Some(arg.text.to_owned().into()))));
         }
@@ -55,22 +56,22 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Post(Post::Action { text: arg.required("an action")?.into() }))
     }),
     slash("/reply TEXT", "reply to the selected message, or the latest by others", |arg| {
-        Ok(Command::Post(Post::Reply { to: TARGET, text: arg.required("a text")?.into() }))
+        Ok(Command::Post(Post::Reply { to: KEY_CHOSEN_LATER, text: arg.required("a text")?.into() }))
     }),
     slash("/react EMOJI", "react to a message; without EMOJI, undo the reaction", |arg| {
-        Ok(Command::Post(Post::Reaction { to: TARGET, emoji: emoji::expand(arg.text) }))
+        Ok(Command::Post(Post::Reaction { to: KEY_CHOSEN_LATER, emoji: emoji::expand(arg.text) }))
     }),
     slash("/edit TEXT", "change the selected message, or your latest", |arg| {
-        Ok(Command::Post(Post::Edit { to: TARGET, text: arg.text.into() }))
+        Ok(Command::Post(Post::Edit { to: KEY_CHOSEN_LATER, text: arg.text.into() }))
     }),
     slash("/delete", "delete the selected message, or your latest", |arg| {
-        arg.none(Command::Post(Post::Retraction { to: TARGET }))
+        arg.none(Command::Post(Post::Retraction { to: KEY_CHOSEN_LATER }))
     }),
     slash("/pin", "pin the selected message, or the latest, for everybody", |arg| {
-        arg.none(Command::Post(Post::Pin { to: TARGET, pinned: true }))
+        arg.none(Command::Post(Post::Pin { to: KEY_CHOSEN_LATER, pinned: true }))
     }),
     slash("/unpin", "unpin the selected message, or the latest pinned one", |arg| {
-        arg.none(Command::Post(Post::Pin { to: TARGET, pinned: false }))
+        arg.none(Command::Post(Post::Pin { to: KEY_CHOSEN_LATER, pinned: false }))
     }),
     slash("/pins", "list the pinned messages of the room", |arg| arg.none(Command::Lines(Page::Pinned))),
     slash("/thread [ID]", "show the thread of the selected message, or the latest", |arg| {
@@ -302,6 +303,7 @@ impl<'a> Argument<'a> {
         }
     }
 
+    /// Returns `command`, or fails if there is an argument.
     fn none(&self, command: Command) -> Result<Command, String> {
         if self.text.is_empty() { Ok(command) } else { Err(format!("{} takes no arguments", self.name)) }
     }
@@ -325,8 +327,9 @@ fn is_option(word: &str, name: &str) -> bool {
 fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), String> {
     let mut words = option_words(text);
     let is_via = |word: &&str| is_option(word, "via");
-    // A room may be called `via`.
-    let Some(at) = words.iter().rposition(is_via).filter(|at| *at > 0 || !text.starts_with(['v', 'V'])) else {
+    // A first word `via` without hyphens is the room's label.
+    let is_label = |at: usize| at == 0 && text.starts_with(['v', 'V']);
+    let Some(at) = words.iter().rposition(is_via).filter(|at| !is_label(*at)) else {
         return Ok((text.to_owned(), None));
     };
     let typed_address = words.get(at + 1).ok_or("--via needs a relay's address")?;
@@ -342,7 +345,8 @@ fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
     let (label, time) = match &words[..] {
         [label, keep, time @ ..] if is_keep(keep) => (*label, time),
         [keep, time @ .., label] if is_keep(keep) && !time.is_empty() => (*label, time),
-        [keep, ..] if is_keep(keep) && keep.len() > "keep".len() => {
+        // Without hyphens, `keep` may be the room's label.
+        [keep, ..] if is_keep(keep) && !keep.eq_ignore_ascii_case("keep") => {
             return Err("--keep needs a time, and a label".to_owned());
         }
         _ => return Ok((text, None)),
@@ -375,8 +379,9 @@ impl ParsedLine {
     }
 }
 
-/// Parses a line of the full-screen chat, where `// comment` is meant as written. A script that doubles the slash of
-/// `/ text` sends the same, so line mode cannot make this exception.
+/// Like [`read`], for the full-screen chat: `// comment` keeps both of its slashes.
+///
+/// Line mode cannot make this exception, because there `// text` is how a script escapes `/ text`.
 pub fn read_typed(line: String) -> ParsedLine {
     let is_comment = line.starts_with("//") && line.trim_start_matches('/').starts_with([' ', '\t', '!']);
     if is_comment { ParsedLine::Text(line) } else { read(line) }
@@ -429,7 +434,7 @@ fn parse(text: &str) -> Result<Command, Problem> {
 pub fn has_secret(line: &str) -> bool {
     let is_accept = line.to_ascii_lowercase().starts_with("/accept") && secret::is_meant(line);
     is_accept
-        || secret::has_token(line)
+        || secret::has_relay_address(line)
         || secret::find(line).is_some()
         || secret::has_digits(line)
         || LinkCode::find(line).is_some()
@@ -451,6 +456,7 @@ pub fn with_emoji(mut post: Post) -> Post {
 /// Returns the line that a user types for a post.
 pub fn line(post: &Post) -> String {
     match post {
+        // A text that would not be read back as itself needs its slash doubled.
         Post::Text { text } if text.starts_with('/') && read_typed(text.clone()) != ParsedLine::Text(text.clone()) => {
             format!("/{text}")
         }
@@ -508,11 +514,11 @@ mod tests {
             ("part rust", Command::Leave(Some(room("rust")))),
             ("exit", Command::Quit),
             ("help join", Command::Explain("/join ROOM: open a room, or switch to it if it is open".into())),
-            ("react :+1:", Command::Post(Post::Reaction { to: TARGET, emoji: "👍".into() })),
+            ("react :+1:", Command::Post(Post::Reaction { to: KEY_CHOSEN_LATER, emoji: "👍".into() })),
             ("me waves  at all", Command::Post(Post::Action { text: "waves  at all".into() })),
-            ("reply yes", Command::Post(Post::Reply { to: TARGET, text: "yes".into() })),
-            ("react", Command::Post(Post::Reaction { to: TARGET, emoji: String::new() })),
-            ("react 👍", Command::Post(Post::Reaction { to: TARGET, emoji: "👍".into() })),
+            ("reply yes", Command::Post(Post::Reply { to: KEY_CHOSEN_LATER, text: "yes".into() })),
+            ("react", Command::Post(Post::Reaction { to: KEY_CHOSEN_LATER, emoji: String::new() })),
+            ("react 👍", Command::Post(Post::Reaction { to: KEY_CHOSEN_LATER, emoji: "👍".into() })),
             ("topic", Command::Topic),
             ("topic -", Command::Post(Post::Topic { text: String::new() })),
             ("topic whales and ships", Command::Post(Post::Topic { text: "whales and ships".into() })),

@@ -24,6 +24,7 @@ use super::report::{self, BackupReport, OutputLine, Report, Row};
 use super::rpc::VerifiedRoom;
 use super::slash::COMMANDS;
 use crate::escape::visible;
+use crate::policy::{CHAT_PREFIX, SHELL_PREFIX};
 
 /// How many authors' nicks are remembered for the notices.
 const MAX_NICKS: usize = 4096;
@@ -35,13 +36,13 @@ pub struct TextView {
     clock: Clock,
     pub(super) wording: Wording,
     /// What users type before the name of a command.
-    run: &'static str,
+    prefix: &'static str,
     /// How far this computer's clock is ahead of the others', as far as known.
     ahead_ms: i64,
     nicks: HashMap<AuthorId, String>,
     /// The authors of the connected peers, as far as these have proven who they are.
     peers: HashMap<PeerId, AuthorId>,
-    /// The open public rooms. Lines of other rooms always name theirs.
+    /// The open public rooms. If there are several, each line names its room. A line of any other room always does.
     rooms: BTreeSet<RoomName>,
     future: FutureLines,
     shown: RecentlyShown,
@@ -56,7 +57,7 @@ impl TextView {
         Self {
             clock,
             wording: Wording::Plain,
-            run: "/",
+            prefix: CHAT_PREFIX,
             ahead_ms: 0,
             nicks: HashMap::new(),
             peers: HashMap::new(),
@@ -70,7 +71,7 @@ impl TextView {
 
     /// Makes hints name the program's commands instead of the chat's.
     pub(crate) fn outside_chat(self) -> Self {
-        Self { run: "distchat ", ..self }
+        Self { prefix: SHELL_PREFIX, ..self }
     }
 
     /// Whether [`TextView::tick`] has something to do.
@@ -114,12 +115,12 @@ impl TextView {
                 }
             }
             Report::Revised { .. } => {}
-            Report::Private(private) => lines.extend(with_notice(private.text_in(self.run, self.wording))),
-            Report::Home(home) => lines.extend(with_notice(home.text(self.run, self.wording))),
+            Report::Private(private) => lines.extend(with_notice(private.text_in(self.prefix, self.wording))),
+            Report::Home(home) => lines.extend(with_notice(home.text(self.prefix, self.wording))),
             Report::Hook(hook) => lines.extend(with_notice(hook.text())),
             Report::Usage(rooms) => lines.extend(usage::rows(rooms, self.wording).into_iter().map(OutputLine::Data)),
-            Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
-            Report::Team(team) => lines.extend(with_notice(team.text(self.run, &self.clock))),
+            Report::Device(device) => lines.extend(with_notice(device.text(self.prefix, &self.clock))),
+            Report::Team(team) => lines.extend(with_notice(team.text(self.prefix, &self.clock))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => {
@@ -153,9 +154,9 @@ impl TextView {
                 lines.push(data(&format!("{what} is restored in {place}, with {files}")));
             }
             Report::Damaged { problems } => {
-                lines.extend(problems.iter().map(|wrong| error(&wrong.message)));
+                lines.extend(problems.iter().map(|problem| error(&problem.message)));
             }
-            Report::Judged(judged) => self.verification(judged, &mut lines),
+            Report::Judged(verified) => self.verification(verified, &mut lines),
             Report::Web { url, guest_url, phone_url } => {
                 lines.push(OutputLine::Data(format!("your page: {url}")));
                 lines.extend(guest_url.iter().map(|url| OutputLine::Data(format!("for guests: {url}"))));
@@ -257,16 +258,16 @@ impl TextView {
         lines
     }
 
-    fn verification(&self, judged: &VerifiedRoom, lines: &mut Vec<OutputLine>) {
-        let plain = if judged.problems.is_empty() { "all messages are intact" } else { "problems were found" };
-        let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
+    fn verification(&self, verified: &VerifiedRoom, lines: &mut Vec<OutputLine>) {
+        let plain = if verified.problems.is_empty() { "all messages are intact" } else { "problems were found" };
+        let released = format!("{} of {} valid", verified.fine, Wording::Released.messages(verified.messages));
         let verdict = self.wording.pick(plain, &released);
-        let room = visible(judged.room.as_str());
-        let fingerprint = judged.fingerprint.grouped();
+        let room = visible(verified.room.as_str());
+        let fingerprint = verified.fingerprint.grouped();
         lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {fingerprint}")));
-        lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
-        if judged.untold > 0 {
-            lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
+        lines.extend(verified.problems.iter().map(|problem| error(&format!("{room}: {}", problem.message))));
+        if verified.untold > 0 {
+            lines.push(error(&format!("{room}: {}", count(verified.untold, "more problem"))));
         }
     }
 
@@ -509,7 +510,7 @@ pub(crate) fn attributed(line: &Line, author: String, text: &str, wording: Wordi
     }
 }
 
-/// Also escapes the characters that end a name. Otherwise a name could forge a text, or another author's line.
+/// Like [`name`], but also escapes `<` and `>`. Otherwise a name could forge a text, or another author's line.
 fn without_brackets(nick: &str) -> String {
     let nick = name(nick);
     if nick.contains(['<', '>']) { nick.replace('<', "\\u{3c}").replace('>', "\\u{3e}") } else { nick }
@@ -523,7 +524,9 @@ pub fn with_bot(line: &Line, author: String) -> String {
     }
 }
 
-/// Returns what stands between two lines that were written in different rooms of one lineage.
+/// Returns what stands between two lines that were written in different rooms.
+///
+/// Each argument is the earlier room in which the line was written, or `None` for the current room.
 pub fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Option<String> {
     match (before, after) {
         _ if before == after => None,

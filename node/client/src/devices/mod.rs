@@ -28,7 +28,7 @@ pub enum DeviceAction {
     Accept(String),
     /// Take the device whose id begins with these digits off the list.
     Forget(String),
-    /// Show a code, or else the device that waits for an answer.
+    /// Show the device that asks to be linked. If none asks, show a new code.
     Link,
     /// Allow or refuse the device that asks to be linked.
     Answer(bool),

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::clock::{self, Clock};
 use crate::escape::visible;
+use crate::policy::CHAT_PREFIX;
 
 #[derive(Clone, Debug)]
 pub enum DeviceReport {
@@ -36,23 +37,25 @@ pub enum DeviceReport {
 }
 
 impl DeviceReport {
-    /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
-    pub fn text(&self, run: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
+    /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
+    /// `prefix` stands before a command's name.
+    pub fn text(&self, prefix: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
+        let is_in_chat = prefix == CHAT_PREFIX;
         let (rows, notice) = match self {
             Self::List(devices) => {
                 let notice = match devices.iter().find(|device| device.kind == DeviceKind::Clone) {
                     Some(clone) => Some(format!("{}; {}", clone.clone_warning(), clone.clone_remedy())),
-                    None if devices.len() == 1 => Some(format!("`{run}link` adds another device")),
+                    None if devices.len() == 1 => Some(format!("`{prefix}link` adds another device")),
                     None => None,
                 };
                 (devices.iter().map(|device| row(device, clock)).collect(), notice)
             }
             Self::Code(code) => {
-                let then = if run == "/" { "; here, `/link` then shows who asks" } else { "" };
+                let then = if is_in_chat { "; here, `/link` then shows who asks" } else { "" };
                 (vec![code.expose().clone()], Some(format!("{}{then}", how_to_link())))
             }
             Self::Asking { name, host } => {
-                let answers = if run == "/" { " `/link yes` links it, and `/link no` refuses" } else { "" };
+                let answers = if is_in_chat { " `/link yes` links it, and `/link no` refuses" } else { "" };
                 (Vec::new(), Some(format!("{}{answers}", asking(name, host))))
             }
             _ => (Vec::new(), self.outcome()),

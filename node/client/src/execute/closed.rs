@@ -31,8 +31,9 @@ pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<bool, Proble
     Ok(is_remembered)
 }
 
-/// Receives those rooms of teams again that release 0.6 or a script has left, and keeps them off the person's list.
-/// Where that is not safe, it returns a notice that names them.
+/// Turns the team rooms that were left, by release 0.6 or by a script, into closed ones: the node receives them again.
+///
+/// If that is not safe, it changes nothing, and returns a notice that names the rooms.
 pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem> {
     let left = left_rooms(node).await?;
     if left.is_empty() {
@@ -41,8 +42,7 @@ pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem
     // The person may have forgotten the room on another device, which would then fetch it again.
     let has_linked_devices = node.devices().await?.iter().any(|device| device.kind == DeviceKind::Linked);
     // Another process decides for itself which rooms it opens.
-    let is_attached = node.attached_to().is_some();
-    if has_linked_devices || is_attached {
+    if has_linked_devices || node.is_attached() {
         let names: Vec<&str> = left.iter().map(RoomName::as_str).collect();
         let names = names.join(", ");
         let text = format!("you have left {names}; mentions there do not reach you; `/join ROOM` opens a room again");

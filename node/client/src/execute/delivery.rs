@@ -1,4 +1,6 @@
 //! Handing a script's posts over to the members and the relay, and saying how far they have come.
+//!
+//! A direct message is *carried* once another node has it in an envelope.
 
 use distchat_node::{Key, RoomName, RoomRelay};
 use tokio::time::{sleep, timeout};
@@ -50,7 +52,10 @@ async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> 
         }
         Err(_elapsed) => {
             let receipts = room.receipts(vec![last]).await?;
-            let confirmed = receipts.into_iter().flatten().next().map_or(0, |receipt| receipt.on.len());
+            let confirmed = match receipts.first() {
+                Some(Some(receipt)) => receipt.on.len(),
+                _ => 0,
+            };
             let is_at_relay = deposit(run, room, last).await?;
             let relay = if is_at_relay { " and at the relay" } else { "" };
             let seconds = delivery.timeout.as_secs_f64();
@@ -64,7 +69,7 @@ async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> 
     }
 }
 
-/// Like [`WaitPolicy::linger`], but a direct message that can reach a relay need only be carried.
+/// Like [`WaitPolicy::linger`]. If a relay can take a direct message, the wait also ends once the message is carried.
 async fn linger(waiting: WaitPolicy, room: &Room, last: Option<Key>) {
     let node = room.client();
     let name = room.name();
@@ -87,7 +92,7 @@ async fn linger(waiting: WaitPolicy, room: &Room, last: Option<Key>) {
 async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem> {
     let node = room.client();
     let name = room.name();
-    let node_keeps_running = node.attached_to().is_some();
+    let node_keeps_running = node.is_attached();
     let mut relays = mailbox::of(node, name).await;
     if relays.is_empty() {
         return Ok(false);
@@ -99,12 +104,12 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
         }
         node.hand_over().await?;
     }
-    // A relay that does not answer must not hold up the members of one LAN.
+    // Once a member has the message, a relay that is not connected is not waited for.
     if relays.iter().any(mailbox::is_connected) || !room.delivered().await? {
         relays = mailbox::exchange(node, name).await;
     }
-    let is_sealed = !name.is_conversation() || is_carried(node, name, Some(last)).await;
-    // It is not known which of several rooms has the envelope.
+    let lacks_carrier = name.is_conversation() && !is_carried(node, name, Some(last)).await;
+    // It is not known which of several rooms has the envelope, so the relays of all must be up to date.
     if let Some(lacking) = relays.iter().find(|relay| !relay.is_deposited) {
         let state = RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()) };
         run.tell(Report::Private(PrivateReport::Relay(state))).await;
@@ -112,7 +117,7 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
         run.notice(format!("the relay does not have it yet; {when}")).await;
         return Ok(false);
     }
-    if !is_sealed {
+    if lacks_carrier {
         return Ok(false);
     }
     let Some(first) = relays.first() else { return Ok(false) };
@@ -132,7 +137,7 @@ async fn is_carried(node: &Client, conversation: &RoomName, key: Option<Key>) ->
 /// Says where a direct message is, if the node ends now and the other author does not have it.
 async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<(), Problem> {
     let node = room.client();
-    if node.attached_to().is_some() || room.delivered().await? {
+    if node.is_attached() || room.delivered().await? {
         return Ok(());
     }
     let room = room.name().clone();
@@ -143,7 +148,7 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     Ok(())
 }
 
-/// Says that a new room is empty: its name may be a typo.
+/// Says so if nobody else is in a new room: its name may be a typo.
 async fn warn_if_alone(run: &mut Run, room: &Room) -> Result<(), Problem> {
     let node = room.client();
     let name = room.name();

@@ -36,7 +36,7 @@ pub(super) async fn delete_room(run: &mut Run) -> Result<(), Problem> {
     Ok(())
 }
 
-pub(super) async fn person(run: &mut Run, who: String, confirmed: bool) -> Result<(), Problem> {
+pub(super) async fn messages_of(run: &mut Run, who: String, confirmed: bool) -> Result<(), Problem> {
     let node = run.node();
     let room = rooms::stored(run).await?;
     node.check_thinnable(room.clone()).await?;
@@ -48,7 +48,7 @@ pub(super) async fn person(run: &mut Run, who: String, confirmed: bool) -> Resul
     }
     members.retain(|member| member.author == author);
     counts::of_members(&node, &room, &mut members).await;
-    let named: String = members.iter().map(report::member).collect();
+    let named = members.first().map(report::member).unwrap_or_default();
     let prompt = format!(
         "delete everything that {named} wrote in {room} from this computer? Then {room} stays offline: you can no longer \
          delete your messages there, and do not see what others delete"

@@ -50,8 +50,7 @@ async fn explain(run: &mut Run, hook: &Hook) {
         "also from other computers; posts and URLs cross the network unencrypted"
     };
     run.notice(format!("whoever has a webhook's URL can post with it, {reach}")).await;
-    let node_ends = run.policy().waiting.for_own_node(&run.node()).is_some();
-    if node_ends {
+    if run.policy().waiting.ends_node(&run.node()) {
         run.notice("distchat is not running: webhooks work once you start `distchat daemon` or a chat".to_owned())
             .await;
     }

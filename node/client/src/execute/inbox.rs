@@ -10,9 +10,10 @@ use crate::rpc::{Client, Problem, Room};
 /// How many messages `/inbox` lists.
 pub const LISTED: usize = 100;
 
-pub async fn list(node: &Client, at_most: usize) -> Result<InboxReport, Problem> {
+/// Reads the inbox in whole pages of [`LISTED`] items, until it has `wanted` items or there are no more.
+pub async fn list(node: &Client, wanted: usize) -> Result<InboxReport, Problem> {
     let mut items = Vec::new();
-    while items.len() < at_most {
+    while items.len() < wanted {
         let page = node.inbox(LISTED, items.len()).await?;
         let is_last = page.len() < LISTED;
         items.extend(page);
@@ -23,7 +24,8 @@ pub async fn list(node: &Client, at_most: usize) -> Result<InboxReport, Problem>
     let invitations = node.invitations().await?;
     let mut requests = node.contacts().await?;
     requests.retain(|contact| {
-        contact.standing == Standing::Request && invitations.iter().all(|sent| sent.via != contact.room)
+        let is_listed_as_invitation = invitations.iter().any(|invitation| invitation.via == contact.room);
+        contact.standing == Standing::Request && !is_listed_as_invitation
     });
     Ok(InboxReport { items, invitations, requests })
 }
@@ -32,7 +34,7 @@ pub(super) async fn show(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
     let mut inbox = list(&node, LISTED).await?;
     // A script gets a stranger's text only once it has accepted them.
-    if !run.policy().is_person() {
+    if !run.policy().is_person_in_chat() {
         let mut requests = node.contacts().await?;
         requests.retain(|contact| contact.standing == Standing::Request);
         inbox.items.retain(|item| requests.iter().all(|request| request.room != item.room));
@@ -51,7 +53,7 @@ pub(super) async fn thread(run: &mut Run, id: Option<String>) -> Result<(), Prob
     let room = run.room()?;
     let key = find(&room, id.as_deref(), "thread", |line| line.quote.is_some()).await?;
     let mut thread = thread_back_to(&room, key, Key::MIN).await?;
-    if run.policy().is_person() {
+    if run.policy().is_person_in_chat() {
         thread.root = thread.root.filter(|line| !line.muted);
         thread.replies.retain(|line| !line.muted);
     }
@@ -59,7 +61,7 @@ pub(super) async fn thread(run: &mut Run, id: Option<String>) -> Result<(), Prob
     Ok(())
 }
 
-/// Returns a thread with at least the replies from a place on.
+/// Returns the thread of the line `key`. Reads older replies until it has all that come after `place`.
 pub async fn thread_back_to(room: &Room, key: Key, place: Key) -> Result<Thread, Problem> {
     let mut thread = room.thread(key, None, LOOK_BACK).await?;
     while thread.earlier > 0
@@ -92,7 +94,8 @@ pub(super) async fn notify(run: &mut Run, level: Option<NotifyLevel>) -> Result<
     Ok(())
 }
 
-/// Finds the line whose id begins with these digits, or else the newest recent one that fits.
+/// Finds the line whose id begins with `id`. Without an id, finds the newest recent line that fits, which the error
+/// calls `what`.
 async fn find(room: &Room, id: Option<&str>, what: &str, fits: fn(&Line) -> bool) -> Result<Key, Problem> {
     let is_meant = |line: &&Line| match id {
         Some(id) => line.key.id.to_string().starts_with(id),

@@ -75,7 +75,7 @@ pub struct Outcome {
     pub written_to: Option<RoomName>,
     /// Why a direct message was not sent.
     pub unsent: Option<Problem>,
-    /// What is to be done with a file. The outbox runs it beside what follows.
+    /// What is to be done with a file. The outbox starts the transfer, and later posts do not wait for it.
     pub transfer: Option<files::FileAction>,
     /// Whether the profile did not have the room that a script writes to.
     pub is_new_room: bool,
@@ -124,7 +124,7 @@ fn dispatch(run: &mut Run, command: Command) -> BoxFuture<'_, Result<(), Problem
         Command::Crash(name) => rooms::crash(run, name).boxed(),
         Command::Restart(name) => rooms::restart(run, name).boxed(),
         Command::ForgetRoom { confirmed } => forget::room(run, confirmed).boxed(),
-        Command::Thin { who, confirmed } => forget::person(run, who, confirmed).boxed(),
+        Command::Thin { who, confirmed } => forget::messages_of(run, who, confirmed).boxed(),
 
         Command::WriteTo(name) => posts::write_to(run, name).boxed(),
         Command::Post(post) => posts::post(run, post).boxed(),
@@ -144,8 +144,8 @@ fn dispatch(run: &mut Run, command: Command) -> BoxFuture<'_, Result<(), Problem
         Command::Notify(level) => inbox::notify(run, level).boxed(),
 
         Command::Who => people::members(run).boxed(),
-        Command::Mute(who) => people::mute(run, who, true).boxed(),
-        Command::Unmute(who) => people::mute(run, Some(who), false).boxed(),
+        Command::Mute(who) => people::mute(run, who).boxed(),
+        Command::Unmute(who) => people::unmute(run, who).boxed(),
         Command::Nick(nick) => people::rename(run, nick).boxed(),
         Command::Typing(on) => people::typing(run, on).boxed(),
         Command::Identity => people::identity(run).boxed(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use distchat_node::{AuthorId, Multiaddr, PeerInfo, RoomId, RoomName};
 
-use super::people::MEMBERS;
+use super::people::MAX_LISTED_MEMBERS;
 use super::rooms;
 use super::run::Run;
 use super::waiting::POLL_INTERVAL;
@@ -13,7 +13,7 @@ use crate::nearby::SEEN;
 use crate::question::alert;
 use crate::report::Report;
 use crate::rpc::{Client, Problem};
-use crate::{catch_up, homes};
+use crate::{catch_up, homes, profile};
 
 /// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.
 const ROOMS_SEARCHED_FOR_NAME: usize = 16;
@@ -33,8 +33,9 @@ pub(super) async fn peers(run: &mut Run, rooms: Option<Vec<RoomName>>) -> Result
     Ok(())
 }
 
-/// Visits those of the user's rooms that peers are in: only there do they prove who they are. They see the user come, so
-/// a room that the user has left is not visited.
+/// Visits those of the user's rooms that peers are in, because a peer proves who it is only in a room.
+///
+/// The members see the visit. So without `rooms`, only the joined rooms are visited, and none that the user has left.
 async fn meet(run: &mut Run, rooms: Option<Vec<RoomName>>, patience: Duration) -> Result<(), Problem> {
     let node = run.node();
     let rooms = match rooms {
@@ -76,8 +77,8 @@ async fn names_of(node: &Client, peers: &[PeerInfo]) -> BTreeMap<AuthorId, Strin
             let is_first_time = asked.insert(name);
             if is_first_time {
                 // A room that cannot answer now leaves people with the digits of their keys.
-                let members = room.members(MEMBERS).await.unwrap_or_default();
-                let named = members.into_iter().filter(|member| member.nick != member.author.short());
+                let members = room.members(MAX_LISTED_MEMBERS).await.unwrap_or_default();
+                let named = members.into_iter().filter(|member| !profile::is_nameless(member));
                 nicks.extend(named.map(|member| (member.author, member.nick)));
             }
         }
@@ -119,6 +120,7 @@ pub(super) async fn home(run: &mut Run, mut action: homes::HomeAction) -> Result
         if is_unconfirmed && run.policy().asks_in_doubt() {
             match alert::before_adding_home(&node, &room).await? {
                 Some(question) => return run.ask(question).await,
+                // There is no network to add, so the user sees those that the room trusts.
                 None => action = homes::HomeAction::List,
             }
         }
@@ -133,6 +135,7 @@ async fn find_held_peers(run: &Run, room: &RoomName, action: &homes::HomeAction)
     let node = run.node();
     let needs_held_peers = match action {
         homes::HomeAction::List => true,
+        // Only a whole key can be admitted without looking it up.
         homes::HomeAction::Admit(who) => AuthorId::from_hex(who).is_none(),
         _ => false,
     };

@@ -10,17 +10,28 @@ use crate::rpc::Problem;
 use crate::{devices, private, profile, question};
 
 /// How many members are listed at most.
-pub(super) const MEMBERS: usize = 1_000;
+pub(super) const MAX_LISTED_MEMBERS: usize = 1_000;
 
 pub(super) async fn members(run: &mut Run) -> Result<(), Problem> {
     let room = run.room()?;
-    let members = room.members(MEMBERS).await?;
+    let members = room.members(MAX_LISTED_MEMBERS).await?;
     run.tell(Report::Members { room: room.name().clone(), members }).await;
     Ok(())
 }
 
-pub(super) async fn mute(run: &mut Run, who: Option<String>, muted: bool) -> Result<(), Problem> {
-    if !run.policy().is_person() {
+/// Without `who`, lists those who are muted.
+pub(super) async fn mute(run: &mut Run, who: Option<String>) -> Result<(), Problem> {
+    let muted = true;
+    set_muted(run, who, muted).await
+}
+
+pub(super) async fn unmute(run: &mut Run, who: String) -> Result<(), Problem> {
+    let muted = false;
+    set_muted(run, Some(who), muted).await
+}
+
+async fn set_muted(run: &mut Run, who: Option<String>, muted: bool) -> Result<(), Problem> {
+    if !run.policy().is_person_in_chat() {
         return Err(Problem::new("only-on-screen", "a script gets all messages: filter the output instead"));
     }
     let report = profile::mute(&run.room()?, who.as_deref(), muted).await?;
@@ -30,7 +41,7 @@ pub(super) async fn mute(run: &mut Run, who: Option<String>, muted: bool) -> Res
 
 pub(super) async fn rename(run: &mut Run, nick: String) -> Result<(), Problem> {
     let node = run.node();
-    let is_person = run.policy().is_person();
+    let is_person = run.policy().is_person_in_chat();
     for failed_room in profile::set_nick(&node, node.rooms(), &nick, is_person).await? {
         run.tell(failed_room).await;
     }
@@ -43,9 +54,9 @@ pub(super) async fn rename(run: &mut Run, nick: String) -> Result<(), Problem> {
 
 /// Gives a chatting person without a name their login name. Call it once it is certain that they write something.
 pub(super) async fn name_before_writing(run: &Run) -> Result<(), Problem> {
-    let is_owner = run.policy().is_person() && run.context.guest.is_none();
+    let is_user_in_chat = run.policy().is_person_in_chat() && run.context.guest.is_none();
     match run.room() {
-        Ok(room) if is_owner => profile::take_login_name(&room).await,
+        Ok(room) if is_user_in_chat => profile::take_login_name(&room).await,
         _ => Ok(()),
     }
 }
@@ -73,7 +84,7 @@ async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
         return Ok(());
     }
     node.change_state(StateChange::Nick(login.clone())).await?;
-    // A chat has said so beforehand.
+    // Only a shell needs this notice: a chat announces the name before the user writes.
     run.notice(format!("you appear as {login}; /nick in the chat changes that")).await;
     Ok(())
 }

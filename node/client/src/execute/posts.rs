@@ -80,15 +80,16 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
 }
 
 async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -> Result<(), Problem> {
-    // A chat has checked the typed line.
+    // Only a shell needs these warnings: a chat has checked the line when it was typed.
     if run.policy().is_shell()
         && let Post::Text { text } | Post::Edit { text, .. } = &post
     {
         run.notices(warnings::of_text(room.name(), text)).await;
     }
     let mut confirmation_text = None;
-    if target::open_target(&mut post).is_some() {
-        let line = target::find(room, &post, id, run.policy().is_person()).await?;
+    let needs_target = target::open_target(&mut post).is_some();
+    if needs_target {
+        let line = target::find(room, &post, id, run.policy().is_person_in_chat()).await?;
         if let Some(target) = post.target_mut() {
             *target = line.key;
         }
@@ -133,7 +134,7 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     }
     let name = rooms::conversation(run, to).await?;
     let room = node.open_room(&name).await?;
-    if run.policy().is_person() {
+    if run.policy().is_person_in_chat() {
         profile::take_login_name(&room).await?;
     }
     room.post(Post::text(text)).await?;
@@ -157,9 +158,9 @@ fn confirmation(post: &Post, target: &Line) -> Option<String> {
 }
 
 /// Returns the start of a line's text, in one row and without an invitation's secret.
-fn excerpt(line: &Line, most: usize) -> String {
+fn excerpt(line: &Line, max_chars: usize) -> String {
     let text = secret::hide(&line.display_text()).replace('\n', " ");
-    let mut start: String = text.chars().take(most).collect();
+    let mut start: String = text.chars().take(max_chars).collect();
     if start.len() < text.len() {
         start.push('…');
     }

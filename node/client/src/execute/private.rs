@@ -35,8 +35,8 @@ pub(super) fn dispatch(run: &mut Run, action: PrivateAction) -> BoxFuture<'_, Re
         PrivateAction::Move(moving) => successors::move_on(run, moving).boxed(),
         PrivateAction::Dismiss => successors::dismiss(run).boxed(),
         PrivateAction::Message { to, text } => posts::message(run, to, text).boxed(),
-        PrivateAction::Block(who) => set_blocked(run, who, true).boxed(),
-        PrivateAction::Unblock(who) => set_blocked(run, who, false).boxed(),
+        PrivateAction::Block(who) => block(run, who).boxed(),
+        PrivateAction::Unblock(who) => unblock(run, who).boxed(),
         PrivateAction::Verify(who, None) => show_code(run, who).boxed(),
         PrivateAction::Verify(who, Some(trust)) => set_trust(run, who, trust).boxed(),
         PrivateAction::Rebind { name, key } => rebind(run, name, key).boxed(),
@@ -54,11 +54,11 @@ pub(super) fn require_private(room: Option<&RoomName>) -> Result<RoomName, Probl
     }
 }
 
-/// Tells what was done. Before that, it tries a relay that a room has got, and enters a room that was joined.
+/// Tells the user these reports, and acts on them: tests a room's new relay, and enters a room that was joined.
 pub(super) async fn conclude(run: &mut Run, mut reports: Vec<PrivateReport>) -> Result<(), Problem> {
     let node = run.node();
     let policy = run.policy();
-    let relay_state = via::try_new(&node, &reports, policy.waiting.for_relay()).await;
+    let relay_state = via::probe_new_relay(&node, &reports, policy.waiting.for_relay()).await;
     reports.extend(relay_state);
     let notices = private::after_joining(&node, &reports, policy.prefix()).await;
     let nick = run.context.nick.clone();
@@ -107,7 +107,7 @@ async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<()
     }
     conclude(run, reports).await?;
     if is_posted {
-        // The members do not look into the new relay's mailbox yet.
+        // A member must get the proposal directly, because none looks into the new relay's mailbox yet.
         run.policy().waiting.linger_for(&node, Keeper::Member).await;
     }
     Ok(())
@@ -125,7 +125,7 @@ async fn fetch_proposals(run: &Run, room: &RoomName, choice: &Via) -> Result<(),
         }
     }
     node.visit_room(room).await?;
-    // If nobody can say, what is known here counts.
+    // If the room cannot catch up, the command goes on with what is known here.
     let _ = catch_up::wait(&node, room, patience).await;
     Ok(())
 }
@@ -138,9 +138,10 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
         && run.policy().asks_in_doubt()
         && let Some(question) = addressee::check_invitees(&node, &room, text).await
     {
-        // A room that others have moved on from has its own question, and a line gets only one.
+        // A typed line gets only one question, and the one about a room that others have moved on from comes first.
         let moves = alert::of_moves(&node).await;
-        if moves.iter().all(|alert| alert.room.as_ref() != Some(&room)) {
+        let has_moved = moves.iter().any(|alert| alert.room.as_ref() == Some(&room));
+        if !has_moved {
             return run.ask(question).await;
         }
     }
@@ -178,7 +179,7 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
             }
             vec![PrivateReport::Joined(via::invitation::accept(&node, text).await?)]
         }
-        Some(text) if secret::has_token(text.expose()) => {
+        Some(text) if secret::has_relay_address(text.expose()) => {
             let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
             return Err(Problem::new("bad-invitation", why));
         }
@@ -233,7 +234,7 @@ fn joined_team(report: &PrivateReport) -> Option<String> {
 /// A node that ends with this command fetches all rooms of a team that the user has joined.
 async fn fetch_team(run: &mut Run, team: &str) -> Result<(), Problem> {
     let node = run.node();
-    let node_ends = run.policy().waiting.for_own_node(&node).is_some();
+    let node_ends = run.policy().waiting.ends_node(&node);
     if node_ends && !team::sync::rooms(&node, team, STALLED_AFTER).await? {
         run.notice(format!("not all of the history of {team} is here yet: the rest comes while distchat runs")).await;
     }
@@ -246,10 +247,18 @@ async fn decline(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Pro
     Ok(())
 }
 
-async fn set_blocked(run: &mut Run, who: String, is_blocked: bool) -> Result<(), Problem> {
+async fn block(run: &mut Run, who: String) -> Result<(), Problem> {
     let node = run.node();
     let author = node.contact(who).await?.author;
-    let contact = if is_blocked { node.block(author).await? } else { node.allow(author).await? };
+    let contact = node.block(author).await?;
+    run.tell(Report::Private(PrivateReport::Contact(contact))).await;
+    Ok(())
+}
+
+async fn unblock(run: &mut Run, who: String) -> Result<(), Problem> {
+    let node = run.node();
+    let author = node.contact(who).await?.author;
+    let contact = node.allow(author).await?;
     run.tell(Report::Private(PrivateReport::Contact(contact))).await;
     Ok(())
 }

@@ -23,7 +23,7 @@ const INDEX_PATIENCE: Duration = Duration::from_secs(10);
 pub(super) async fn lines(run: &mut Run, page: Page) -> Result<(), Problem> {
     let room = run.room()?;
     let mut lines = room.lines(page.clone()).await?;
-    let hides_muted = run.policy().is_person() && run.context.guest.is_none();
+    let hides_muted = run.policy().is_person_in_chat() && run.context.guest.is_none();
     if hides_muted {
         lines.retain(|line| !line.muted);
     }
@@ -45,7 +45,7 @@ pub(super) async fn topic(run: &mut Run) -> Result<(), Problem> {
 pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<(), Problem> {
     let node = run.node();
     let room = if sync { visit_in_sync(run).await? } else { rooms::visit_stored(run).await? };
-    if !sync && node.attached_to().is_none() {
+    if !sync && !node.is_attached() {
         let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
         run.notice(hint.to_owned()).await;
     }
@@ -133,11 +133,12 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     }
 }
 
-/// A node that was started for this command has only begun to build the index, and would never get further if each command
-/// ended at once. Any other node completes it by itself, which may take long while much is written there.
+/// Searches. If the node ends with this command, first waits for the index, which would otherwise never be completed.
+///
+/// A node that keeps running completes the index by itself. That may take long while much is written, so it is not awaited.
 async fn find_when_indexed(run: &mut Run, query: &Query, newest: usize) -> Result<Found, Problem> {
     let node = run.node();
-    let waits = run.policy().waiting.for_own_node(&node).is_some();
+    let waits = run.policy().waiting.ends_node(&node);
     let mut done = 0;
     let mut last_progress = Instant::now();
     loop {

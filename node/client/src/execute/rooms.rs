@@ -68,7 +68,7 @@ pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> 
 pub(super) async fn remember_joined(run: &Run) -> Result<(), Problem> {
     let room = run.outcome.entered.as_ref().or(run.outcome.written_to.as_ref());
     if let Some(room) = room
-        && run.policy().is_person()
+        && run.policy().is_person_in_chat()
     {
         run.context.node.change_state(StateChange::Joined(room.clone())).await?;
     }
@@ -87,7 +87,7 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
     let node = run.node();
     let name = run.named_or_current(named)?;
     let is_current = run.context.current.as_ref() == Some(&name);
-    let can_close = name.team().is_some() && run.policy().is_person() && node.room_info(&name).is_some();
+    let can_close = name.team().is_some() && run.policy().is_person_in_chat() && node.room_info(&name).is_some();
     let keeps_receiving = if can_close { closed::close(run, &name).await? } else { false };
     if !keeps_receiving {
         match node.leave_room(name.clone()).await {
@@ -98,8 +98,9 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
         warn_of_hooks(run, &name).await;
     }
     if is_current {
-        // Lines must not pass between a private room and a public one unasked.
-        let next = node.rooms().into_iter().rfind(|room| !room.name.is_alias() && !name.is_alias());
+        // What is typed next must not pass between a private room and a public one unasked. So only a public room is
+        // followed by another room, and that is public, too.
+        let next = if name.is_alias() { None } else { node.rooms().into_iter().rfind(|room| !room.name.is_alias()) };
         run.outcome.current = next.map(|room| room.name);
     }
     run.outcome.closed = Some(name);
@@ -120,7 +121,7 @@ pub(super) async fn list_open(run: &mut Run) -> Result<(), Problem> {
     let rooms = run.node().rooms();
     let current = run.context.current.clone();
     run.tell(Report::Rooms { rooms, current }).await;
-    if run.policy().is_person() {
+    if run.policy().is_person_in_chat() {
         closed::list(run).await?;
     }
     Ok(())
@@ -134,13 +135,14 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
     let mut rows = Vec::new();
     for stored in node.stored_rooms().await? {
         rows.push(match open.get(&stored.name) {
+            // The next loop counts the peers, in the same way for open and closed rooms.
             Some(open) => Row { peers: 0, ..open.clone() },
             None => Row { room: Some(stored.name), messages: stored.messages, ..closed.clone() },
         });
     }
     for seen in node.seen_rooms(SEEN).await? {
-        let own = rows.iter_mut().find(|row| row.room.is_some() && row.room == seen.name);
-        match own {
+        let stored_row = rows.iter_mut().find(|row| row.room.is_some() && row.room == seen.name);
+        match stored_row {
             Some(row) => row.peers = seen.peers,
             None => rows.push(Row { room: seen.name, topic: Some(seen.topic), peers: seen.peers, ..closed.clone() }),
         }
@@ -167,12 +169,12 @@ pub(super) async fn fingerprint(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn crash(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
     let name = run.named_or_current(named)?;
-    run.open_room(&name)?.crash().await
+    run.room_named(&name)?.crash().await
 }
 
 pub(super) async fn restart(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
     let name = run.named_or_current(named)?;
-    run.open_room(&name)?.restart().await
+    run.room_named(&name)?.restart().await
 }
 
 pub(super) async fn is_stored(node: &Client, name: &RoomName) -> Result<bool, Problem> {

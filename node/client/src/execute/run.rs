@@ -4,7 +4,7 @@ use distchat_node::RoomName;
 use tokio::sync::mpsc;
 
 use super::{ExecutionContext, Outcome};
-use crate::policy::{Policy, ResultReader};
+use crate::policy::{CHAT_PREFIX, Policy, ResultReader};
 use crate::private::report::PrivateReport;
 use crate::question::Question;
 use crate::report::Report;
@@ -47,11 +47,12 @@ impl Run {
 
     /// Returns the current room, which must be open.
     pub(super) fn room(&self) -> Result<Room, Problem> {
-        self.open_room(&self.current()?)
+        self.room_named(&self.current()?)
     }
 
-    pub(super) fn open_room(&self, name: &RoomName) -> Result<Room, Problem> {
-        // A command in a shell does not follow the list of another process's rooms. That node says if one is closed.
+    /// Returns a room that must be open already.
+    pub(super) fn room_named(&self, name: &RoomName) -> Result<Room, Problem> {
+        // In a shell, the list of open rooms may be outdated, so it is left to the node to refuse a closed room.
         if self.policy().is_shell() {
             return Ok(Room::new(self.node(), name.clone()));
         }
@@ -99,8 +100,10 @@ impl Run {
         }
     }
 
-    /// Ends the command with a question. The page shows nothing beside that, so the warnings so far become a part of it.
-    /// Before a question, a command reports nothing else.
+    /// Ends the command with a question.
+    ///
+    /// The page shows nothing beside a question, so there the earlier reports move into its text. That loses nothing:
+    /// before a question, a command reports only warnings.
     pub(super) async fn ask(&mut self, mut question: Question) -> Result<(), Problem> {
         if self.policy().has_buttons() {
             let reports = std::mem::take(&mut self.outcome.reports);
@@ -113,7 +116,7 @@ impl Run {
         Ok(())
     }
 
-    /// People are told of lines where a program is told of messages of all kinds.
+    /// Corrects the numbers of messages in a report for people, who count only lines: see [`counts`].
     async fn counted_for_reader(&self, mut report: Report) -> Report {
         let ResultReader::People(wording) = self.policy().reader else { return report };
         Box::pin(counts::count_lines(&self.context.node, &mut report)).await;
@@ -129,7 +132,7 @@ fn warning_text(report: Report) -> Option<String> {
     match report {
         Report::Notice(text) => Some(text),
         Report::Private(private) => {
-            let (_rows, notice) = private.text("/");
+            let (_rows, notice) = private.text(CHAT_PREFIX);
             notice
         }
         _ => None,

@@ -25,7 +25,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
     let roll = match Roll::without(&node, &room, &who).await {
         Ok(roll) => roll,
         Err(problem) => {
-            // This start may have finished a removal that was interrupted.
+            // At its start, the node may have finished an interrupted removal, whose invitations must still go out.
             waiting.linger(&node).await;
             return Err(problem);
         }
@@ -42,6 +42,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
     if run.policy().is_shell() {
         return run.ask(question::successor::invite_listed(&room, Agreed::Removal(roll))).await;
     }
+    // In line mode, the user confirms by repeating the command with `yes`.
     Ok(())
 }
 
@@ -81,7 +82,7 @@ pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Res
     people::name_before_writing(run).await?;
     let new = node.move_room(old.clone(), label, roll.authors()).await?;
     let mut reports = Vec::new();
-    // A private room's alias passes to its successor.
+    // The successor of a private room takes over its alias, so the user is there already.
     if old.is_public() {
         reports.push(PrivateReport::Joined(new.clone()));
     }

@@ -2,7 +2,7 @@
 
 use distchat_node::{Key, Line, Page, Post};
 
-use crate::command::TARGET;
+use crate::command::KEY_CHOSEN_LATER;
 use crate::rpc::{Problem, Room};
 
 /// How many lines are searched at once.
@@ -10,7 +10,7 @@ pub const LOOK_BACK: usize = 200;
 
 /// Returns the target of a post, if it has yet to be chosen.
 pub fn open_target(post: &mut Post) -> Option<&mut Key> {
-    post.target_mut().filter(|target| **target == TARGET)
+    post.target_mut().filter(|target| **target == KEY_CHOSEN_LATER)
 }
 
 /// Whether the user can edit or delete a line that they have chosen. It may be their bot's.
@@ -20,12 +20,15 @@ pub fn is_revisable(line: &Line) -> bool {
 
 /// Which line a post is about, if the user has selected none: the newest that fits.
 pub struct DefaultTarget {
+    /// The lines that are searched first.
     pub among: Page,
     /// Whether older lines are searched, too.
     pub(crate) looks_further: bool,
     pub fits: fn(&Line) -> bool,
-    /// What such a line is, and the error's code if there is none.
-    pub missing: (&'static str, &'static str),
+    /// What such a line is, for the error if there is none.
+    pub wanted: &'static str,
+    /// The code of that error.
+    pub(crate) error_code: &'static str,
     /// What the user is told of that line afterwards, if the post has no line of its own to show it.
     pub done: Option<&'static str>,
 }
@@ -33,36 +36,40 @@ pub struct DefaultTarget {
 impl DefaultTarget {
     /// Returns the default for a person. The lines of their own bots count as somebody else's.
     pub fn of(post: &Post) -> Self {
-        let answer = Self {
+        let for_reply = Self {
             among: Page::Newest(LOOK_BACK),
             looks_further: false,
             fits: |line| !line.is_by_user() && !line.future,
-            missing: ("recent message by others", "nothing-to-answer"),
+            wanted: "recent message by others",
+            error_code: "nothing-to-answer",
             done: None,
         };
         match post {
             Post::Edit { .. } | Post::Retraction { .. } => Self {
                 looks_further: true,
                 fits: |line| line.is_by_user() && !line.body.is_deleted(),
-                missing: ("message of yours that is not deleted", "nothing-to-change"),
+                wanted: "message of yours that is not deleted",
+                error_code: "nothing-to-change",
                 done: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
-                ..answer
+                ..for_reply
             },
             Post::Pin { pinned: true, .. } => Self {
                 looks_further: true,
                 fits: |line| !line.body.is_deleted() && !line.future,
-                missing: ("message that can be pinned", "nothing-to-change"),
+                wanted: "message that can be pinned",
+                error_code: "nothing-to-change",
                 done: Some("pinned"),
-                ..answer
+                ..for_reply
             },
             Post::Pin { pinned: false, .. } => Self {
                 among: Page::Pinned,
                 fits: |line| line.pinned,
-                missing: ("message that is pinned", "nothing-to-change"),
+                wanted: "message that is pinned",
+                error_code: "nothing-to-change",
                 done: Some("unpinned"),
-                ..answer
+                ..for_reply
             },
-            _ => answer,
+            _ => for_reply,
         }
     }
 
@@ -76,7 +83,8 @@ impl DefaultTarget {
 /// Returns the line that a post is about: the one whose id begins with these digits, or else its [`DefaultTarget`].
 pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, is_person: bool) -> Result<Line, Problem> {
     let target = if is_person { DefaultTarget::of(post) } else { DefaultTarget::of_script(post) };
-    let (wanted, code) = target.missing;
+    let wanted = target.wanted;
+    let code = target.error_code;
     let Some(line) = newest_that_fits(room, &target, id, is_person).await? else {
         let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
         return Err(Problem::new(code, format!("{} has no {wanted}{which}", room.name())));
@@ -144,6 +152,8 @@ fn may_be_of_another_bot(post: &Post, line: &Line) -> bool {
     }
 }
 
+/// Whether the user's messages in this room have several branches, so that none is known to be the latest.
 async fn is_forked(room: &Room) -> Result<bool, Problem> {
+    // The user is the first in the list.
     Ok(room.members(1).await?.iter().any(|member| member.own && member.forked))
 }

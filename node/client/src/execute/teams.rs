@@ -14,6 +14,7 @@ use crate::rpc::Problem;
 use crate::team::{self, TeamAction, TeamOutcome, sync};
 use crate::{catch_up, question};
 
+/// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
 pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
     learn_news(run, &action).await?;
     let Some(question) = question::team::before(&run.node(), &mut action).await? else {
@@ -42,7 +43,7 @@ async fn learn_news(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
     let waiting = run.policy().waiting;
     let patience = waiting.for_members();
     // A chat follows its teams all the time. It waits only before a right is taken away, since it may have just started.
-    let is_new_node = waiting.for_own_node(&node).is_some();
+    let is_new_node = waiting.ends_node(&node);
     if *action == TeamAction::List && is_new_node {
         let teams = node.teams().await?;
         try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
@@ -68,12 +69,12 @@ async fn learn_news(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
 async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
-    let has_answer = sync::catch_up(&node, team, waiting.for_members()).await?;
+    let is_in_sync = sync::catch_up(&node, team, waiting.for_members()).await?;
     let ends_membership = matches!(action, TeamAction::Remove { .. } | TeamAction::Leave { .. });
-    if !has_answer || !ends_membership || node.attached_to().is_some() {
+    if !is_in_sync || !ends_membership || node.is_attached() {
         return Ok(());
     }
-    // Messages that are not here by then are marked as written afterwards.
+    // The departing member's messages are fetched first. Any that come later are marked as written after the departure.
     waiting.fetch_mail(&node).await;
     let fetching = sync::rooms(&node, team, ANSWER_OF_MEMBERS);
     if let Ok(fetched) = tokio::time::timeout(waiting.for_transfer(), fetching).await {

@@ -24,9 +24,14 @@ impl WaitPolicy {
     /// Returns how long to wait for others, if the node was started for this command and ends with it.
     pub(super) fn for_own_node(self, node: &Client) -> Option<Duration> {
         match self {
-            Self::ToTheEnd { linger } if node.attached_to().is_none() => Some(linger),
+            Self::ToTheEnd { linger } if !node.is_attached() => Some(linger),
             _ => None,
         }
+    }
+
+    /// Whether the node was started for this command, and ends with it.
+    pub(super) fn ends_node(self, node: &Client) -> bool {
+        self.for_own_node(node).is_some()
     }
 
     /// Returns how long to wait for the first member of a room.

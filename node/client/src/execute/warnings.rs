@@ -6,6 +6,7 @@ use distchat_node::{RoomName, TeamError, TeamStanding};
 
 use crate::homes::held_in;
 use crate::homes::report::HomeReport;
+use crate::policy::SHELL_PREFIX;
 use crate::private::report::PrivateReport;
 use crate::private::via::report::RelayReport;
 use crate::private::{retired_reader, secret, via};
@@ -20,7 +21,11 @@ pub struct Lookalike {
     pub is_new: bool,
 }
 
-/// Finds the public rooms whose name looks like an invitation, a room that is not public, or, if it is new, a person.
+/// Finds the public rooms whose name looks like one of these:
+///
+/// - an invitation
+/// - a room that is not public
+/// - a person, if the profile has no message of the room yet
 pub async fn lookalikes(node: &Client, mut rooms: Vec<RoomName>) -> Result<Vec<Lookalike>, Problem> {
     rooms.retain(RoomName::is_public);
     if rooms.is_empty() {
@@ -31,7 +36,7 @@ pub async fn lookalikes(node: &Client, mut rooms: Vec<RoomName>) -> Result<Vec<L
     for room in rooms {
         let is_new = !stored.iter().any(|stored| stored.name == room && stored.messages > 0);
         let hint = match switch::namesake(&room, stored.iter().map(|stored| &stored.name)) {
-            // A new room of this name is refused. This one was made before that was so, or lacks the `~`.
+            // `secret::check_room` refuses most such names. It lets a stored room pass, and the digits alone.
             _ if has_invitation(room.as_str()) => {
                 Some("if it is an invitation, it has a typo: `accept` checks one".to_owned())
             }
@@ -68,6 +73,7 @@ async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
     let name = room.as_str().trim_matches(|c: char| c.is_ascii_punctuation());
     let is_known = match node.find_person(name.to_owned()).await {
         Ok(person) => person.author != node.author(),
+        // Each of these errors shows that somebody has the name.
         Err(problem) => ["ambiguous-person", "blocked", "retired"].contains(&&*problem.code),
     };
     if let Some(direct) = RoomName::direct(name).ok().filter(|direct| is_known || direct.is_notes()) {
@@ -101,7 +107,7 @@ pub fn of_text(room: &RoomName, text: &str) -> Option<String> {
         };
         return Some(format!("this text has an invitation, which everybody who reads {room} can use; {hint}"));
     }
-    secret::has_token(text)
+    secret::has_relay_address(text)
         .then(|| format!("this text has a relay's address, which everybody who reads {room} can use"))
 }
 
@@ -119,11 +125,11 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
     }
     if room.is_alias() {
         for news in undecided_in(node, room).await {
-            let (_rows, notice) = news.text("distchat ");
+            let (_rows, notice) = news.text(SHELL_PREFIX);
             warnings.extend(notice);
         }
     } else if let Some(peer) = held_in(node, room).await.unwrap_or_default().into_iter().next() {
-        let (_rows, notice) = HomeReport::Held(peer.into()).text("distchat ", Wording::Plain);
+        let (_rows, notice) = HomeReport::Held(peer.into()).text(SHELL_PREFIX, Wording::Plain);
         warnings.extend(notice);
     }
     warnings
@@ -148,7 +154,7 @@ async fn undecided_in(node: &Client, room: &RoomName) -> Vec<PrivateReport> {
 /// Fails if the user is no longer in the room's team. A node that has just started may hear of that only after a post.
 pub async fn check_membership(node: &Client, room: &RoomName) -> Result<(), Problem> {
     let Some(team) = room.team() else { return Ok(()) };
-    if node.attached_to().is_some() {
+    if node.is_attached() {
         return Ok(());
     }
     let standing = node.team(team.to_owned()).await?.standing;

@@ -21,7 +21,7 @@ pub enum HomeAction {
         confirmed: bool,
     },
     List,
-    /// Drop the home with this number in the list, or else this network.
+    /// Drop the home with this number in the list, which begins at 1. Without a number, drop the current network.
     Drop(Option<usize>),
     /// Let in the held peer with this name or key.
     Admit(String),

@@ -10,7 +10,8 @@ use crate::rpc::{Client, Problem};
 /// How much of a room's name leaves space for the number, in bytes.
 const MAX_STEM: usize = 56;
 
-/// Returns the name for each network that this computer is on, or only for those on which somebody is held back.
+/// Returns the new room's name for each network on which somebody is held back. If nobody is, returns one for each
+/// network that this computer is on.
 pub async fn names(node: &Client, room: &RoomName) -> Result<Vec<RoomName>, Problem> {
     let networks = node.homes(room.clone()).await?.here;
     Ok(networks.iter().filter_map(|network| name(room, network)).collect())
@@ -20,7 +21,7 @@ pub async fn names(node: &Client, room: &RoomName) -> Result<Vec<RoomName>, Prob
 pub async fn choose(node: &Client, room: &RoomName) -> Result<RoomName, Problem> {
     let networks = node.homes(room.clone()).await?.here;
     let name = networks.iter().find_map(|network| name(room, network)).ok_or(HomeError::NoNetwork)?;
-    // Two networks may have one number. A room with messages has its home, and goes on holding strangers elsewhere.
+    // Two networks may get the same number. A room with messages may be the other network's, so its homes stay as they are.
     let is_empty = !node.stored_rooms().await?.iter().any(|stored| stored.name == name && stored.messages > 0);
     if is_empty {
         set_homes(node, &name, &networks).await?;
@@ -28,7 +29,7 @@ pub async fn choose(node: &Client, room: &RoomName) -> Result<RoomName, Problem>
     Ok(name)
 }
 
-/// The node adds all of this computer's networks to a room in which nobody is held back, so the others are dropped again.
+/// Makes `wanted` the only homes of a new room. `add_home` adds all of this computer's networks, so the rest is removed again.
 async fn set_homes(node: &Client, room: &RoomName, wanted: &[NetworkId]) -> Result<(), Problem> {
     let homes = node.add_home(room.clone()).await?.homes;
     for home in homes {
@@ -46,12 +47,15 @@ fn name(room: &RoomName, network: &NetworkId) -> Option<RoomName> {
     RoomName::parse(&format!("{stem}-{}", number(network))).ok()
 }
 
-/// Returns four digits that all computers on a network agree on. They may differ in their IPv6 subnets. Other releases must
-/// get the same digits.
+/// Returns four digits that all computers on a network agree on. The formula must not change between releases.
 fn number(network: &NetworkId) -> u32 {
+    const HASH_FACTOR: u32 = 31;
+    const SMALLEST: u32 = 1000;
+    const LARGEST: u32 = 9999;
+    // An IPv6 subnet is the last choice, because computers on one network may have different ones.
     let ipv4 = network.subnets.iter().find(|subnet| subnet.contains('.'));
     let identifier = network.gateway.as_ref().or(ipv4).or(network.subnets.first());
     let bytes = identifier.into_iter().flat_map(|identifier| identifier.bytes());
-    let hash = bytes.fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
-    1000 + hash % 9000
+    let hash = bytes.fold(0_u32, |hash, byte| hash.wrapping_mul(HASH_FACTOR).wrapping_add(byte.into()));
+    SMALLEST + hash % (LARGEST - SMALLEST + 1)
 }

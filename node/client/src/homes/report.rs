@@ -4,6 +4,7 @@ use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, RoomName};
 use serde_json::{Value, json};
 
 use crate::escape::visible;
+use crate::policy::CHAT_PREFIX;
 use crate::private::report::person;
 use crate::text::Wording;
 
@@ -18,10 +19,11 @@ pub enum HomeReport {
 }
 
 impl HomeReport {
-    /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
-    pub fn text(&self, run: &str, wording: Wording) -> (Vec<String>, Option<String>) {
+    /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
+    /// `prefix` stands before a command's name.
+    pub fn text(&self, prefix: &str, wording: Wording) -> (Vec<String>, Option<String>) {
         let notice = match self {
-            Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, run)),
+            Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, prefix)),
             Self::List { homes: Homes { room, homes, here, .. }, held, guard } => {
                 let mark = |home: &NetworkId| if here.iter().any(|here| here.matches(home)) { ", here" } else { "" };
                 let homes_rows = (1..).zip(homes).map(|(number, home)| format!("{number}  {home}{}", mark(home)));
@@ -81,7 +83,9 @@ pub fn networks(networks: &[NetworkId]) -> String {
 /// Names a held peer, and its host.
 pub fn who(peer: &HeldPeer) -> String {
     let address = peer.address.to_string();
-    format!("{} at {}", person(&peer.person), address.split('/').nth(2).unwrap_or(&address))
+    // The address reads `/ip4/HOST/tcp/PORT`.
+    let host = address.split('/').nth(2).unwrap_or(&address);
+    format!("{} at {host}", person(&peer.person))
 }
 
 /// Says that a peer is held back, and why.
@@ -94,15 +98,16 @@ fn held(peer: &HeldPeer) -> String {
 }
 
 /// Says how a held peer is let in.
-pub fn remedy(peer: &HeldPeer, run: &str) -> String {
+pub fn remedy(peer: &HeldPeer, prefix: &str) -> String {
     let room = &peer.room;
     let key = peer.person.author.short();
-    let (admit, here) = match run {
-        "/" => (format!("in {room}, `/admit {key}`"), "/here".to_owned()),
-        _ => (format!("`{run}here {room} --admit {key}`"), format!("{run}here {room}")),
-    };
-    let everybody = peer.network.as_ref().map(|_| format!(", and `{here}` everybody on this network"));
-    let can_open_room = run == "/" && peer.network.is_some();
+    let is_in_chat = prefix == CHAT_PREFIX;
+    let admit =
+        if is_in_chat { format!("in {room}, `/admit {key}`") } else { format!("`{prefix}here {room} --admit {key}`") };
+    let here = if is_in_chat { "/here".to_owned() } else { format!("{prefix}here {room}") };
+    let is_on_own_network = peer.network.is_some();
+    let everybody = is_on_own_network.then(|| format!(", and `{here}` everybody on this network"));
+    let can_open_room = is_in_chat && is_on_own_network;
     let new_room = if can_open_room { "; `/here new` opens an empty room to chat with them" } else { "" };
     format!(
         "{admit} lets them in{}, which merges their room of that name with yours for good{new_room}",

@@ -9,9 +9,11 @@ use crate::emoji;
 /// Whether typing this line writes this text: by itself, or behind a command.
 pub fn has_written(line: &str, text: &str) -> bool {
     let text = text.trim();
+    // What stands before the text is a command such as `/me `, or the first slash of `//`.
     let is_command = |start: &str| start.starts_with('/') && start.ends_with(|c: char| c == '/' || c.is_whitespace());
     let fits = |line: &str| line.trim().strip_suffix(text).is_some_and(|start| start.is_empty() || is_command(start));
-    !text.is_empty() && (fits(line) || line.contains(':') && fits(&emoji::expand(line)))
+    let may_have_emoji_name = line.contains(':');
+    !text.is_empty() && (fits(line) || (may_have_emoji_name && fits(&emoji::expand(line))))
 }
 
 /// Removes texts from the memory in `directory`.

@@ -64,7 +64,7 @@ impl MemoryWriter {
     /// Writes what has changed since the last time. Blocks.
     ///
     /// # Errors
-    /// If this fails, but only if it did not fail the last time, too: the user is told once.
+    /// Of several failures in a row, only the first is returned, so that the user is told once.
     pub fn write(&self, memory: &Memory, directory: &Path) -> Result<(), String> {
         // A poisoned value can be used: it changes only after everything that may fail.
         let mut kept = self.last_written.lock().unwrap_or_else(PoisonError::into_inner);
@@ -157,7 +157,7 @@ impl Memory {
         written
     }
 
-    /// Returns `kept`, with the changes made here since `before`.
+    /// Returns `kept`, which is what the file has now, with the changes that this chat has made since `before`.
     fn apply_changes_since(&self, before: &Self, mut kept: Self) -> Self {
         let (staying, erased): (Vec<_>, Vec<_>) =
             before.typed.iter().cloned().partition(|line| self.typed.contains(line));
@@ -168,7 +168,8 @@ impl Memory {
         if self.current != before.current {
             kept.current.clone_from(&self.current);
         }
-        kept.rooms.retain(|name, _| self.rooms.contains_key(name) || !before.rooms.contains_key(name));
+        let was_removed_here = |name: &String| before.rooms.contains_key(name) && !self.rooms.contains_key(name);
+        kept.rooms.retain(|name, _| !was_removed_here(name));
         let nothing = RoomMemory::default();
         for (name, room) in &self.rooms {
             let before = before.rooms.get(name).unwrap_or(&nothing);
@@ -186,8 +187,7 @@ impl Memory {
     }
 }
 
-/// Returns the lines typed since `before`: those of `now` that follow the old ones, of which the first may have been
-/// dropped.
+/// Returns the lines typed since `before`. The oldest may have been dropped: from `[a, b]` to `[b, c]`, it is `[c]`.
 fn typed_since<'a>(now: &'a [String], before: &[String]) -> &'a [String] {
     for forgotten in 0..before.len() {
         if let Some(new_lines) = now.strip_prefix(&before[forgotten..]) {

@@ -13,7 +13,8 @@ const NOT_FOUND: i32 = 127;
 
 /// Runs a command line with `input` on its stdin. The error lacks its subject, as in "could not be started".
 pub(super) async fn run(line: String, input: String) -> Result<(), String> {
-    match tokio::task::spawn_blocking(move || wait(&line, &input)).await.unwrap_or_else(|error| Err(error.into())) {
+    let finished = tokio::task::spawn_blocking(move || run_blocking(&line, &input)).await;
+    match finished.unwrap_or_else(|error| Err(error.into())) {
         Ok(Some(status)) if status.success() => Ok(()),
         Ok(Some(status)) if status.code() == Some(NOT_FOUND) => Err("names a program that was not found".to_owned()),
         Ok(Some(status)) => Err(format!("failed ({status})")),
@@ -23,8 +24,8 @@ pub(super) async fn run(line: String, input: String) -> Result<(), String> {
 }
 
 /// Returns `None` if the command has timed out. Blocks.
-fn wait(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
-    // A program's path may have spaces.
+fn run_blocking(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
+    // The path of a program is run without a shell, which would split it at its spaces.
     let mut command =
         if Path::new(line).is_absolute() && Path::new(line).is_file() { Command::new(line) } else { shell(line) };
     // A chat owns the terminal, and a script reads stdout.

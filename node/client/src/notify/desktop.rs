@@ -39,7 +39,7 @@ impl Default for Desktop {
 }
 
 impl Desktop {
-    /// Shows a notification.
+    /// Shows a notification, unless [`MAX_PENDING`] others are on their way.
     ///
     /// # Errors
     /// If it cannot be shown. The text says what to do instead.
@@ -68,7 +68,7 @@ pub(super) async fn show_once(title: &str, text: &str) -> Result<(), ShowError> 
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(ShowError { cause: format!("{program}: {status}"), is_permanent: false }),
         Err(error) => {
-            // A folder in PATH that the user may not enter turns the first error into the second.
+            // A folder in PATH that the user may not enter turns `NotFound` into `PermissionDenied`.
             let is_permanent = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied);
             Err(ShowError { cause: format!("{program}: {error}"), is_permanent })
         }

@@ -51,7 +51,9 @@ struct Notifier {
     running: Semaphore,
 }
 
-/// Notifies while a front end runs. The node's first reader gets its early warnings, so there must be one already.
+/// Notifies while a front end runs.
+///
+/// The front end must have subscribed to the node's events already: only the first subscriber gets the early warnings.
 pub async fn beside<T>(node: Client, options: NotifyOptions, mut front_end: impl Future<Output = T> + Unpin) -> T {
     if !options.desktop && options.command.is_none() {
         return front_end.await;
@@ -115,8 +117,8 @@ impl Notifier {
         }
     }
 
-    /// Whether the message has been read, deleted or silenced meanwhile, or the invitation answered. If the node cannot
-    /// tell, it has not.
+    /// Whether the message has been read, deleted or silenced meanwhile, or the invitation answered. False if the
+    /// node cannot tell.
     async fn is_obsolete(&self, NotifyEvent { room, key, is_line, .. }: &NotifyEvent) -> bool {
         if !is_line {
             let pending = self.node.invitations().await;
@@ -124,7 +126,8 @@ impl Notifier {
         }
         let Some(open) = self.node.room(room) else { return false };
         let lines = open.lines(distchat_node::Page::These(vec![*key])).await;
-        lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies)) || open.is_unread(*key).await == Ok(false)
+        let no_longer_notifies = lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies));
+        no_longer_notifies || open.is_unread(*key).await == Ok(false)
     }
 
     async fn on_desktop(&self, event: &NotifyEvent) {
@@ -166,7 +169,8 @@ impl Notifier {
 
     async fn by_command(&self, event: &NotifyEvent) {
         let Some(line) = &self.options.command else { return };
-        if self.node.claim_notification(event.key, Some(line.clone())).await.unwrap_or(true) {
+        let is_first = self.node.claim_notification(event.key, Some(line.clone())).await.unwrap_or(true);
+        if is_first {
             let _place = self.running.acquire().await;
             if let Err(why) = command::run(line.clone(), event.json(self.options.with_text)).await {
                 tracing::warn!("a notification was not delivered: --notify-command {why}");

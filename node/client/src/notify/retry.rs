@@ -25,6 +25,7 @@ impl Retry {
         if failure.is_permanent || waited >= PATIENCE {
             return None;
         }
+        // Pausing for as long as has passed doubles the pause each time.
         Some(waited.clamp(SHORTEST_PAUSE, LONGEST_PAUSE))
     }
 }

@@ -1,6 +1,6 @@
 //! Invitations that travel in conversations: choosing which to accept or decline.
 
-use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret, Standing};
+use distchat_node::{Contact, Invitation, Move, PrivateError, RoomName, Secret, Standing};
 
 use super::report::PrivateReport;
 use super::{MIN_KEY_DIGITS, allow, is_key, requests};
@@ -40,7 +40,10 @@ async fn accept(
     }
 }
 
-/// Accepts what `which` selects. A room's name follows all its moves, and [`ALL`](super::ALL) those of all rooms.
+/// Accepts what `which` selects, which may be several invitations:
+///
+/// - For the alias of a room, those to each of its successors in turn.
+/// - For [`ALL`](super::ALL), all that need no choice of the user.
 pub(crate) async fn accept_several(
     node: &Client,
     current: Option<&RoomName>,
@@ -83,17 +86,14 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
         let invitations = node.invitations().await?;
         let moves = node.moves().await?;
         let Some(invitation) = invitations.iter().find(|invitation| invitation.key == key) else { continue };
-        let mut moves = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
-        let is_disputed = moves.any(|moved| match moved.invitation {
-            Some(of_move) if of_move == key => moved.is_rival,
-            _ => !moved.is_rival && moved.left_out.contains(&invitation.from),
-        });
+
         let is_known =
             contacts.iter().any(|contact| contact.room == invitation.via && contact.standing == Standing::Accepted);
         let is_new_key =
             node.retirements().await?.iter().any(|retirement| retirement.offered.contains(&invitation.from.author));
+        // A fellow member who moves a room need not be a contact. But a new key may be a thief's.
         let is_trusted = is_known || (invitation.replaces.is_some() && !is_new_key);
-        if is_trusted && !is_disputed {
+        if is_trusted && !is_disputed(invitation, &moves) {
             match node.accept_invitation(key).await {
                 Ok(room) if joined.contains(&room) => {}
                 Ok(room) => joined.push(room),
@@ -104,6 +104,16 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
     let Some(mut problem) = failure else { return Ok(joined) };
     problem.message.extend(joined.iter().map(|room| format!("; you are in {room} now")));
     Err(problem)
+}
+
+/// Whether the user has to choose between this invitation to a successor and another room.
+fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
+    let mut of_same_room = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
+    of_same_room.any(|moved| {
+        let is_this_move = moved.invitation == Some(invitation.key);
+        let removes_sender = moved.left_out.contains(&invitation.from);
+        if is_this_move { moved.is_rival } else { removes_sender && !moved.is_rival }
+    })
 }
 
 /// Declines what `which` selects, which must be from one person, and for one label.
@@ -122,7 +132,7 @@ pub(crate) async fn decline(
     }
     for invitation in &invitations {
         match node.decline_invitation(invitation.key).await {
-            // It was a repetition of an earlier one.
+            // It repeated an earlier invitation, and was declined with that one.
             Err(problem) if problem.code == "no-invitation" => {}
             declined => declined?,
         }
@@ -130,8 +140,14 @@ pub(crate) async fn decline(
     Ok(PrivateReport::Declined(newest.clone().into()))
 }
 
-/// Returns the invitations and requests that `which` means: an id, a room, a label, a person, or a person and a label. Without it,
-/// they are those of the current conversation, or else all.
+/// Returns the invitations and requests that `which` means. It is tried as, in this order:
+///
+/// 1. the alias of a room that is replaced
+/// 2. the id or the label of an invitation
+/// 3. a person
+/// 4. a person and a label
+///
+/// Without `which`, returns those of the current conversation. Outside of a conversation, returns all.
 async fn select(
     node: &Client,
     current: Option<&RoomName>,
@@ -139,7 +155,7 @@ async fn select(
 ) -> Result<(Vec<Invitation>, Vec<Contact>), Problem> {
     let mut invitations = node.invitations().await?;
     let mut requests = requests(node).await?;
-    let from = match which.map(|which| which.expose().trim()) {
+    let conversation = match which.map(|which| which.expose().trim()) {
         None => current.filter(|room| room.is_conversation()).cloned(),
         Some(which) if invitations.iter().any(|invitation| replaces(invitation, which)) => {
             invitations.retain(|invitation| replaces(invitation, which));
@@ -165,9 +181,9 @@ async fn select(
             (from, _) => from?,
         }),
     };
-    if let Some(from) = &from {
-        invitations.retain(|invitation| invitation.via == *from);
-        requests.retain(|contact| contact.room == *from);
+    if let Some(conversation) = &conversation {
+        invitations.retain(|invitation| invitation.via == *conversation);
+        requests.retain(|contact| contact.room == *conversation);
     }
     Ok((invitations, requests))
 }
@@ -188,13 +204,13 @@ async fn sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
         if problem.code == "ambiguous-person" { problem } else { Problem::new(PrivateError::Invitation.code(), why) }
     };
     match node.find_contact(who.to_owned()).await {
-        Err(problem) if problem.code == "node-too-old" => released_sender(node, who).await.map_err(unknown),
+        Err(problem) if problem.code == "node-too-old" => sender_on_older_node(node, who).await.map_err(unknown),
         found => found.map(|contact| contact.room).map_err(unknown),
     }
 }
 
 /// Finds the sender in the lists of a node of an older release, which would make a contact of anybody whom it looked up.
-async fn released_sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
+async fn sender_on_older_node(node: &Client, who: &str) -> Result<RoomName, Problem> {
     let name = who.trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-").to_lowercase();
     let mut contacts = node.contacts().await?;
     let invitations = node.invitations().await?;

@@ -27,11 +27,11 @@ pub(crate) struct Invitee {
     author: AuthorId,
 }
 
-/// Finds each person once, or fails if one of the names is wrong. Nobody becomes a contact by that.
+/// Finds each person once, or fails if one of the names is wrong. Only an older node makes a contact by that.
 pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Invitee>, Problem> {
     let names = match invitees {
         Invitees::Listed(names) => names,
-        Invitees::Typed(text) => match read(node, &text).await? {
+        Invitees::Typed(text) => match interpret(node, &text).await? {
             Interpretation::Certain(names) => names,
             Interpretation::Words(_) => {
                 let unknown = PrivateError::UnknownPerson(text.clone());
@@ -42,6 +42,7 @@ pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Inv
         },
     };
     let mut people = find_all(node, &names).await;
+    // An older node can look up a person only by making a contact of them, so it gets a single name at most.
     if let (Err(problem), [name]) = (&people, &names[..])
         && problem.code == "node-too-old"
     {
@@ -74,13 +75,22 @@ pub(super) async fn invite(
 
 /// Returns the people whom the words of a text name, if it is in doubt whether these are meant.
 pub(crate) async fn in_doubt(node: &Client, text: &str) -> Option<Vec<Person>> {
-    if let Ok(Interpretation::Words(people)) = read(node, text).await { Some(people) } else { None }
+    if let Ok(Interpretation::Words(people)) = interpret(node, text).await { Some(people) } else { None }
 }
 
-async fn read(node: &Client, text: &str) -> Result<Interpretation, Problem> {
+/// Decides whether a text such as `bob smith` is one name or several.
+///
+/// | The whole text is a name | Its parts | Meaning |
+/// | --- | --- | --- |
+/// | no | are set apart by commas, by `@`, or as keys | several people |
+/// | no | are all names | [`Interpretation::Words`] |
+/// | yes | are not all names | one person |
+/// | yes | are all names | an error |
+async fn interpret(node: &Client, text: &str) -> Result<Interpretation, Problem> {
     let parts = parts(text);
     let whole = Interpretation::Certain(vec![text.to_owned()]);
-    if parts.is_empty() || parts == [text] {
+    let is_indivisible = parts.is_empty() || parts == [text];
+    if is_indivisible {
         return Ok(whole);
     }
     let mut found = Vec::new();
@@ -98,7 +108,8 @@ async fn read(node: &Client, text: &str) -> Result<Interpretation, Problem> {
             if text.contains(',') || parts[1..].iter().all(is_marked) {
                 return Ok(Interpretation::Certain(parts));
             }
-            found.into_iter().collect::<Result<_, _>>().map(Interpretation::Words).map_err(refusal)
+            let people: Result<Vec<Person>, Problem> = found.into_iter().collect();
+            people.map(Interpretation::Words).map_err(refusal)
         }
         _ if found.iter().any(is_unknown) => Ok(whole),
         Err(problem) => Err(refusal(problem)),

@@ -35,10 +35,13 @@ pub(super) fn decoded(text: &str) -> impl Iterator<Item = (char, Range<usize>)> 
     all.filter(|(c, _)| !is_invisible(*c))
 }
 
-/// Returns what a text may have been before it was sent, without spaces. Any mark may also have been meant as it stands.
+/// Returns what a text may have been before it was sent, without spaces.
+///
+/// A character such as `>` may come from the mail program or from the original, so the text is tried after several steps.
 pub(super) fn originals(text: &str) -> Vec<String> {
     let decoded: String = decoded(text).map(|(c, _)| c).collect();
     let unquoted = decoded.replace(['>', '|', '\\'], "");
+    // A wrapped line may end in a hyphen, or in the `=` of quoted-printable.
     let unwrapped: String =
         unquoted.lines().map(|line| line.trim_end().trim_end_matches(|c| is_dash(c) || c == '=')).collect();
     let mut all = vec![text.to_owned(), decoded];
@@ -76,9 +79,15 @@ fn escaped_char(text: &str) -> Option<(char, usize)> {
 fn escaped_byte(text: &str) -> Option<(u8, &str)> {
     let text = text.strip_prefix('%')?;
     // A link inside a link is encoded twice, which turns `%7e` into `%257e`.
-    text.strip_prefix("25").into_iter().chain([text]).find_map(|text| {
-        let (hex, rest) =
-            text.split_at_checked(2).filter(|(hex, _)| hex.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
-        Some((u8::from_str_radix(hex, 16).ok()?, rest))
-    })
+    let encoded_twice = text.strip_prefix("25").and_then(hex_byte);
+    encoded_twice.or_else(|| hex_byte(text))
+}
+
+/// Reads two hexadecimal digits, and returns the text behind them.
+fn hex_byte(text: &str) -> Option<(u8, &str)> {
+    let (hex, rest) = text.split_at_checked(2)?;
+    if !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return None;
+    }
+    Some((u8::from_str_radix(hex, 16).ok()?, rest))
 }

@@ -1,4 +1,9 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
+//!
+//! - A *label* is the part of an alias behind the slash: `team` in `p/team`.
+//! - A *request* is a conversation that a stranger has begun, and that the user has not accepted yet.
+//! - A *move* is a successor that another member has made. It is a *rival* if the user's room is a successor of the
+//!   same room, so that the members are split.
 
 pub(crate) mod invitations;
 pub mod invitees;
@@ -99,11 +104,12 @@ async fn allow(node: &Client, author: AuthorId) -> Result<PrivateReport, Problem
     node.allow(author).await.map(PrivateReport::Contact)
 }
 
+/// Makes a contact's name stand for another key.
 pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<PrivateReport, Problem> {
     let contacts = node.contacts().await?;
-    let label = RoomName::direct(&name.replace(' ', "-")).ok();
-    let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
-    if let Some(old) = old.filter(|old| report::nick(old) != old.room.label()) {
+    let alias = RoomName::direct(&name.replace(' ', "-")).ok();
+    let old = contacts.iter().find(|contact| Some(&contact.room) == alias.as_ref());
+    if let Some(old) = old.filter(|old| !report::has_plain_name(old)) {
         let command = format!("rebind {} {}", report::nick(old), old.author.short());
         return Err(Problem::new("usage", format!("the plain name comes first, and then the key: `{command}`")));
     }
@@ -118,6 +124,7 @@ pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<P
     };
     let contact = node.rebind(name, new.author).await?;
     let was = contacts.iter().find(|known| known.author == new.author).unwrap_or(&contact).room.clone();
+    // The earlier conversation has got another alias by now.
     let is_old = |known: &Contact| known.author != new.author && old.is_some_and(|old| old.author == known.author);
     let old = node.contacts().await?.into_iter().find(is_old).map(|old| old.room);
     Ok(PrivateReport::Rebound { contact, was, old })
@@ -128,8 +135,8 @@ fn is_key(text: &str) -> bool {
     text.len() >= MIN_KEY_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// Returns what a user who has joined a room, or has invited to one, should know. `run` is what stands before a command's name.
-pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], run: &str) -> Vec<String> {
+/// Returns what a user who has joined a room, or has invited to one, should know. `prefix` stands before a command's name.
+pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], prefix: &str) -> Vec<String> {
     for report in reports {
         if let PrivateReport::Invitation { room, .. } | PrivateReport::InvitationSent { room, .. } = report {
             return match roll::earlier_messages(node, room).await {
@@ -150,7 +157,7 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], run:
     }
     notices.extend(alias_warning(node, room).await);
     if let Some(invitation) = other_invitation
-        && let (_rows, Some(text)) = PrivateReport::Invited(invitation.into()).text(run)
+        && let (_rows, Some(text)) = PrivateReport::Invited(invitation.into()).text(prefix)
     {
         notices.push(format!("still waiting: {text}"));
     }
@@ -162,9 +169,9 @@ fn needs_reminder(invitation: &Invitation) -> bool {
     invitation.replaces.is_some() || invitation.key.time.millis() + REMINDER_PERIOD_MS > clock::now_millis()
 }
 
-/// Says so if a room that was joined has not got its label's alias, so that writing there goes elsewhere.
+/// Warns if a joined room has got an unusual alias, because an open room has the alias `p/LABEL` already.
 async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
-    // A full name shows itself as the alias of its label.
+    // A full name is displayed as `p/LABEL`, without its secret.
     let usual = node.full_name(room).await.ok()?.to_string();
     if usual == room.as_str() {
         return None;
@@ -177,8 +184,8 @@ async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
 }
 
 /// Lets an open room catch up, so that its newest members are known. Returns a warning if it cannot.
-pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Option<String> {
-    let why = super::catch_up::wait(node, room, alone).await.err()?;
+pub(crate) async fn catch_up(node: &Client, room: &RoomName, first_peer_timeout: Duration) -> Option<String> {
+    let why = super::catch_up::wait(node, room, first_peer_timeout).await.err()?;
     Some(format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`"))
 }
 

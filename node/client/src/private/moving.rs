@@ -34,8 +34,13 @@ impl Moving {
         Ok(Self { label: RoomName::parse_local(label).map_err(|error| error.to_string())?, with, without, confirmed })
     }
 
-    /// Lets the room catch up, so that its newest members are known. Returns a warning if it cannot.
-    pub async fn catch_up(&self, node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
+    /// Checks both names, and lets the room catch up, so that its newest members are known. Returns a warning if it cannot.
+    pub async fn catch_up(
+        &self,
+        node: &Client,
+        room: &RoomName,
+        first_peer_timeout: Duration,
+    ) -> Result<Option<String>, Problem> {
         if room.is_conversation() {
             return Err(Problem::new(
                 "not-private",
@@ -46,9 +51,10 @@ impl Moving {
             return Err(PrivateError::Label.into());
         }
         node.open_room(room).await?;
-        let is_full = node.room_info(room).is_some_and(|info| info.state == distchat_node::RoomState::Paused);
-        let knows_members = is_full || self.with.is_some();
-        Ok(if knows_members { None } else { super::catch_up(node, room, alone).await })
+        let is_paused = node.room_info(room).is_some_and(|info| info.state == distchat_node::RoomState::Paused);
+        let are_members_named = self.with.is_some();
+        // A paused room takes nothing in, so waiting would not help.
+        Ok(if is_paused || are_members_named { None } else { super::catch_up(node, room, first_peer_timeout).await })
     }
 
     pub async fn roll(&self, node: &Client, room: &RoomName) -> Result<Roll, Problem> {

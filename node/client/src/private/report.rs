@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::secret;
 use super::via::report::RelayReport;
 use crate::escape::visible;
+use crate::policy::CHAT_PREFIX;
 use crate::text::Wording;
 use crate::text::fold::name;
 
@@ -38,12 +39,15 @@ pub enum PrivateReport {
         contact: Contact,
         name: String,
     },
-    /// A name has moved to this contact, whose alias `was` another. `old` is the conversation that had the name.
+    /// A name has moved to this contact.
     Rebound {
         contact: Contact,
+        /// The alias that the contact had before.
         was: RoomName,
+        /// The new alias of the conversation that had the name.
         old: Option<RoomName>,
     },
+    /// The safety code, which two people compare to verify each other's keys.
     Code {
         contact: Contact,
         code: String,
@@ -80,17 +84,20 @@ pub enum PrivateReport {
     },
     /// Another member has moved on to a successor.
     MovedOn(Box<Move>),
+    /// The user stays in this room, although others have moved on.
     Dismissed(RoomName),
     /// These members are not invited to the successor, although the user has not removed them.
     Excluded(Vec<(Member, Exclusion)>),
     /// Members of an earlier room have not followed.
     Awaited(Succession),
-    /// The user no longer waits for those of this room.
+    /// The user no longer waits for the members of this earlier room to follow.
     Unawaited(RoomName),
+    /// The alias `room` has passed to another room. The one that had it is now called `old`.
     Replaced {
         room: RoomName,
         old: RoomName,
     },
+    /// Other nodes have these direct messages in envelopes.
     Carried {
         room: RoomName,
         keys: Vec<Key>,
@@ -101,13 +108,14 @@ pub enum PrivateReport {
 }
 
 impl PrivateReport {
-    /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
-    pub fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
-        self.text_in(run, Wording::Plain)
+    /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
+    /// `prefix` stands before a command's name.
+    pub fn text(&self, prefix: &str) -> (Vec<String>, Option<String>) {
+        self.text_in(prefix, Wording::Plain)
     }
 
-    pub(crate) fn text_in(&self, run: &str, wording: Wording) -> (Vec<String>, Option<String>) {
-        (self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(run))
+    pub(crate) fn text_in(&self, prefix: &str, wording: Wording) -> (Vec<String>, Option<String>) {
+        (self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(prefix))
     }
 
     fn rows(&self, wording: Wording) -> Vec<String> {
@@ -141,22 +149,23 @@ impl PrivateReport {
         }
     }
 
-    fn notice(&self, run: &str) -> Option<String> {
+    fn notice(&self, prefix: &str) -> Option<String> {
         Some(match self {
             Self::Joined(room) if room.team().is_some() => {
-                format!("you are in {room}, which the whole team can read; `{run}team` lists its rooms")
+                format!("you are in {room}, which the whole team can read; `{prefix}team` lists its rooms")
             }
-            Self::Joined(room) => format!("you are in the private room {room}; `{run}invite` lets others in"),
+            Self::Joined(room) => format!("you are in the private room {room}; `{prefix}invite` lets others in"),
             Self::Invitation { room, lifetime, .. } => {
                 let keeps = lifetime_clause(*lifetime, Wording::Plain);
-                format!("whoever has this can read all of {room}{keeps}, for good; they join with `{run}accept`")
+                format!("whoever has this can read all of {room}{keeps}, for good; they join with `{prefix}accept`")
             }
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
                 let which = format!("{} {}", partner_name(&invitation.via), invitation.label);
+                // `accept` would take a name with a `~` for a pasted invitation, so the hint gives the id instead.
                 let which = if secret::is_meant(&which) { invitation.key.id.short() } else { which };
                 format!(
-                    "{}; `{run}accept {which}` joins, `{run}decline {which}` declines",
+                    "{}; `{prefix}accept {which}` joins, `{prefix}decline {which}` declines",
                     invited(invitation, Wording::Plain)
                 )
             }
@@ -169,16 +178,16 @@ impl PrivateReport {
                 let hint = if doubt.is_empty() {
                     String::new()
                 } else {
-                    rebind_hint(run, nick(contact), &contact.author.short())
+                    rebind_hint(prefix, nick(contact), &contact.author.short())
                 };
-                let choices = format!("answer there, `{run}accept {word}` or `{run}block {word}`");
+                let choices = format!("answer there, `{prefix}accept {word}` or `{prefix}block {word}`");
                 format!("{} writes to you for the first time{doubt}: {choices}{hint}", who(contact))
             }
             Self::Doubt { contact, name } => {
                 let hint = match &contact.namesakes[..] {
                     [] => String::new(),
-                    [key] => rebind_hint(run, name, &key.short()),
-                    _ => rebind_hint(run, name, "KEY"),
+                    [key] => rebind_hint(prefix, name, &key.short()),
+                    _ => rebind_hint(prefix, name, "KEY"),
                 };
                 format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
             }
@@ -187,28 +196,28 @@ impl PrivateReport {
                 let key = contact.author.short();
                 let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
                 format!(
-                    "you now use {name}'s new key {key}, {}: `{run}verify {name}` checks that it is theirs{old}",
+                    "you now use {name}'s new key {key}, {}: `{prefix}verify {name}` checks that it is theirs{old}",
                     trust(contact.trust)
                 )
             }
             Self::Code { contact, .. } => {
-                let verify = format!("{run}verify {}", partner_name(&contact.room));
+                let verify = format!("{prefix}verify {}", partner_name(&contact.room));
                 format!("compare this in person with their screen; then `{verify} yes`, or `{verify} no`")
             }
             Self::Contacts { contacts, invitations } if contacts.is_empty() && invitations.is_empty() => {
                 "you have no contacts yet".to_owned()
             }
             Self::Contact(_) | Self::Contacts { .. } => return None,
-            Self::Retired { contact, .. } if nick(contact) != contact.room.label() => {
+            Self::Retired { contact, .. } if !has_plain_name(contact) => {
                 format!("the key of {} was replaced, and gets no more messages", contact.room)
             }
             Self::Retired { contact, offered } => {
                 let key = if let [key] = offered[..] { key.short() } else { "KEY".to_owned() };
-                format!("{}{}", retired(contact, offered), rebind_hint(run, nick(contact), &key))
+                format!("{}{}", retired(contact, offered), rebind_hint(prefix, nick(contact), &key))
             }
             Self::Remaining { members, .. } if members.is_empty() => return None,
             Self::Remaining { .. } => "check that the removed person is not in this list under another name".to_owned(),
-            Self::Moving { .. } if run == "/" => {
+            Self::Moving { .. } if prefix == CHAT_PREFIX => {
                 "`with WHO` or `without WHO` chooses others; `yes` at the end moves".to_owned()
             }
             Self::Moving { .. } => "--with WHO or --without WHO chooses others".to_owned(),
@@ -220,15 +229,18 @@ impl PrivateReport {
                 let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
                 format!("invited to the new {room}: {names}; they use the old room until they accept")
             }
-            Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, run)),
+            Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, prefix)),
             Self::Excluded(all) => format!("not invited: {}", list(all.iter().map(excluded))),
             Self::Awaited(Succession { room, earlier, awaited, .. }) => {
-                let dismiss =
-                    if run == "/" { format!("`/dismiss` in {earlier}") } else { format!("`{run}dismiss {earlier}`") };
+                let dismiss = if prefix == CHAT_PREFIX {
+                    format!("`/dismiss` in {earlier}")
+                } else {
+                    format!("`{prefix}dismiss {earlier}`")
+                };
                 format!("not in the new {room} yet: {}; {dismiss} stops waiting", list(awaited.iter().map(person)))
             }
             Self::Unawaited(room) => format!("you no longer wait for those in {room}; their invitations stay valid"),
-            Self::Relay(relay) => relay.notice(run),
+            Self::Relay(relay) => relay.notice(prefix),
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
             Self::Replaced { room, old } if room.is_conversation() => {
                 format!("{room} now goes to a new key; your earlier messages are in {old}")
@@ -348,6 +360,11 @@ pub fn nick(contact: &Contact) -> &str {
     label.strip_suffix(&format!("-{}", contact.author.short())).unwrap_or(label)
 }
 
+/// Whether the name alone stands for this contact: its alias is `dm/ana`, and not `dm/ana-KEY`.
+pub(crate) fn has_plain_name(contact: &Contact) -> bool {
+    nick(contact) == contact.room.label()
+}
+
 /// Says that a contact's key is retired, and which keys are offered.
 pub fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
     let keys = list(offered.iter().map(AuthorId::short));
@@ -358,8 +375,8 @@ pub fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
     format!("{} has replaced their key, and the old one gets no more messages. {offer}", who(contact))
 }
 
-fn rebind_hint(run: &str, name: &str, key: &str) -> String {
-    format!(". If {name} has told you of a new key, `{run}rebind {name} {key}` uses it")
+fn rebind_hint(prefix: &str, name: &str, key: &str) -> String {
+    format!(". If {name} has told you of a new key, `{prefix}rebind {name} {key}` uses it")
 }
 
 fn who(contact: &Contact) -> String {
@@ -409,17 +426,17 @@ pub fn moved_on(moved: &Move) -> String {
     let room = &moved.room;
     let removed = list(moved.left_out.iter().map(person));
     let via = relay_clause(moved.relay.as_deref());
-    let without = match (moved.is_rival, moved.left_out.is_empty()) {
-        (false, true) => return format!("{by} moved {room} to a new room{via}"),
-        (false, false) => {
-            return format!(
-                "{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read the old one"
-            );
+    if !moved.is_rival {
+        if moved.left_out.is_empty() {
+            return format!("{by} moved {room} to a new room{via}");
         }
-        (true, true) => via,
-        (true, false) => format!(" without {removed}{via}"),
-    };
-    if moved.kept.contains(&moved.by) {
+        return format!(
+            "{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read the old one"
+        );
+    }
+    let without = if moved.left_out.is_empty() { via } else { format!(" without {removed}{via}") };
+    let is_by_removed_member = moved.kept.contains(&moved.by);
+    if is_by_removed_member {
         return format!("{by}, who was removed from {room}, has made another new room{without}, and reads all of that");
     }
     let first = if moved.is_earlier {
@@ -445,12 +462,14 @@ fn relay_clause(relay: Option<&str>) -> String {
 }
 
 /// Says what can be done about a move.
-pub fn after_move(moved: &Move, run: &str) -> String {
-    let dismiss = if run == "/" { "/dismiss".to_owned() } else { format!("{run}dismiss {}", moved.room) };
+pub fn after_move(moved: &Move, prefix: &str) -> String {
+    let dismiss = if prefix == CHAT_PREFIX { "/dismiss".to_owned() } else { format!("{prefix}dismiss {}", moved.room) };
     match moved.invitation {
-        Some(key) => format!("`{run}accept {}` joins the new room, and `{dismiss}` stays in this one", key.id.short()),
+        Some(key) => {
+            format!("`{prefix}accept {}` joins the new room, and `{dismiss}` stays in this one", key.id.short())
+        }
         None => format!(
-            "if you are invited, `{run}accept {}` joins the new room; `{dismiss}` stays in this one",
+            "if you are invited, `{prefix}accept {}` joins the new room; `{dismiss}` stays in this one",
             moved.room
         ),
     }

@@ -33,7 +33,7 @@ impl Roll {
         Ok(node.candidates(room, &removed, &[]).await?.into_iter().collect())
     }
 
-    /// Lists only the members with these names or keys. Naming somebody overrules another member's removal.
+    /// Lists only the members with these names or keys. A named person is listed even if another member has removed them.
     pub async fn with_only(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
         let chosen = find(node, room, names).await?;
         let all = node.candidates(room, &[], &[]).await?;

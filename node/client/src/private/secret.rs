@@ -1,5 +1,7 @@
 //! Recognizes an invitation in a text, also one that was mangled on its way.
 //!
+//! An invitation reads `LABEL~DIGITS`. The *digits* are its secret and a checksum, in base 32, so most are letters.
+//!
 //! One with a typo opens nothing, but it is as secret as the right one: a few guesses repair it.
 
 use std::ops::Range;
@@ -16,6 +18,15 @@ pub(super) const LABEL: usize = 31;
 pub(super) const TEAM_DIGITS: usize = 80;
 /// How many characters an encoding or a quotation may make of one.
 const MAX_ENCODED_CHARS: usize = 16;
+
+/// How many gaps the digits may have if another character stands in place of the `~`. Prose has more, and is not tried.
+const MAX_GAPS_WITHOUT_TILDE: usize = 2;
+/// How many mistyped digits may be missing, and how many may be outside of base 32.
+const MAX_TYPOS: usize = 2;
+/// How many characters may be glued to mistyped digits that are in one piece.
+const MAX_GLUED_CHARS: usize = 7;
+/// How many characters may stand between two pieces of mistyped digits.
+const MAX_GAP_CHARS: usize = 8;
 
 /// An invitation in a text.
 #[derive(Debug, PartialEq, Eq)]
@@ -42,7 +53,7 @@ pub(super) fn behind<'a>(text: &'a str, room: &'a RoomName) -> impl Iterator<Ite
 }
 
 /// Whether a text has a relay's address in it, perhaps with a typo.
-pub fn has_token(text: &str) -> bool {
+pub fn has_relay_address(text: &str) -> bool {
     RelayAddress::secret_in(text).is_some()
 }
 
@@ -60,16 +71,16 @@ fn around_separator(text: &str, separator: char, at: Range<usize>) -> Option<Inv
     let after = text.get(at.end..)?;
     if is_tilde(separator)
         && let Some(length) = team_digits_len(before, after)
-        && whole(before, after, DIGITS).is_none()
+        && read_valid(before, after, DIGITS).is_none()
     {
         return Some(InvitationMatch { room: None, digits: at.end..at.end + length });
     }
-    // Behind a character in place of the `~`, only the checksum tells an invitation. Prose has more gaps, and is not tried.
-    let gaps = if is_tilde(separator) { DIGITS } else { 2 };
-    let (room, length) = match whole(before, after, gaps) {
+    let gaps = if is_tilde(separator) { DIGITS } else { MAX_GAPS_WITHOUT_TILDE };
+    // A public room's name may contain markup such as `&tilde;`, so only a real tilde makes a mistyped invitation.
+    let allows_typo = is_tilde(separator) && !text.get(at.start..)?.starts_with(['&', '=']);
+    let (room, length) = match read_valid(before, after, gaps) {
         Some((room, length)) => (Some(room), length),
-        // Markup may be a part of a public room's name.
-        None if is_tilde(separator) && !text.get(at.start..)?.starts_with(['&', '=']) => (None, mangled(after)?),
+        None if allows_typo => (None, mangled_len(after)?),
         None => return None,
     };
     Some(InvitationMatch { room, digits: at.end..at.end + length })
@@ -93,6 +104,7 @@ fn team_digits_len(before: &str, after: &str) -> Option<usize> {
 fn without_tilde(text: &str) -> Vec<InvitationMatch> {
     let mut found = Vec::new();
     let mut length = 0;
+    // The added space ends the last word.
     for (end, c) in text.char_indices().chain([(text.len(), ' ')]) {
         if is_base32_digit(c) {
             length += 1;
@@ -107,12 +119,14 @@ fn without_tilde(text: &str) -> Vec<InvitationMatch> {
 }
 
 fn with_digits_at(text: &str, digits: Range<usize>) -> Option<InvitationMatch> {
-    let (room, _) = whole(text.get(..digits.start)?, text.get(digits.clone())?, 0)?;
+    let gaps = 0;
+    let (room, _) = read_valid(text.get(..digits.start)?, text.get(digits.clone())?, gaps)?;
     Some(InvitationMatch { room: Some(room), digits })
 }
 
 /// Whether a text has the part after the `~` alone, which is what a double click selects.
 pub(crate) fn has_digits(text: &str) -> bool {
+    // This rules out a long word, which has no numeral, and a hexadecimal hash.
     let is_random = |word: &str| has_numeral(word) && !word.bytes().all(|byte| byte.is_ascii_hexdigit());
     let words = text.split_whitespace().filter(|word| word.len() >= DIGITS);
     let mut words = words.map(|word| word.trim_matches(|c: char| !c.is_alphanumeric()).replace(is_invisible, ""));
@@ -163,12 +177,12 @@ fn has_numeral(word: &str) -> bool {
 }
 
 /// Reads an invitation whose checksum holds, with at most `gaps` gaps between its digits. Also returns how many bytes they span.
-fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)> {
+fn read_valid(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)> {
     let mut digits = String::new();
     let mut length = 0;
     let mut is_in_gap = false;
     for (c, at) in mail::decoded(after).take(MAX_ENCODED_CHARS * DIGITS) {
-        if digits.len() == DIGITS || is_tilde(c) || c.is_alphanumeric() && !is_base32_digit(c) {
+        if digits.len() == DIGITS || is_tilde(c) || (c.is_alphanumeric() && !is_base32_digit(c)) {
             break;
         }
         if is_base32_digit(c) {
@@ -199,7 +213,7 @@ fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)
 }
 
 /// Returns the length of what looks like digits with a typo, in one or two pieces, or like their first half.
-fn mangled(after: &str) -> Option<usize> {
+fn mangled_len(after: &str) -> Option<usize> {
     let ascii = |c: char| match c {
         _ if c.is_ascii() => c,
         _ if is_dash(c) || c.is_whitespace() => ' ',
@@ -207,28 +221,33 @@ fn mangled(after: &str) -> Option<usize> {
     };
     let (text, ends): (String, Vec<usize>) =
         mail::decoded(after).take(2 * DIGITS).map(|(c, at)| (ascii(c), at.end)).unzip();
-    ends.get(mangled_ascii_len(&text)?.checked_sub(1)?).copied()
+    // Each character of `text` ends at the matching place of `ends` in the original.
+    let last = mangled_ascii_len(&text)?.checked_sub(1)?;
+    ends.get(last).copied()
 }
 
 fn mangled_ascii_len(after: &str) -> Option<usize> {
     let word_len = |text: &str| text.bytes().take_while(u8::is_ascii_alphanumeric).count();
     let first = word_len(after);
-    let gap = after.bytes().skip(first).take(8).take_while(|byte| b" \t\r\n.,;-_=>|".contains(byte)).count();
+    let is_gap = |byte: &u8| b" \t\r\n.,;-_=>|".contains(byte);
+    let gap = after.bytes().skip(first).take(MAX_GAP_CHARS).take_while(is_gap).count();
     let both = first + gap + word_len(after.get(first + gap..)?);
-    let fits = |length: usize, digits: Range<usize>, typos: usize| {
-        let text = after.get(..length).unwrap_or_default();
-        let all = text.chars().filter(char::is_ascii_alphanumeric);
-        digits.contains(&all.clone().count())
-            && all.filter(|c| !is_base32_digit(*c)).count() <= typos
-            && (first >= DIGITS - 2 || has_numeral(text))
-    };
-    if fits(first, DIGITS - 2..DIGITS + 8, 2) {
-        Some(first)
-    } else if fits(both, DIGITS - 2..DIGITS + 3, 2) {
-        Some(both)
-    } else {
-        fits(first, DIGITS / 2..DIGITS, 0).then_some(first)
+    let first_piece = after.get(..first)?;
+    let both_pieces = after.get(..both)?;
+    let typos = |text: &str| text.chars().filter(|c| c.is_ascii_alphanumeric() && !is_base32_digit(*c)).count();
+
+    let fewest = DIGITS - MAX_TYPOS;
+    let is_one_piece = (fewest..=DIGITS + MAX_GLUED_CHARS).contains(&first) && typos(first_piece) <= MAX_TYPOS;
+    if is_one_piece {
+        return Some(first);
     }
+    // Shorter pieces need a numeral, which tells them from ordinary words.
+    let is_two_pieces = (both - gap).abs_diff(DIGITS) <= MAX_TYPOS && typos(both_pieces) <= MAX_TYPOS;
+    if is_two_pieces && has_numeral(both_pieces) {
+        return Some(both);
+    }
+    let is_cut_off = (DIGITS / 2..fewest).contains(&first) && typos(first_piece) == 0;
+    (is_cut_off && has_numeral(first_piece)).then_some(first)
 }
 
 #[cfg(test)]

@@ -28,6 +28,7 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
     let mut name = first.to_owned();
     let mut rest = text;
     let mut has_longer_name = false;
+    // Each round offers the people called `name`, and then moves one word from the text to the name.
     for _ in 0..MAX_NAME_WORDS {
         for (author, shown) in people.get(&name).into_iter().flatten() {
             let to = RoomName::direct(&author.to_string()).ok()?;

@@ -15,7 +15,7 @@ use crate::devices::report::asking;
 use crate::homes;
 use crate::homes::report::{networks, who};
 use crate::nearby;
-use crate::private::report::{moved_on, moved_on_briefly, nick, person, retired};
+use crate::private::report::{has_plain_name, moved_on, moved_on_briefly, nick, person, retired};
 use crate::private::{self, via};
 use crate::rpc::{Client, Problem};
 use crate::slash::{self, ParsedLine};
@@ -36,14 +36,15 @@ pub struct Alert {
     pub title: &'static str,
     /// `None` if it is about the whole profile.
     pub room: Option<RoomName>,
-    /// One line, and the whole matter in several. No text is escaped yet.
+    /// The matter in one line. Not yet escaped.
     pub summary: String,
+    /// The whole matter. Not yet escaped.
     pub text: String,
     /// The commands to name where only the summary is shown.
     pub hint: &'static str,
     /// Each label with the line that a user would type for it.
     pub answers: Vec<(String, String)>,
-    /// Whether to ask without waiting for the user.
+    /// Whether the question opens by itself. Otherwise only the summary is shown, until the user opens it.
     pub is_new: bool,
 }
 
@@ -57,7 +58,7 @@ impl Alert {
         let mut question = Question { room: self.room.clone(), ..Question::new(self.title, &*self.text) };
         for (label, line) in &self.answers {
             if let ParsedLine::Command(command) = slash::read(line.clone()) {
-                question = question.answer_first(label, command);
+                question = question.answer_keeping_line(label, command);
             }
         }
         question
@@ -86,8 +87,10 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     let mut alerts = of_moves(node).await;
     alerts.extend(held.iter().map(|(room, peers)| of_held(room, peers)));
     alerts.extend(kept_out);
-    // Where somebody has moved on already, that is the remedy.
-    if let Some(room) = current.filter(|room| alerts.iter().all(|alert| alert.room.as_ref() != Some(room))) {
+    // A retired reader is mentioned only if the room has no other alert: where somebody has moved on, that is the remedy.
+    if let Some(room) = current
+        && !alerts.iter().any(|alert| alert.room.as_ref() == Some(room))
+    {
         alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
     }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
@@ -119,7 +122,7 @@ pub(crate) async fn before_accepting(node: &Client) -> Option<Question> {
     Some(moved(room, &moves).question())
 }
 
-/// Returns the question for a person who has typed `/here`.
+/// Returns the question for a person who has typed `/here`, or `None` if there is nobody to admit and no network to add.
 pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result<Option<Question>, Problem> {
     let homes = node.homes(room.clone()).await?;
     let held = homes::held_in(node, room).await?;
@@ -194,8 +197,8 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
         Some((format!("join the new room of {}", person(&moved.by)), format!("/accept {}", moved.invitation?.id)))
     };
     let mut answers: Vec<_> = named().filter_map(follow).collect();
-    let is_better = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
-    let hint = if moves.iter().any(is_better) { "/accept or /dismiss" } else { "/dismiss" };
+    let is_worth_joining = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
+    let hint = if moves.iter().any(is_worth_joining) { "/accept or /dismiss" } else { "/dismiss" };
     answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
     Alert { title: MOVED, room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
@@ -257,7 +260,7 @@ fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
         summary: format!("this person has replaced their key{rivals}"),
         text: format!("{}.", retired(contact, offered)),
         hint: "/contacts",
-        answers: if name == contact.room.label() { offered.iter().map(rebind).collect() } else { Vec::new() },
+        answers: if has_plain_name(contact) { offered.iter().map(rebind).collect() } else { Vec::new() },
         is_new: false,
     }
 }

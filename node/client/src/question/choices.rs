@@ -21,17 +21,18 @@ pub(crate) fn codes(contact: &Contact, code: &str) -> Question {
 
 /// Asks whether a device gets the user's key.
 pub(crate) fn link(name: &str, host: &str) -> Question {
-    let answer = |allow| Command::Device(devices::DeviceAction::Answer(allow));
+    let refuse = Command::Device(devices::DeviceAction::Answer(false));
+    let allow = Command::Device(devices::DeviceAction::Answer(true));
     Question::new("new device", devices::report::asking(name, host))
-        .answer("Refuse", answer(false))
-        .answer(format!("Link {name}"), answer(true))
+        .answer("Refuse", refuse)
+        .answer(format!("Link {name}"), allow)
 }
 
 /// Asks whether to follow a member to another relay.
 pub(crate) fn relay(proposal: &RelayProposal) -> Question {
     let text = format!("{}.\n{}.", report::proposed(proposal), report::consequence(proposal));
     let answer = |yes| Command::Private(PrivateAction::Via(Some(proposal.room.clone()), Via::Answer { yes, id: None }));
-    // The page chooses an answer by its label, so it does not fit a relay that is proposed in the meantime.
+    // The page chooses an answer by its label. With the relay in the label, a click cannot agree to one that is proposed later.
     let follow = format!("Use {}", proposal.relay.as_deref().unwrap_or("no relay"));
     Question::new("relay", text).answer(follow, answer(true)).answer("Change nothing", answer(false))
 }

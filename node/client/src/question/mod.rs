@@ -40,8 +40,8 @@ pub struct Prompt {
 
 /// Who is asked in a shell, and what it means if they do not answer.
 ///
-/// A script can look exactly like a person, so a question that release 0.5 did not ask gives up. `fallback` says what then
-/// happens, such as "nothing is changed".
+/// A script can look exactly like a person, and one written for release 0.5 does not expect newer questions. So these
+/// have a time limit. `fallback` says what happens when it is up, such as "nothing is changed".
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consent {
     /// It takes a yes, from the terminal or from a script's stdin.
@@ -94,11 +94,12 @@ impl Question {
     }
 
     /// Adds an answer that is to be done before the line, which the user can then enter again.
-    pub(crate) fn answer_first(mut self, label: impl Into<String>, command: Command) -> Self {
+    pub(crate) fn answer_keeping_line(mut self, label: impl Into<String>, command: Command) -> Self {
         self.answers.push(Answer { label: label.into(), command, keeps_line: true });
         self
     }
 
+    /// Sets the typed line that is held back while the user decides.
     pub fn holding(self, line: impl Into<String>) -> Self {
         Self { line: line.into(), ..self }
     }
@@ -108,8 +109,10 @@ impl Question {
     }
 }
 
-/// Returns a person's line as they mean it, where that needs no question: a room's name as other chats write it, or a private
-/// command behind a space. `known` are the rooms that they can see.
+/// Corrects the slips in a person's line that need no question. `known` are the rooms that they can see.
+///
+/// - A room's name as other chats write it: `/join #general`.
+/// - A space before a private command such as `/msg`, which would make the line a text.
 pub fn as_meant(line: &str, known: &[RoomName]) -> String {
     let is_command = !line.contains('\n') && typed::is_private_command(line);
     let line = if is_command { line.trim_start() } else { line };
@@ -147,7 +150,7 @@ pub fn audience(room: &RoomName) -> String {
         RoomRef::Public(_) => format!("{room}, which is open to this network"),
         RoomRef::Private(_) if room.team().is_some() => format!("{room}, which the whole team can read"),
         RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
-        // An older release may have given this alias to a contact.
+        // An older release may have given this alias to a contact, so nothing is said about its readers.
         RoomRef::Direct(_) if room.is_notes() => room.to_string(),
         RoomRef::Direct(_) => format!("{room}, which the two of you can read"),
     }

@@ -32,6 +32,7 @@ pub(crate) fn corrected(line: &str) -> Option<(String, String)> {
     }
     let words: Vec<&str> = line.split_whitespace().collect();
     let slash = Slash::named(words.first()?)?;
+    // How many words come before the name, and which words end it.
     let (start, keywords): (usize, &[&str]) = match (slash.name(), *words.get(1)?) {
         ("/team", "create" | "room" | "archive") => (2, &[]),
         ("/private", _) => (1, &["keep", "via"]),
@@ -40,7 +41,7 @@ pub(crate) fn corrected(line: &str) -> Option<(String, String)> {
         _ => return None,
     };
     let (command, rest) = words.split_at(start);
-    let is_option = |word: &&str| *word != "-" && word.starts_with(['-', '–', '—']) || keywords.contains(word);
+    let is_option = |word: &&str| (*word != "-" && word.starts_with(['-', '–', '—'])) || keywords.contains(word);
     let (typed, options) = rest.split_at(rest.iter().position(is_option).unwrap_or(rest.len()));
     let name = suggest(&typed.join(" "))?;
     let line = [command, &[&*name], options].concat().join(" ");
@@ -70,6 +71,7 @@ fn has_stray_option(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
     let is_confirmed = words.iter().any(|word| ["yes", "-y", "--yes"].contains(&&*word.to_lowercase()));
     let has_keep = words.iter().any(|word| word.contains("keep"));
+    // A time can begin only behind the command and the first word of the name.
     let has_lifetime = (2..words.len()).any(|at| units::lifetime(&words[at..].join(" ")).is_ok());
     is_confirmed || (has_lifetime && !has_keep)
 }

@@ -5,6 +5,7 @@ use distchat_node::{Member, RoomName};
 use super::{Consent, Question};
 use crate::command::{Agreed, Command};
 use crate::counts;
+use crate::policy::CHAT_PREFIX;
 use crate::private::PrivateAction;
 use crate::private::moving::Moving;
 use crate::private::report::member;
@@ -23,7 +24,7 @@ pub(crate) async fn moving(node: &Client, room: &RoomName, label: RoomName, mut 
     let names: Vec<String> = roll.members.iter().map(member).collect();
     let mut company = if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };
     if let Some(exclusions) = roll.exclusions()
-        && let (_rows, Some(notice)) = exclusions.text("/")
+        && let (_rows, Some(notice)) = exclusions.text(CHAT_PREFIX)
     {
         company += &format!("; {notice}");
     }
@@ -64,7 +65,7 @@ pub(crate) async fn removal(node: &Client, room: &RoomName, who: &[String], roll
     }
 }
 
-/// Lists people by name. A person's menu passes their key, which is shown as it is if no member is found for it.
+/// Lists the people in `who`. A whole key, as a menu passes it, is replaced by the member's name.
 async fn names(node: &Client, room: &RoomName, who: &[String]) -> String {
     let members: Vec<Member> = node.members(room.clone(), MEMBERS).await.unwrap_or_default();
     let mut names = Vec::new();

@@ -21,21 +21,25 @@ pub enum LineOrigin {
 }
 
 /// Whether a line, perhaps with a typo, is meant to enter a private room or a conversation other than the current one.
-pub fn is_attempt(line: &str, current: Option<&RoomName>, input: LineOrigin) -> bool {
+pub fn is_attempt(line: &str, current: Option<&RoomName>, origin: LineOrigin) -> bool {
     let Some(rest) = line.strip_prefix('/').map(slash::spaced) else { return false };
     let mut words = rest.split_whitespace().map(str::to_lowercase);
     let name = format!("/{}", words.next().unwrap_or_default());
     let target = words.next().unwrap_or_default();
-    let meant = || ["/join", "/private", "/accept", "/msg", "/remove"].into_iter().find(|meant| is_typo(&name, meant));
+    let corrected =
+        || ["/join", "/private", "/accept", "/msg", "/remove"].into_iter().find(|meant| is_typo(&name, meant));
     let is_elsewhere =
         |target: &str| current.is_none_or(|room| room.as_str() != target && !is_typo(target, room.as_str()));
-    match Slash::named(&name).map(Slash::name).or_else(meant) {
+    match Slash::named(&name).map(Slash::name).or_else(corrected) {
         Some("/private") => true,
         // A bot may accept everybody who writes, whether or not a request waits.
-        Some("/accept") => input != LineOrigin::Script || secret::is_meant(line),
-        Some("/remove") => input != LineOrigin::Script && words.next_back().is_some_and(|last| last == "yes"),
+        Some("/accept") => origin != LineOrigin::Script || secret::is_meant(line),
+        // A confirmed removal enters the successor.
+        Some("/remove") => origin != LineOrigin::Script && words.next_back().is_some_and(|last| last == "yes"),
         Some("/msg") => {
-            (input == LineOrigin::Screen || words.next().is_none()) && is_elsewhere(&format!("dm/{target}"))
+            let has_text = words.next().is_some();
+            let enters_conversation = origin == LineOrigin::Screen || !has_text;
+            enters_conversation && is_elsewhere(&format!("dm/{target}"))
         }
         // No public room has a slash in its name, or a space.
         Some("/join") if target.contains('/') => is_elsewhere(&target),
@@ -52,8 +56,8 @@ pub fn check(line: &str, command: &Command, room: &RoomName) -> Option<Question>
     command.acts_here().then(|| question.answer(format!("go ahead in {}", audience(room)), command.clone()))
 }
 
-/// Returns the private room or the conversation that a public room is named like: without one of the alias's two parts, or
-/// without its slash.
+/// Returns the private room or the conversation that a public room is named like. For example, `acme`, `dev` and
+/// `acme-dev` are all named like `acme/dev`.
 pub fn namesake<'a>(room: &RoomName, among: impl IntoIterator<Item = &'a RoomName>) -> Option<&'a RoomName> {
     let letters = |name: &str| name.chars().filter(|c| !c.is_ascii_punctuation()).collect::<String>();
     let is_meant = |alias: &&RoomName| {

@@ -49,6 +49,7 @@ async fn removal_warning(node: &Client, team: &str, who: &mut Vec<String>) -> Re
         }
         who.push(person.author.to_string());
         removed.push(person.clone());
+        // Ordinary members who joined with the same invitation are removed together.
         let companions =
             known.members.iter().filter(|member| member.role == Role::Member && member.came_with.contains(&person));
         removed.extend(companions.map(|member| member.person.clone()));
@@ -56,7 +57,8 @@ async fn removal_warning(node: &Client, team: &str, who: &mut Vec<String>) -> Re
     let people = names(&removed);
     let mut text =
         format!("{people} will get nothing new in any room of {}. They keep what they already have.", known.name);
-    if removed.len() > who.len() {
+    let has_companions = removed.len() > who.len();
+    if has_companions {
         text += " People who joined with the same invitation go together.";
     }
     let unaddressed = known.invitations.iter().filter(|invitation| invitation.to.is_none());
@@ -90,10 +92,11 @@ async fn demotion_warning(node: &Client, team: &str, who: &mut String) -> Result
 
 async fn leave_warning(node: &Client, team: &str) -> Result<Option<Warning>, Problem> {
     let known = node.team(team.to_owned()).await?;
+    let is_member = known.role.is_some();
     let text = if known.members.len() == 1 {
         "You are its only member, so the team ends on this computer. Its rooms stay readable; once you `forget` them, it \
          is gone."
-    } else if known.role.is_some() {
+    } else if is_member {
         node.check_team_change(team.to_owned(), TeamChange::Leave).await?;
         "You leave on all your devices, and can still read what you have. What you have sent but nobody has received is \
          not delivered. Coming back takes a new invitation."

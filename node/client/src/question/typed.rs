@@ -29,13 +29,14 @@ pub fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String>
     if stray_command(command).or_else(|| garbled_command(line, command)).is_some() {
         return Some(format!("this is not a command, so it goes to {}", audience(room)));
     }
-    if relay_address(line, command).is_some() && secret::find(line).is_none() {
+    let has_invitation = secret::find(line).is_some();
+    if relay_address(line, command).is_some() && !has_invitation {
         return Some(format!(
             "this message has a relay's address in it, and goes to {}; `/via` sets one",
             audience(room)
         ));
     }
-    if secret::find(line).is_none() || !is_published(command) {
+    if !has_invitation || !is_published(command) {
         return None;
     }
     Some(format!(
@@ -67,14 +68,12 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
         return Some(Question::new("invitation", text).answer(format!("accept it, and join {team}"), accept));
     }
     let would_publish = command.is_some_and(is_published);
-    let room = match secret::find(line) {
-        Some(found) => found.room,
-        None if would_publish && secret::has_digits(line) => None,
-        None => return None,
-    };
-    let Some(room) = room else {
-        if !would_publish {
-            // The command has its own error.
+    let found = secret::find(line);
+    let looks_like_invitation = found.is_some();
+    let Some(room) = found.and_then(|found| found.room) else {
+        // A command that publishes nothing has its own error for a damaged invitation.
+        let would_leak = would_publish && (looks_like_invitation || secret::has_digits(line));
+        if !would_leak {
             return None;
         }
         let text = "This looks like a part of an invitation, or one with a typo. Whoever repairs it can read its room.";
@@ -92,7 +91,7 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
 fn relay_address(line: &str, command: &Command) -> Option<Question> {
     let text = "This is a relay's secret address. Whoever has it can use that relay, and fill its storage.\n/via ADDRESS \
          gives it to a private room, and /msg WHO TEXT to one person.";
-    (is_published(command) && secret::has_token(line)).then(|| Question::new("relay's address", text))
+    (is_published(command) && secret::has_relay_address(line)).then(|| Question::new("relay's address", text))
 }
 
 fn link_code(line: &str, command: &Command) -> Option<Question> {
@@ -124,7 +123,8 @@ fn stray_command(command: &Command) -> Option<Question> {
     Some(Question::new(title, text).answer(label, meant))
 }
 
-/// Unsent lines come back as one draft, in which only the first is read as a command.
+/// Asks about a private command behind the first line of a draft, where it counts as text. That happens when unsent
+/// lines come back as one draft.
 fn later_command(line: &str, command: &Command) -> Option<Question> {
     let title = line.lines().skip(1).find_map(private_command)?.title;
     let fate = match command {

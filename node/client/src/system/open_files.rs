@@ -3,12 +3,13 @@
 /// How many files the process asks to have open. Systems start it with 256 or 1,024.
 const WANTED_LIMIT: u64 = 4096;
 
-/// Returns how many files the process may use afterwards.
+/// Raises the limit as far as the system allows. Returns how many files may be open, up to [`WANTED_LIMIT`].
 #[cfg(unix)]
 pub fn raise_limit() -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    // `None` means unlimited.
     let current = current.unwrap_or(WANTED_LIMIT);
     let wanted = maximum.unwrap_or(WANTED_LIMIT).min(WANTED_LIMIT);
     if current >= wanted {

@@ -18,13 +18,13 @@ mod unix {
     impl Signals {
         /// Replaces the system's default reaction. A program started with `nohup` survives the loss of its terminal,
         /// unless it is a chat in it.
-        pub fn listen(terminal: bool) -> std::io::Result<Self> {
+        pub fn listen(is_terminal_chat: bool) -> std::io::Result<Self> {
             let mut signals = vec![signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
             // The default reaction would leave unfinished files behind, and would not restore the terminal.
-            if terminal || !ignores_hangup() {
+            if is_terminal_chat || !ignores_hangup() {
                 signals.push(signal(SignalKind::hangup())?);
             }
-            if terminal {
+            if is_terminal_chat {
                 signals.push(signal(SignalKind::quit())?);
             }
             Ok(Self(signals))
@@ -44,8 +44,8 @@ mod unix {
         }
     }
 
-    /// Whether the program was started with SIGHUP ignored. Only Linux tells that to safe code. Elsewhere, `nohup` is
-    /// known by taking the terminal away from stderr.
+    /// Whether the program was started with SIGHUP ignored. Only Linux tells that to safe code. Elsewhere,
+    /// this guesses: `nohup` redirects stderr, so that it is no terminal.
     fn ignores_hangup() -> bool {
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let mask = status.lines().find_map(|line| u128::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
@@ -70,7 +70,7 @@ mod windows {
 
     impl Signals {
         /// Replaces the system's default reaction, which would not restore the console.
-        pub fn listen(_terminal: bool) -> std::io::Result<Self> {
+        pub fn listen(_is_terminal_chat: bool) -> std::io::Result<Self> {
             Ok(Self { ctrl_c: ctrl_c()?, ctrl_break: ctrl_break()?, ctrl_close: ctrl_close()? })
         }
 

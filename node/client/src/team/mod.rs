@@ -82,10 +82,11 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
         TeamAction::Via { team, address: Some(text) } => {
             let is_off = matches!(text.expose().to_lowercase().as_str(), "off" | "none");
             let relay = if is_off { None } else { Some(address(&text)?) };
-            let before = node.team(team.clone()).await?;
+            let own_role = node.team(team.clone()).await?.role;
+            let may_set_for_all = own_role >= Some(Role::Admin);
             let text = match relay.as_ref().map(RelayAddress::place) {
                 None => format!("{team} uses no relay"),
-                Some(place) if before.role < Some(Role::Admin) => {
+                Some(place) if !may_set_for_all => {
                     format!("this computer reaches {team} through {place}; only an admin sets that for everybody")
                 }
                 Some(place) => format!(
@@ -165,7 +166,9 @@ async fn remove(node: &Client, team: String, who: Vec<String>) -> Result<Vec<Tea
     for person in before.members.into_iter().map(|member| member.person) {
         let shared = all.iter().filter(|team| team.members.iter().any(|member| member.person.author == person.author));
         let teams: Vec<String> = shared.map(|team| team.name.clone()).collect();
-        if !teams.contains(&before.name) {
+        // A removal may take others along, so this looks at every former member.
+        let was_removed = !teams.contains(&before.name);
+        if was_removed {
             reports.push(TeamReport::Removed {
                 team: before.name.clone(),
                 rooms: node.rooms_with(person.author).await?,

@@ -10,6 +10,7 @@ pub(super) fn check(name: &str) -> Result<(), Problem> {
     if is_valid(name) {
         return Ok(());
     }
+    // A character is tried between two letters, because some are not allowed at the start.
     let is_stray = |c: char| !c.is_alphanumeric() && !is_valid(&format!("a{c}a"));
     let cause = match name.chars().find(|c| is_stray(*c)) {
         Some(' ') => "cannot have spaces".to_owned(),

@@ -49,12 +49,13 @@ pub enum TeamReport {
 }
 
 impl TeamReport {
-    /// Returns escaped rows of data, and a notice. `run` is what stands before a command's name.
-    pub fn text(&self, run: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
+    /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
+    /// `prefix` stands before a command's name.
+    pub fn text(&self, prefix: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
         let notice = |text| (Vec::new(), Some(text));
         let (rows, notice): (Vec<String>, _) = match self {
             Self::List(teams) if teams.is_empty() => {
-                notice(format!("you are in no team; `{run}team create NAME` makes one"))
+                notice(format!("you are in no team; `{prefix}team create NAME` makes one"))
             }
             Self::List(teams) => (teams.iter().flat_map(overview).collect(), None),
             Self::Members(team) if team.role.is_none() => notice(format!("{}: {}", team.name, standing(team))),
@@ -70,16 +71,16 @@ impl TeamReport {
                 (team.log.iter().map(|event| format!("{}  {event}", clock.date_time(event.time_ms))).collect(), None)
             }
             Self::Relay(Team { name, relay: None, .. }) => {
-                notice(format!("{name} has no relay; `{run}team via {name} ADDRESS` sets one"))
+                notice(format!("{name} has no relay; `{prefix}team via {name} ADDRESS` sets one"))
             }
             Self::Relay(Team { relay: Some(relay), .. }) => (vec![relay.clone()], None),
             Self::Invitation { team, id, text } => {
                 let cancel =
-                    id.map(|id| format!("; `{run}team cancel {team} {}` ends it", id.short())).unwrap_or_default();
+                    id.map(|id| format!("; `{prefix}team cancel {team} {}` ends it", id.short())).unwrap_or_default();
                 (
                     vec![text.expose().clone()],
                     Some(format!(
-                        "with this, one person can join {team} within a week, and read all its history: they run `{run}accept`{cancel}"
+                        "with this, one person can join {team} within a week, and read all its history: they run `{prefix}accept`{cancel}"
                     )),
                 )
             }

@@ -16,7 +16,7 @@ fn is_other_member_online(team: &Team) -> bool {
     team.members.iter().any(|member| member.online && !member.own)
 }
 
-/// Returns the team once it is in sync, or the time is up.
+/// Returns the team once it is in sync, there is nobody to wait for, or the time is up.
 pub async fn wait(node: &Client, name: &str, patience: Duration) -> Result<Team, Problem> {
     let until = Instant::now() + patience;
     let has_devices = node.devices().await?.len() > 1;
@@ -32,9 +32,10 @@ pub async fn wait(node: &Client, name: &str, patience: Duration) -> Result<Team,
     }
 }
 
-/// Lets a node that was started for a command learn what has changed meanwhile. Returns whether anybody has answered.
+/// Lets a node that was started for a command learn what has changed meanwhile. Returns whether the team is in sync.
+/// A node that was running before is taken to be.
 pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<bool, Problem> {
-    if node.attached_to().is_some() {
+    if node.is_attached() {
         return Ok(true);
     }
     let team = wait(node, name, patience).await?;
@@ -45,7 +46,9 @@ pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<b
     Ok(team.is_in_sync)
 }
 
-/// Waits until the team's rooms have what the connected members have, or nothing has arrived for a while. Returns whether they do.
+/// Waits until the team's rooms are in sync, and returns whether they are.
+///
+/// It gives up if no other member is online, or nothing has arrived for the time `patience`.
 pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool, Problem> {
     let mut last_count = 0;
     let mut last_change = Instant::now();
@@ -79,11 +82,12 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
     };
     let has_just_left =
         team.log.last().is_some_and(|event| event.kind == TeamEventKind::Left && event.by.author == node.author());
+    let is_outside = team.role.is_none();
     // The last member has nobody to tell.
-    if team.role.is_none() && !has_just_left {
+    if is_outside && !has_just_left {
         return Ok(None);
     }
-    let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || team.role.is_none();
+    let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || is_outside;
     let team = wait(node, name, if may_be_heard { patience } else { Duration::ZERO }).await?;
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
     let text = match action {

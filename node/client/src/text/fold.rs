@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 
-use distchat_node::{Key, Line, MessageId, RoomName};
+use distchat_node::{AuthorId, Key, Line, MessageId, RoomName};
 
 use crate::escape;
 
@@ -27,6 +27,30 @@ struct HiddenLines {
     more: u64,
     /// Whether messages were hidden since the last [`FutureLines::news`].
     news: bool,
+}
+
+impl HiddenLines {
+    /// Says how many of the messages are from whom, beginning with the author who has the most.
+    fn describe_authors(&self) -> String {
+        let mut by_author: BTreeMap<AuthorId, (&str, usize)> = BTreeMap::new();
+        for message in self.messages.values() {
+            let (_nick, count) = by_author.entry(message.author).or_insert((message.nick.as_str(), 0));
+            *count += 1;
+        }
+        let mut authors: Vec<_> = by_author.into_iter().collect();
+        authors.sort_by_key(|(_author, (_nick, count))| std::cmp::Reverse(*count));
+        let mut parts = Vec::new();
+        for (author, (nick, count)) in authors.iter().take(MAX_NAMED) {
+            parts.push(format!("{count} from {} ({})", name(nick), author.short()));
+        }
+        if authors.len() > MAX_NAMED {
+            parts.push(format!("the rest from {} others", authors.len() - MAX_NAMED));
+        }
+        if self.more > 0 {
+            parts.push(format!("{} more", self.more));
+        }
+        parts.join(", ")
+    }
 }
 
 impl FutureLines {
@@ -81,27 +105,9 @@ impl FutureLines {
             }
             held.news = false;
             let count = u64::try_from(held.messages.len()).unwrap_or(u64::MAX).saturating_add(held.more);
-            let mut by = BTreeMap::new();
-            for message in held.messages.values() {
-                let (_nick, written) = by.entry(message.author).or_insert((&message.nick, 0_usize));
-                *written += 1;
-            }
-            let mut by: Vec<_> = by.into_iter().collect();
-            by.sort_by_key(|(_, (_, count))| std::cmp::Reverse(*count));
-            let mut from: Vec<String> = by
-                .iter()
-                .take(MAX_NAMED)
-                .map(|(author, (nick, count))| format!("{count} from {} ({})", name(nick), author.short()))
-                .collect();
-            if by.len() > MAX_NAMED {
-                from.push(format!("the rest from {} others", by.len() - MAX_NAMED));
-            }
-            if held.more > 0 {
-                from.push(format!("{} more", held.more));
-            }
+            let from = held.describe_authors();
             let room = escape::visible(room.as_str());
             let (messages, their) = if count == 1 { ("message", "its") } else { ("messages", "their") };
-            let from = from.join(", ");
             lines.push(format!(
                 "{count} {messages} in {room} dated in the future, hidden until {their} time comes: {from}"
             ));

@@ -8,7 +8,8 @@ use libp2p::multiaddr::Protocol;
 use super::count;
 use crate::report::Row;
 
-/// Describes a room. People read "open" and "closed" as who may enter, so this says that instead.
+/// Describes a room. People would take the states "open" and "closed" for who may enter, so these are left out,
+/// and the kind of room is named.
 pub(super) fn room(row: &Row) -> String {
     let Some(name) = &row.room else { return format!("a room that you are not in: {} online", row.peers) };
     let readers = match name.team() {
@@ -37,7 +38,12 @@ pub(super) fn own_addresses(listen: &[Multiaddr]) -> Option<String> {
         Protocol::Tcp(port) => Some(SocketAddr::new(ip(address)?, port)),
         _ => None,
     };
-    let rank = |address: &Multiaddr| (ip(address).is_some_and(|ip| ip.is_loopback()), tcp(address).is_none());
+    // The smallest rank is the best, and `false` sorts before `true`.
+    let rank = |address: &Multiaddr| {
+        let is_loopback = ip(address).is_some_and(|ip| ip.is_loopback());
+        let lacks_tcp = tcp(address).is_none();
+        (is_loopback, lacks_tcp)
+    };
     let best = listen.iter().map(rank).min()?;
     let short = |address: &Multiaddr| match tcp(address) {
         Some(socket) => socket.to_string(),

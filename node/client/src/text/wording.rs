@@ -42,7 +42,8 @@ impl Wording {
         if self == Self::Plain { plain } else { released }
     }
 
-    /// Formats a number that [`recount`](crate::counts::recount) corrects for the plain form.
+    /// Formats a number of messages. The released form counts all kinds, and calls them entries. For the plain form,
+    /// [`recount`](crate::counts::recount) has reduced the number to lines.
     pub fn messages(self, n: u64) -> String {
         self.pick(count(n, "message"), if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") })
     }

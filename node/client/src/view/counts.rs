@@ -95,6 +95,7 @@ impl Counts {
     }
 
     async fn begin_round(&mut self) {
+        // The queue can only be filled after the caller has dropped this future, so nothing needs to wake it.
         if self.queue.is_empty() {
             std::future::pending::<()>().await;
         }

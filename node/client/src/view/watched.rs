@@ -52,6 +52,7 @@ impl<T: Clone + PartialEq> Watched<T> {
             {
                 self.reading = Some(PendingRead { reason, result: (self.read)() });
             }
+            // A read can only become due after the caller has dropped this future, so nothing needs to wake it.
             let Some(reading) = &mut self.reading else { return std::future::pending().await };
             let result = reading.result.as_mut().await;
             let must_report = reading.reason == ReadReason::Invalidated;

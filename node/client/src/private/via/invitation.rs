@@ -22,6 +22,7 @@ pub(crate) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomNa
         node.teams().await?;
         return node.accept(invitation.expose().into()).await;
     }
+    // If no valid invitation is found, the node says what is wrong with the text.
     let Some(room) = secret::find(text.expose()).and_then(|found| found.room) else { return node.accept(text).await };
     let Some(relay) = relay(text.expose(), &room)? else { return node.accept(room.as_str().to_owned().into()).await };
     // On an older node, this call fails with the real reason. `accept` would call the invitation invalid.
@@ -37,12 +38,12 @@ pub(crate) fn is_whole(text: &str) -> bool {
     is_to_team || is_to_room
 }
 
-/// Returns the invitation to a team in a text, if one is meant.
+/// Returns the invitation to a team in a text. Fails if the text looks like one, but is cut off or mistyped.
 pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
     let originals = mail::originals(text);
     let found = originals.iter().find_map(|original| find_team_invitation(original));
     let is_private = secret::find(text).is_some_and(|found| found.room.is_some());
-    // A public room may have such a name.
+    // A short text with `~team~` in it may be the name of a public room.
     let is_meant = text.chars().count() > distchat_crdt::MAX_ROOM_NAME
         && originals.iter().any(|original| Invitation::is_meant(original));
     if found.is_none() && is_meant && !is_private {
@@ -80,7 +81,8 @@ pub fn relay(text: &str, room: &RoomName) -> Result<Option<RelayAddress>, Proble
 
 /// Whether a text has an invitation that names a relay, whole or not.
 pub(crate) fn names_relay(text: &str) -> bool {
-    secret::find(text).and_then(|found| found.room).is_some_and(|room| relay(text, &room) != Ok(None))
+    let Some(room) = secret::find(text).and_then(|found| found.room) else { return false };
+    matches!(relay(text, &room), Ok(Some(_)) | Err(_))
 }
 
 /// Reads `@ADDRESS` at the start of a text without spaces, where only its length tells the end.
@@ -97,7 +99,7 @@ fn leading_relay(text: &str) -> Option<RelayAddress> {
 fn has_trace_of_relay(rest: &str) -> bool {
     // Behind a space, the `@` begins a mention.
     let has_at = !rest.starts_with(" @") && mail::originals(rest).iter().any(|rest| rest.starts_with('@'));
-    has_at || secret::has_token(rest)
+    has_at || secret::has_relay_address(rest)
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use crate::rpc::{Client, Problem};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Via {
     Show,
+    /// Use this relay, or none.
     Set(Option<Box<RelayAddress>>),
     /// With `id`, the answer holds only for the proposal whose id begins so: another may have come meanwhile.
     Answer {
@@ -24,7 +25,7 @@ pub enum Via {
 }
 
 impl Via {
-    /// Parses what follows the room. The error does not repeat the text, which may have a token in it.
+    /// Parses what follows the room. The error does not repeat the text, which may be a relay's secret address.
     pub fn parse(text: &str) -> Result<Self, String> {
         let lower = text.to_ascii_lowercase();
         match &lower.split_whitespace().collect::<Vec<_>>()[..] {
@@ -76,19 +77,19 @@ async fn state(node: &Client, room: RoomName) -> RelayReport {
     RelayReport::State { relay: mailbox::of(node, &room).await.pop().map(Box::new), room }
 }
 
-/// Tries the relay that a room has got by these reports, for at most `patience`, and says what came of it.
-pub async fn try_new(node: &Client, reports: &[PrivateReport], patience: Duration) -> Option<PrivateReport> {
-    let (room, is_choice) = reports.iter().find_map(|report| match report {
-        PrivateReport::Joined(room) => Some((room, false)),
-        PrivateReport::Relay(RelayReport::Set(room)) => Some((room, true)),
-        PrivateReport::Relay(RelayReport::Answered { proposal, yes: true }) => Some((&proposal.room, true)),
+/// If these reports say that a room has got a relay, tries to reach it for at most `patience`, and reports its state.
+pub async fn probe_new_relay(node: &Client, reports: &[PrivateReport], patience: Duration) -> Option<PrivateReport> {
+    let (room, report) = reports.iter().find_map(|report| match report {
+        PrivateReport::Joined(room) | PrivateReport::Relay(RelayReport::Set(room)) => Some((room, report)),
+        PrivateReport::Relay(RelayReport::Answered { proposal, yes: true }) => Some((&proposal.room, report)),
         _ => None,
     })?;
-    if !is_choice && mailbox::of(node, room).await.is_empty() {
+    // That a room has no relay is worth a report only if the user has just chosen so.
+    if matches!(report, PrivateReport::Joined(_)) && mailbox::of(node, room).await.is_empty() {
         return None;
     }
-    if reports.iter().any(|report| matches!(report, PrivateReport::Relay(RelayReport::Set(_)))) {
-        // The former relay is to get the proposal.
+    if matches!(report, PrivateReport::Relay(RelayReport::Set(_))) {
+        // This covers all relays, because the members look for the proposal at the former one.
         mailbox::exchange_within(node, patience).await;
     } else {
         // After a timeout, the relay's state below tells how far the exchange came.

@@ -1,4 +1,4 @@
-//! What users are told about the relays of their rooms, as text and as JSON. None of it has a token.
+//! What users are told about the relays of their rooms, as text and as JSON. None of it has the secret part of an address.
 
 use distchat_node::{RelayProposal, RelayState, RoomName, RoomRelay};
 use serde_json::{Value, json};
@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use crate::private::report::person;
 
 /// What a user must know before they agree to a relay.
-const SEES: &str = "A relay sees members' IP addresses, and when and how much they send, but no text or name";
+const WHAT_A_RELAY_SEES: &str =
+    "A relay sees members' IP addresses, and when and how much they send, but no text or name";
 
 #[derive(Clone, Debug)]
 pub enum RelayReport {
@@ -34,18 +35,20 @@ pub enum RelayReport {
 }
 
 impl RelayReport {
-    /// The result is not yet escaped. `run` is what stands before a command's name.
-    pub fn notice(&self, run: &str) -> String {
+    /// The result is not yet escaped. `prefix` stands before a command's name.
+    pub fn notice(&self, prefix: &str) -> String {
         match self {
-            Self::State { room, relay: None } => format!("{room} has no relay; `{run}via {room} ADDRESS` gives it one"),
+            Self::State { room, relay: None } => {
+                format!("{room} has no relay; `{prefix}via {room} ADDRESS` gives it one")
+            }
             Self::State { relay: Some(relay), .. } => state(relay),
             Self::Set(room) => format!(
                 "the members of {room} are asked to make the same change; whoever cannot be reached needs the \
-                 invitation again (`{run}invite`)"
+                 invitation again (`{prefix}invite`)"
             ),
             Self::Proposed(proposal) => {
                 let what = proposed(proposal);
-                let via = format!("{run}via {}", proposal.room);
+                let via = format!("{prefix}via {}", proposal.room);
                 let choices = if proposal.is_declined {
                     format!("You have said no; `{via} yes` still agrees")
                 } else {
@@ -55,7 +58,7 @@ impl RelayReport {
             }
             Self::Answered { proposal, yes: true } => format!("{}, and you have agreed", proposed(proposal)),
             Self::Answered { proposal, yes: false } => {
-                format!("{0} stays as it is here; `{run}via {0} yes` still agrees", proposal.room)
+                format!("{0} stays as it is here; `{prefix}via {0} yes` still agrees", proposal.room)
             }
             Self::Deposited { room, relay } => format!("the relay {relay} has it, encrypted, and keeps it for {room}"),
             Self::Doubt { room, why } => format!("the invitation to {room} may not work across the internet: {why}"),
@@ -118,11 +121,11 @@ pub fn proposed(proposal: &RelayProposal) -> String {
     }
 }
 
-/// Says what it means to follow.
+/// Says what it means to agree to a proposal.
 pub(crate) fn consequence(proposal: &RelayProposal) -> &'static str {
     match proposal.relay {
         None => "Without one, you reach only the members on your own network",
         Some(_) if proposal.is_new_token => "The relay is the same, but only its newest address works",
-        Some(_) => SEES,
+        Some(_) => WHAT_A_RELAY_SEES,
     }
 }
