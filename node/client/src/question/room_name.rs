@@ -70,7 +70,8 @@ pub fn meant(line: &str, known: &[RoomName]) -> Option<String> {
 fn has_stray_option(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
     let is_confirmed = words.iter().any(|word| ["yes", "-y", "--yes"].contains(&&*word.to_lowercase()));
-    let has_keep = words.iter().any(|word| word.contains("keep"));
+    let mut options = words.iter().map(|word| word.trim_start_matches(['-', '–', '—']));
+    let has_keep = options.any(|option| option == "keep" || option.starts_with("keep="));
     // A time can begin only behind the command and the first word of the name.
     let has_lifetime = (2..words.len()).any(|at| units::lifetime(&words[at..].join(" ")).is_ok());
     is_confirmed || (has_lifetime && !has_keep)
@@ -90,6 +91,7 @@ mod tests {
             ("/join #irc", None),
             ("/join general\nsee you at five", None),
             ("/private plans 7d", None),
+            ("/private bookkeeping 7d", None),
             ("/team room acme/plans 7 days", None),
             ("/move team bot yes", None),
             ("/move team except bot yes", None),
