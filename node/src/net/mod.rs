@@ -20,6 +20,7 @@
 
 mod address;
 mod counters;
+mod deadline;
 pub(crate) mod devices;
 mod discovery;
 mod entered;

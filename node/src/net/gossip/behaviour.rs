@@ -210,9 +210,9 @@ impl Gossip {
         self.heartbeat.is_lively(Instant::now())
     }
 
-    /// Sets the connected peers to which every message is forwarded, because they may be the only link to others.
-    pub(in crate::net) fn set_links(&mut self, links: BTreeSet<PeerId>) {
-        self.forwarding.set_links(links);
+    /// Sets the connected peers to which every message is forwarded, because they may be the only connection to others.
+    pub(in crate::net) fn set_bridges(&mut self, bridges: BTreeSet<PeerId>) {
+        self.forwarding.set_bridges(bridges);
     }
 
     /// Sets the authors of the connected peers.
@@ -293,7 +293,7 @@ impl NetworkBehaviour for Gossip {
                 self.heartbeat.note_change(Instant::now());
                 if *remaining_established == 0 {
                     self.peer_limits.remove_member(peer_id);
-                    self.forwarding.remove_link(peer_id);
+                    self.forwarding.remove_bridge(peer_id);
                     self.intake.remove_peer(peer_id);
                 }
             }

@@ -18,8 +18,8 @@ const BULK_BYTES: usize = 4 * 1024;
 
 #[derive(Default)]
 pub(super) struct Forwarding {
-    /// The peers that may be the only link to others.
-    links: BTreeSet<PeerId>,
+    /// The peers that may be the only connection to others.
+    bridges: BTreeSet<PeerId>,
     deferred: Deferred,
 }
 
@@ -32,7 +32,7 @@ impl Forwarding {
         verdict: Verdict,
         crowd: Option<&BTreeSet<PeerId>>,
     ) {
-        let is_second_path = verdict == Verdict::Accept && ticket.is_from_author && self.links.is_empty();
+        let is_second_path = verdict == Verdict::Accept && ticket.is_from_author && self.bridges.is_empty();
         if is_second_path && ticket.bytes > BULK_BYTES {
             gossipsub.report_message_validation_result(&ticket.id, &ticket.from, MessageAcceptance::Ignore);
             return;
@@ -47,14 +47,14 @@ impl Forwarding {
             }
         }
 
-        // gossipsub forwards to its mesh, which a link need not be in, and to "explicit" peers. But it never takes an explicit
-        // peer into the mesh, and dials such a peer by itself. So the links are explicit only for this one call.
-        for link in &self.links {
-            gossipsub.add_explicit_peer(link);
+        // gossipsub forwards to its mesh, which a bridge need not be in, and to "explicit" peers. But it never takes an explicit
+        // peer into the mesh, and dials such a peer by itself. So the bridges are explicit only for this one call.
+        for bridge in &self.bridges {
+            gossipsub.add_explicit_peer(bridge);
         }
         gossipsub.report_message_validation_result(&ticket.id, &ticket.from, acceptance(verdict));
-        for link in &self.links {
-            gossipsub.remove_explicit_peer(link);
+        for bridge in &self.bridges {
+            gossipsub.remove_explicit_peer(bridge);
         }
     }
 
@@ -65,12 +65,12 @@ impl Forwarding {
         }
     }
 
-    pub(super) fn set_links(&mut self, links: BTreeSet<PeerId>) {
-        self.links = links;
+    pub(super) fn set_bridges(&mut self, bridges: BTreeSet<PeerId>) {
+        self.bridges = bridges;
     }
 
-    pub(super) fn remove_link(&mut self, peer: &PeerId) {
-        self.links.remove(peer);
+    pub(super) fn remove_bridge(&mut self, peer: &PeerId) {
+        self.bridges.remove(peer);
     }
 }
 

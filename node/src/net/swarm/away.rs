@@ -34,7 +34,7 @@ struct PendingNotice {
 
 impl NetworkTask {
     pub(super) fn admit_away(&mut self, peer: PeerId, topic: Topic) {
-        let waiting = self.notices.by_peer.entry(peer).or_default();
+        let waiting = self.away_notices.by_peer.entry(peer).or_default();
         if !waiting.sent.contains(&topic) {
             waiting.unsent.insert(topic);
         }
@@ -52,7 +52,7 @@ impl NetworkTask {
             }
             // Earlier releases do not speak this, and have no homes.
             Event::Message { peer, message: Message::Response { .. }, .. } | Event::OutboundFailure { peer, .. } => {
-                if let Some(waiting) = self.notices.by_peer.get_mut(&peer) {
+                if let Some(waiting) = self.away_notices.by_peer.get_mut(&peer) {
                     let sent = std::mem::take(&mut waiting.sent);
                     for topic in sent {
                         self.admit(peer, topic);
@@ -65,13 +65,13 @@ impl NetworkTask {
     }
 
     fn send_notice(&mut self, peer: PeerId) {
-        let Some(waiting) = self.notices.by_peer.get_mut(&peer).filter(|waiting| waiting.sent.is_empty()) else {
+        let Some(waiting) = self.away_notices.by_peer.get_mut(&peer).filter(|waiting| waiting.sent.is_empty()) else {
             return;
         };
         waiting.sent = std::iter::from_fn(|| waiting.unsent.pop_first()).take(MAX_TOPICS).collect();
         // libp2p would dial a peer that has gone.
         if waiting.sent.is_empty() || !self.swarm.is_connected(&peer) {
-            self.notices.by_peer.remove(&peer);
+            self.away_notices.by_peer.remove(&peer);
         } else {
             self.swarm.behaviour_mut().chat.away.send_request(&peer, List::cut(waiting.sent.iter().copied().collect()));
         }

@@ -17,8 +17,9 @@ use crate::{
     net::{
         address::{dialable, dialable_or_named, ip, is_routable, name, tcp},
         discovery::{
-            dial::{Dial, Failure, Reason, Target},
+            dial::{AnnouncedBy, Dial, Failure, Reason, Target},
             resolver::resolve,
+            rundir::{Neighbours, RunDirEvent},
         },
         error::ConnectError,
     },
@@ -57,6 +58,32 @@ impl NetworkTask {
         let was_dialled = self.dialer.unwant(&bare);
         let was_remembered = self.supervised.book().forget(&bare);
         was_dialled || was_remembered
+    }
+
+    pub(super) fn on_run_dir(&mut self, event: RunDirEvent) {
+        match event {
+            RunDirEvent::Unusable(why) => self.out.warn("run-dir-unusable", why),
+            RunDirEvent::Neighbours(neighbours) => self.on_neighbours(neighbours),
+        }
+    }
+
+    fn on_neighbours(&mut self, neighbours: Neighbours) {
+        let now = Instant::now();
+        let are_older = self.dialer.begin_listing();
+
+        let own: Vec<_> = self.listeners.addresses().filter_map(ip).collect();
+        for (peer, addresses) in neighbours {
+            // Use only addresses that lead back to this machine. Loopback is preferred, because it works without any
+            // network.
+            let has_loopback = addresses.iter().any(is_loopback);
+            for address in &addresses {
+                let is_own = ip(address).is_some_and(|ip| own.contains(&ip));
+                if is_loopback(address) || (!has_loopback && is_own) {
+                    self.dialer.seen(now, AnnouncedBy::Machine, peer, address);
+                }
+            }
+            self.dialer.listed(now, &peer, are_older);
+        }
     }
 
     pub(super) fn dial_due(&mut self) {
@@ -180,6 +207,10 @@ impl NetworkTask {
             self.out.warn("unreachable", format!("cannot connect to {address} ({why}); trying again until it works"));
         }
     }
+}
+
+fn is_loopback(address: &Multiaddr) -> bool {
+    ip(address).is_some_and(|ip| ip.is_loopback())
 }
 
 fn options(peer: Option<PeerId>, address: Multiaddr, is_far: bool) -> DialOpts {

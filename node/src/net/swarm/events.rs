@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use distchat_crdt::{Topic, sync::SYNC_PROTOCOL};
+use distchat_crdt::sync::SYNC_PROTOCOL;
 use libp2p::{
     Multiaddr, PeerId,
     core::ConnectedPoint,
@@ -17,15 +17,15 @@ use super::{
     NetworkTask,
     behaviour::{BehaviourEvent, ChatEvent, RelayClientEvent},
     peers::{Connection, End, Path},
-    probes::is_prober,
+    services::is_prober,
 };
 use crate::net::{
     NetEvent, NetInput,
     address::{ip, tcp},
     discovery::members,
-    error::{RequestError, io_cause},
-    gossip::{GossipTicket, ReceivedFrame, room_topic},
-    limits::{budget::Offence, origin::Origin},
+    error::io_cause,
+    gossip::room_topic,
+    limits::origin::Origin,
     presence,
 };
 
@@ -162,7 +162,7 @@ impl NetworkTask {
         if is_first {
             // The address of a circuit is the relay's, and says nothing about the peer.
             let origin = if path == Path::Circuit { None } else { Origin::of(&address) };
-            self.inbound.connected(now, peer, origin);
+            self.sync.connected(now, peer, origin);
         }
         if path == Path::Ordinary {
             self.connected_ordinarily(peer, address, is_inbound, was_far);
@@ -201,22 +201,15 @@ impl NetworkTask {
 
     /// Forgets a peer whose last connection has ended. It was `ready` if it had shown that it speaks the protocol.
     fn on_disconnected(&mut self, now: Instant, peer: PeerId, address: Multiaddr, ready: bool) {
-        if self.teams.expelled.remove(&peer) {
-            self.swarm.behaviour_mut().refused.unblock_peer(peer);
-        }
-        self.inbound.disconnected(&peer);
-        for reply in self.pacer.disconnected(&peer) {
-            self.send_reply(reply);
-        }
+        self.end_expulsion(peer);
+        self.stop_answering(&peer);
         if let Some(gate) = self.supervised.gate() {
             gate.retain(|other| *other != peer);
         }
         self.dialer.disconnected(now, peer);
         self.note_lost(&peer, ready);
         self.supervised.members().disconnected(&peer);
-        for merged in self.outbound.disconnected(&peer) {
-            self.give_up(peer, merged.parts, RequestError::Gone);
-        }
+        self.give_up_unsent(peer);
 
         // This comes before the rooms are told, because a room that is just waking up reads the list of peers
         // itself.
@@ -232,22 +225,6 @@ impl NetworkTask {
         if ready {
             self.out.event(NetEvent::Disconnected { peer, address });
         }
-    }
-
-    /// Refuses a peer that does not speak this version of the sync protocol.
-    fn refuse_foreign(&mut self, peer: PeerId, info: &identify::Info) {
-        let agent = &info.agent_version;
-        debug!(%peer, agent, "another kind of program");
-        self.out.counting.foreign.add();
-        let address = self.peers.address(&peer);
-        let place = match address.as_ref().and_then(ip) {
-            Some(ip) => ip.to_string(),
-            None => "?".to_owned(),
-        };
-        if let Some(words) = self.version_warnings.warning(Instant::now(), &place, agent, &info.protocols) {
-            self.out.warn("other-version", words);
-        }
-        self.refuse(peer);
     }
 
     /// Handles the identify message of a peer that speaks the sync protocol. Only its first such message counts.
@@ -285,34 +262,5 @@ impl NetworkTask {
         let addresses = self.listeners.addresses().cloned();
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
         self.review_gate();
-    }
-
-    fn on_gossip_message(&mut self, from: PeerId, id: gossipsub::MessageId, message: &gossipsub::Message) {
-        let author = self.rooms.entered.author(&from);
-        let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
-        match gossip.receive(from, author, id, message) {
-            ReceivedFrame::ForRoom { topic, ticket, frame } => self.on_gossip(&topic, *ticket, frame),
-            ReceivedFrame::OverLimit => self.out.counting.gossip_left.add(),
-            ReceivedFrame::Foreign => self.out.counting.gossip_foreign.add(),
-            ReceivedFrame::Unreadable => {
-                self.out.counting.gossip_unreadable.add();
-                // A peer that has not identified itself yet may be of another version, whose gossip is different.
-                if self.peers.is_ready(&from) {
-                    self.charge(from, Offence::Gossip);
-                }
-            }
-        }
-    }
-
-    fn on_gossip(&mut self, topic: &Topic, ticket: GossipTicket, frame: Vec<u8>) {
-        if let Some(handle) = self.rooms.of_topic(topic) {
-            let from = ticket.from;
-            let input = NetInput::Gossip { from, ticket: ticket.clone(), frame };
-            if self.rooms.offer_gossip(handle, from, input) {
-                return;
-            }
-            self.out.counting.gossip_dropped.add();
-        }
-        self.swarm.behaviour_mut().chat.gossip.discard(&ticket);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use distchat_crdt::Topic;
+use distchat_crdt::{Topic, team::TeamId};
 use libp2p::{Multiaddr, PeerId};
 
 use super::NetworkTask;
@@ -25,6 +25,21 @@ impl NetworkTask {
         let was_waiting = gate.admit(&peer, topic);
         if was_waiting {
             self.swarm.behaviour_mut().chat.gossip.replay_subscription(peer, &topic);
+            self.rooms.admitted(&topic, peer);
+        }
+    }
+
+    /// Admits a peer to a team's rooms. Every room is told, even one that the peer does not wait for yet, because the peer's
+    /// subscriptions may still be on their way.
+    pub(super) fn let_in(&mut self, peer: PeerId, team: TeamId) {
+        let Some(gate) = self.supervised.gate().filter(|gate| gate.teams.is_inside(team, peer)).cloned() else {
+            return;
+        };
+        for topic in gate.rooms_of(team) {
+            let was_waiting = gate.admit(&peer, topic);
+            if was_waiting {
+                self.swarm.behaviour_mut().chat.gossip.replay_subscription(peer, &topic);
+            }
             self.rooms.admitted(&topic, peer);
         }
     }

@@ -87,6 +87,10 @@ impl Peers {
         self.0.get_mut(peer)
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(super) fn contains(&self, peer: &PeerId) -> bool {
         self.0.contains_key(peer)
     }

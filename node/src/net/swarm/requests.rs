@@ -1,8 +1,9 @@
-//! Passes requests and responses between rooms and peers.
+//! Passes the requests and responses of the sync protocol between rooms and peers.
 
 use std::time::Instant;
 
 use distchat_crdt::sync::{Refusal, Request, Response};
+use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     PeerId,
     request_response::{
@@ -15,15 +16,74 @@ use super::NetworkTask;
 use crate::net::{
     NetInput,
     error::RequestError,
-    limits::budget::Offence,
+    limits::{budget::Offence, origin::Origin},
     sync::{
         codec::{Incoming, Malformed},
-        inbound::Grant,
-        outbound::Turn,
-        pacer::PageId,
+        gathered::Gathered,
+        inbound::{Grant, Inbound},
+        outbound::{Outbound, Turn},
+        pacer::{Pacer, PageId},
         routing::{Merged, OutgoingRequest, PATIENCE, RequestPart, merge, split},
     },
 };
+
+/// The open requests in both directions.
+pub(super) struct SyncRequests {
+    /// The rooms' hellos that wait to be merged.
+    gathered: Gathered,
+    outbound: Outbound<OutboundRequestId>,
+    inbound: Inbound,
+    /// Peers' requests that rooms are answering.
+    answers: FuturesUnordered<BoxFuture<'static, SyncAnswer>>,
+    pacer: Pacer<ReadyResponse>,
+}
+
+impl SyncRequests {
+    pub(super) fn new() -> Self {
+        Self {
+            gathered: Gathered::default(),
+            outbound: Outbound::new(),
+            inbound: Inbound::default(),
+            answers: FuturesUnordered::new(),
+            pacer: Pacer::new(Instant::now()),
+        }
+    }
+
+    /// Gives a new peer its quota of answers.
+    pub(super) fn connected(&mut self, now: Instant, peer: PeerId, origin: Option<Origin>) {
+        self.inbound.connected(now, peer, origin);
+    }
+
+    /// Lets a hello wait for those of other rooms. Returns the hellos that must be sent now.
+    pub(super) fn gather(&mut self, hello: OutgoingRequest) -> Vec<OutgoingRequest> {
+        self.gathered.add(Instant::now(), hello)
+    }
+
+    /// When to call [`NetworkTask::send_gathered`].
+    pub(super) fn hellos_deadline(&self) -> Option<Instant> {
+        self.gathered.deadline()
+    }
+
+    /// When to call [`NetworkTask::send_paced`].
+    pub(super) fn page_deadline(&self) -> Option<Instant> {
+        self.pacer.deadline()
+    }
+
+    /// Waits for the rooms' next answer. Returns `None` at once if no peer waits for one. Cancel safe.
+    pub(super) async fn next_answer(&mut self) -> Option<SyncAnswer> {
+        self.answers.next().await
+    }
+
+    /// The peer that has yet to answer this request.
+    pub(super) fn awaited_peer(&self, id: &OutboundRequestId) -> Option<PeerId> {
+        self.outbound.awaited_peer(id)
+    }
+
+    /// Whether a request was answered, or has failed.
+    pub(super) fn has_ended(&self, id: &OutboundRequestId) -> bool {
+        self.awaited_peer(id).is_none()
+    }
+}
 
 /// The response to a peer's request.
 pub(super) struct SyncAnswer {
@@ -31,11 +91,12 @@ pub(super) struct SyncAnswer {
     channel: ResponseChannel<Response>,
     response: Response,
     grant: Grant,
+    /// Set if the request was a numbered fetch, whose answer may be paced.
     page: Option<PageId>,
 }
 
 /// A response that is accounted for, and ready to be sent.
-pub(super) struct ReadyResponse {
+struct ReadyResponse {
     id: InboundRequestId,
     channel: ResponseChannel<Response>,
     response: Response,
@@ -67,7 +128,7 @@ impl NetworkTask {
                 self.give_up(merged.peer, merged.parts, RequestError::Unsent);
                 continue;
             }
-            match self.outbound.add(merged) {
+            match self.sync.outbound.add(merged) {
                 Turn::Send(merged) => self.send(merged),
                 Turn::Waits => {}
                 Turn::Refused(merged) => self.give_up(merged.peer, merged.parts, RequestError::Unsent),
@@ -75,19 +136,32 @@ impl NetworkTask {
         }
     }
 
+    pub(super) fn send_gathered(&mut self) {
+        let hellos = self.sync.gathered.take();
+        self.send_requests(hellos);
+    }
+
     fn send(&mut self, Merged { peer, request, parts }: Merged) {
         // If the peer is not connected, libp2p's behaviour would dial it on its own.
         if !self.swarm.is_connected(&peer) {
             return self.give_up(peer, parts, RequestError::Gone);
         }
-        let id = self.swarm.behaviour_mut().chat.sync.send_request(&peer, Ok(request));
-        self.outbound.sent(id, peer, parts);
+        self.send_now(peer, request, parts);
+    }
+
+    /// Sends a request, however many are open. `parts` names the rooms that get the response.
+    pub(super) fn send_now(&mut self, peer: PeerId, request: Request, parts: Vec<RequestPart>) -> OutboundRequestId {
+        // libp2p has one type for sent and received requests. It is a `Result`, because a received one may be malformed.
+        let well_formed = Ok(request);
+        let id = self.swarm.behaviour_mut().chat.sync.send_request(&peer, well_formed);
+        self.sync.outbound.sent(id, peer, parts);
+        id
     }
 
     /// Removes a request that has ended, and sends the next one that waits for the same peer. Returns the peer and the rooms
     /// that asked.
     fn finish_request(&mut self, id: OutboundRequestId) -> Option<(PeerId, Vec<RequestPart>)> {
-        let finished = self.outbound.ended(&id)?;
+        let finished = self.sync.outbound.ended(&id)?;
         if let Some(next) = finished.next {
             self.send(next);
         }
@@ -95,22 +169,40 @@ impl NetworkTask {
     }
 
     /// Tells the rooms that there is no response.
-    pub(super) fn give_up(&mut self, peer: PeerId, parts: Vec<RequestPart>, error: RequestError) {
+    fn give_up(&mut self, peer: PeerId, parts: Vec<RequestPart>, error: RequestError) {
         for RequestPart { handle, id, .. } in parts {
             self.rooms.deliver(handle, NetInput::Response { peer, id, response: Err(error) });
         }
     }
 
+    /// Fails the requests that still waited to be sent to a peer that has disconnected.
+    pub(super) fn give_up_unsent(&mut self, peer: PeerId) {
+        for merged in self.sync.outbound.disconnected(&peer) {
+            self.give_up(peer, merged.parts, RequestError::Gone);
+        }
+    }
+
+    /// Drops the quota and the waiting pages of a peer that has disconnected.
+    pub(super) fn stop_answering(&mut self, peer: &PeerId) {
+        self.sync.inbound.disconnected(peer);
+        for reply in self.sync.pacer.disconnected(peer) {
+            // The peer does not get this, but the failure frees the page's share of the send buffer.
+            self.send_reply(reply);
+        }
+    }
+
     /// Passes a peer's request to the rooms, or answers "busy" if there are too many.
-    fn ask(&mut self, peer: PeerId, id: InboundRequestId, request: Request, channel: ResponseChannel<Response>) {
-        let page = self.pacer.asked(Instant::now(), peer, &request);
+    fn ask_rooms(&mut self, peer: PeerId, id: InboundRequestId, request: Request, channel: ResponseChannel<Response>) {
+        let page = self.sync.pacer.asked(Instant::now(), peer, &request);
+        // The request may have acknowledged a page, so that the next one can leave.
         self.send_paced();
-        let Some((grant, space)) = self.inbound.admit(Instant::now(), peer, &request) else {
+        let Some((grant, max_bytes)) = self.sync.inbound.admit(Instant::now(), peer, &request) else {
             self.out.counting.busy.add();
             self.respond(channel, Response::Refused(Refusal::Busy));
             return;
         };
-        let space = space.min(self.pacer.space(&peer, &request));
+        let max_bytes = max_bytes.min(self.sync.pacer.space(&peer, &request));
+        // Gossip would otherwise read a new member at a stranger's rate until the next upkeep.
         if self.rooms.entered.any(&peer) {
             self.swarm.behaviour_mut().chat.gossip.entered(peer);
         }
@@ -119,22 +211,25 @@ impl NetworkTask {
             (Request::Enter(enter), Some(gate)) => gate.holds_enter(&peer, enter),
             _ => false,
         };
-        let asked =
-            if is_held { self.rooms.ask_reception(peer, request, space) } else { self.rooms.ask(peer, request, space) };
-        self.answers.push(Box::pin(async move {
+        let asked = if is_held {
+            self.rooms.ask_reception(peer, request, max_bytes)
+        } else {
+            self.rooms.ask(peer, request, max_bytes)
+        };
+        self.sync.answers.push(Box::pin(async move {
             let response = asked.answer(PATIENCE).await;
             SyncAnswer { id, channel, response, grant, page }
         }));
     }
 
     pub(super) fn send_answer(&mut self, SyncAnswer { id, channel, response, grant, page }: SyncAnswer) {
-        let response = self.inbound.settle(Instant::now(), grant, id, response);
+        let response = self.sync.inbound.settle(Instant::now(), grant, id, response);
         if response == Response::Refused(Refusal::Busy) {
             self.out.counting.busy.add();
         }
-        match page.and_then(|id| self.pacer.page(id, &response)) {
+        match page.and_then(|id| self.sync.pacer.page(id, &response)) {
             Some(page) => {
-                self.pacer.add(Instant::now(), page, ReadyResponse { id, channel, response });
+                self.sync.pacer.add(Instant::now(), page, ReadyResponse { id, channel, response });
                 self.send_paced();
             }
             None => self.send_reply(ReadyResponse { id, channel, response }),
@@ -143,14 +238,15 @@ impl NetworkTask {
 
     /// Sends the pages that need not wait any longer.
     pub(super) fn send_paced(&mut self) {
-        while let Some(reply) = self.pacer.next(Instant::now()) {
+        while let Some(reply) = self.sync.pacer.next(Instant::now()) {
             self.send_reply(reply);
         }
     }
 
-    pub(super) fn send_reply(&mut self, ReadyResponse { id, channel, response }: ReadyResponse) {
-        if !self.respond(channel, response) {
-            self.inbound.failed(&id);
+    fn send_reply(&mut self, ReadyResponse { id, channel, response }: ReadyResponse) {
+        let is_sent = self.respond(channel, response);
+        if !is_sent {
+            self.sync.inbound.failed(&id);
         }
     }
 
@@ -189,9 +285,9 @@ impl NetworkTask {
             }
             SyncEvent::InboundFailure { peer, request_id, error, .. } => {
                 debug!(%peer, %error, "an answer was not sent");
-                self.inbound.failed(&request_id);
+                self.sync.inbound.failed(&request_id);
             }
-            SyncEvent::ResponseSent { request_id, .. } => self.inbound.taken(&request_id),
+            SyncEvent::ResponseSent { request_id, .. } => self.sync.inbound.taken(&request_id),
         }
     }
 
@@ -203,7 +299,7 @@ impl NetworkTask {
         channel: ResponseChannel<Response>,
     ) {
         match request {
-            Ok(request) => self.ask(peer, id, request, channel),
+            Ok(request) => self.ask_rooms(peer, id, request, channel),
             // This is not charged: the network, or either computer, may merely be overloaded.
             Err(Malformed::TooSlow) => {
                 debug!(%peer, "a request that does not come");

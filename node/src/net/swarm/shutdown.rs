@@ -1,4 +1,7 @@
 //! How the network task shuts down: it publishes the last messages, then closes all connections.
+//!
+//! Closing a connection discards the frames that still wait in it, and gossip has no acknowledgements. So the task publishes a
+//! few frames, and then sends each peer an empty sync request, a *question*. The answer shows that the frames have arrived.
 
 use std::{collections::HashSet, time::Duration};
 
@@ -9,7 +12,7 @@ use tokio::time::{error::Elapsed, timeout};
 use tracing::debug;
 
 use super::{NetworkTask, TaskInputs};
-use crate::net::gossip::publish_queue::Publications;
+use crate::net::{gossip::publish_queue::Publications, sync::routing::NO_ROOM};
 
 /// How long to wait if no peer answers, and for the connections to close.
 const PEER_TIMEOUT: Duration = Duration::from_millis(700);
@@ -19,8 +22,9 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 const SURELY_SENT_AFTER: Duration = Duration::from_secs(2);
 /// How long after the first answer the other peers are waited for, before more is published.
 const SLOW_PEER_WAIT: Duration = Duration::from_millis(100);
-/// How many frames, and how many bytes of them, are published before peers are asked whether they have arrived. A yamux
-/// stream takes ten pieces of 16 KiB at once. A question on another stream would overtake anything beyond that.
+/// How many frames, and how many bytes of them, are published between two questions. yamux queues ten pieces of up to 16 KiB
+/// for the gossip stream. A question travels on another stream, and would overtake what is not in that queue yet. The limits
+/// leave a margin, because short frames take a piece each, and the last frame of a step may exceed the bytes.
 const FRAMES_PER_STEP: usize = 8;
 const BYTES_PER_STEP: usize = 64 * 1024;
 
@@ -47,13 +51,16 @@ impl NetworkTask {
         loop {
             let asked = self.ask_what_has_arrived(&slow);
             timeout(PEER_TIMEOUT, self.wait_for_answers(&asked, 1)).await?;
-            if timeout(SLOW_PEER_WAIT, self.wait_for_answers(&asked, asked.len())).await.is_err() {
-                slow.extend(asked.iter().filter_map(|id| self.outbound.awaited(id)));
+            let have_all_answered = timeout(SLOW_PEER_WAIT, self.wait_for_answers(&asked, asked.len())).await.is_ok();
+            if !have_all_answered {
+                slow.extend(asked.iter().filter_map(|id| self.sync.awaited_peer(id)));
             }
-            if !self.publish_a_few(publications) {
+            let may_have_more = self.publish_a_few(publications);
+            if !may_have_more {
                 break;
             }
         }
+        // The last question goes to the slow peers, too.
         let asked = self.ask_what_has_arrived(&HashSet::new());
         timeout(PEER_TIMEOUT, self.wait_for_answers(&asked, asked.len())).await
     }
@@ -73,26 +80,27 @@ impl NetworkTask {
         true
     }
 
-    /// Asks every peer except these a question, whose answer shows that the frames published before it have arrived. That is
-    /// necessary because a frame may still be queued in the connection, and closing the connection discards it.
+    /// Sends a question to every peer except these. Asks nobody if nothing was published lately.
     fn ask_what_has_arrived(&mut self, except: &HashSet<PeerId>) -> Vec<OutboundRequestId> {
-        if self.published.is_none_or(|at| at.elapsed() > SURELY_SENT_AFTER) {
+        if self.last_published.is_none_or(|at| at.elapsed() > SURELY_SENT_AFTER) {
             return Vec::new();
         }
+        let peers: Vec<PeerId> =
+            self.peers.ready().map(|(peer, _)| peer).filter(|peer| !except.contains(peer)).collect();
         let mut asked = Vec::new();
-        for (peer, _) in self.peers.ready().filter(|(peer, _)| !except.contains(peer)) {
-            // No room has this handle, so the question costs the peer nothing.
-            let empty_request = Request::Have(Have { handle: 0, keys: List::default() });
-            let id = self.swarm.behaviour_mut().chat.sync.send_request(&peer, Ok(empty_request));
-            self.outbound.sent(id, peer, Vec::new());
-            asked.push(id);
+        for peer in peers {
+            // The peer refuses this without asking any of its rooms.
+            let question = Request::Have(Have { handle: NO_ROOM, keys: List::default() });
+            let waiting_rooms = Vec::new();
+            asked.push(self.send_now(peer, question, waiting_rooms));
         }
         asked
     }
 
-    /// Waits until `count` of these questions have been answered or have failed.
-    async fn wait_for_answers(&mut self, asked: &[OutboundRequestId], count: usize) {
-        while asked.iter().filter(|id| self.outbound.awaited(id).is_none()).count() < count.min(asked.len()) {
+    /// Waits until `at_least` so many of these questions, or all of them, have been answered or have failed.
+    async fn wait_for_answers(&mut self, asked: &[OutboundRequestId], at_least: usize) {
+        let needed = at_least.min(asked.len());
+        while asked.iter().filter(|id| self.sync.has_ended(id)).count() < needed {
             let event = self.swarm.select_next_some().await;
             self.on_swarm_event(event);
         }
@@ -107,7 +115,7 @@ impl NetworkTask {
         }
         // Peers that take longer notice by themselves that this node has gone.
         let _ = timeout(PEER_TIMEOUT, async {
-            while self.peers.all().next().is_some() {
+            while !self.peers.is_empty() {
                 let event = self.swarm.select_next_some().await;
                 self.on_swarm_event(event);
             }

@@ -1,12 +1,8 @@
 //! Starts the network task: keys, listeners, and the first addresses.
 
-use std::{
-    io,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{io, sync::Arc, time::Duration};
 
-use futures::{StreamExt, future::join_all, stream::FuturesUnordered};
+use futures::{StreamExt, future::join_all};
 use libp2p::{Multiaddr, Swarm, core::upgrade, identity::Keypair};
 use tokio::{
     sync::{mpsc, watch},
@@ -19,15 +15,14 @@ use tracing::{debug, info};
 use super::{
     NetworkTask, TaskInputs, TaskOutputs,
     away::Notices,
+    bans::Bans,
     behaviour::{Behaviour, IDLE},
-    devices::DeviceRequests,
     dialling::Dials,
-    files::FileRequests,
     listeners::{Listeners, Start},
-    other_versions::VersionWarnings,
     peers::Peers,
-    probes::Probes,
     relays::Relays,
+    requests::SyncRequests,
+    services::Services,
     supervision::{self, Supervised},
 };
 use crate::net::{
@@ -36,9 +31,8 @@ use crate::net::{
     discovery::{dial::Dialer, mdns, members::Members, port, resolver::resolve, rundir},
     entered::Entered,
     gossip::publish_queue,
-    limits::budget::Offences,
     relay::RelayIds,
-    sync::{gathered::Gathered, inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
+    sync::routing::Rooms,
     transport::{self, teardown::Teardown},
 };
 
@@ -166,23 +160,14 @@ pub(super) async fn task(
         peers: Peers::default(),
         dialer: Dialer::new(me, rand::random()),
         dials: Dials::default(),
-        outbound: Outbound::new(),
-        gathered: Gathered::default(),
-        inbound: Inbound::default(),
-        pacer: Pacer::new(Instant::now()),
-        answers: FuturesUnordered::new(),
-        offences: Offences::default(),
-        version_warnings: VersionWarnings::default(),
-        probes: Probes::default(),
-        files: FileRequests::default(),
-        devices: DeviceRequests::default(),
-        teams: Default::default(),
+        sync: SyncRequests::new(),
+        services: Services::default(),
+        bans: Bans::default(),
         relays: Relays::new(relays, &supervised.links),
-        notices: Notices::default(),
+        away_notices: Notices::default(),
         listeners: Listeners::new(supervised.clone()),
         teardown,
-        published: None,
-        has_listing: false,
+        last_published: None,
         supervised: supervised.clone(),
         out: out.clone(),
     });

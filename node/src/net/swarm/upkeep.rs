@@ -1,4 +1,4 @@
-//! When the network task does its periodic work.
+//! The network task's periodic work, and when it is done.
 //!
 //! Most of that work follows from what peers do. So a node whose peers are quiet, or that has none, hardly sets a timer for it,
 //! and does it whenever something else has woken the task.
@@ -9,9 +9,19 @@ use std::{
 };
 
 use tokio::time::{Sleep, sleep_until};
+use tracing::debug;
+
+use super::NetworkTask;
+use crate::net::counters::{Counters, LiveCounters};
 
 /// The shortest time between two turns.
 const TICK: Duration = Duration::from_secs(1);
+/// How often unchanged members are reviewed: discovery may have found or lost them. In a crowd that is costly.
+const REVIEW_MEMBERS: Duration = Duration::from_secs(10);
+/// How often member records are refreshed.
+const REFRESH_MEMBERS: Duration = Duration::from_secs(300);
+/// How often the counters are logged, if they have changed.
+const LOG_COUNTERS: Duration = Duration::from_secs(60);
 
 /// How urgent the work is.
 #[derive(Clone, Copy)]
@@ -36,14 +46,37 @@ impl Pace {
 pub(super) struct Upkeep {
     timer: Pin<Box<Sleep>>,
     last_run: Option<Instant>,
+    review: Every,
+    refresh: Every,
+    log: Every,
+    /// The counters as they were last logged.
+    logged: Counters,
 }
 
 impl Upkeep {
     pub(super) fn new(now: Instant) -> Self {
-        Self { timer: Box::pin(sleep_until(now.into())), last_run: None }
+        Self {
+            timer: Box::pin(sleep_until(now.into())),
+            last_run: None,
+            review: Every::new(now, REVIEW_MEMBERS),
+            refresh: Every::new(now, REFRESH_MEMBERS),
+            log: Every::new(now, LOG_COUNTERS),
+            logged: Counters::default(),
+        }
+    }
+
+    /// Logs the counters if they have changed.
+    pub(super) fn log_counters(&mut self, live: &LiveCounters) {
+        let counters = live.snapshot();
+        if counters != self.logged {
+            self.logged = counters;
+            debug!(?counters, "so far");
+        }
     }
 
     /// Waits until the work is due. Cancel safe.
+    ///
+    /// The task calls this anew after each event. If a [`TICK`] has passed by then, the work is due at once, whatever the pace.
     pub(super) async fn due(&mut self, pace: Pace) {
         if let Some(last_run) = self.last_run.filter(|last_run| last_run.elapsed() < TICK) {
             let at = (last_run + pace.pause()).into();
@@ -57,19 +90,70 @@ impl Upkeep {
     }
 }
 
+impl NetworkTask {
+    pub(super) fn pace(&self) -> Pace {
+        if self.listeners.is_retrying() {
+            Pace::Busy
+        } else if self.peers.is_empty() {
+            Pace::Alone
+        } else if self.swarm.behaviour().chat.gossip.is_lively() || self.rooms.entered.has_changed() || self.has_far() {
+            Pace::Busy
+        } else {
+            Pace::Quiet
+        }
+    }
+
+    pub(super) fn do_upkeep(&mut self, upkeep: &mut Upkeep) {
+        let now = Instant::now();
+        let members_have_changed = self.rooms.entered.take_changed();
+        let is_review_due = upkeep.review.take(now);
+        if members_have_changed || is_review_due {
+            self.review_members();
+        }
+        self.maintain(now);
+        self.listeners.retry(&mut self.swarm, now);
+        if upkeep.refresh.take(now) {
+            self.refresh_members();
+        }
+        if upkeep.log.take(now) {
+            upkeep.log_counters(&self.out.counting);
+        }
+    }
+
+    fn maintain(&mut self, now: Instant) {
+        self.drop_misbehaving_peers(now);
+        self.out.counting.gossip_dropped.add_all(self.rooms.take_displaced());
+        self.end_expired_refusals(now);
+        for handle in self.rooms.abandoned() {
+            self.leave(handle);
+        }
+        self.maintain_far(now);
+        self.learn_vpn_addresses();
+        self.update_book();
+        let connected_by_address = self.dialer.working().map(|(_, peer, _)| peer).collect();
+        self.supervised.members().tick(connected_by_address);
+        if let Some(peer) = self.dialer.rotate(now) {
+            // This fails if the peer has disconnected by itself.
+            let _ = self.swarm.disconnect_peer_id(peer);
+        }
+        self.dialer.forget(now);
+        self.out.counting.known_dropped.add_all(self.dialer.take_dropped());
+    }
+}
+
 /// Work that is done in only some of the ticks.
-pub(super) struct Every {
+struct Every {
     period: Duration,
     last_run: Instant,
 }
 
 impl Every {
-    pub(super) fn new(now: Instant, period: Duration) -> Self {
+    fn new(now: Instant, period: Duration) -> Self {
         Self { period, last_run: now }
     }
 
-    /// Whether the work is to be done now.
-    pub(super) fn take(&mut self, now: Instant) -> bool {
+    /// Returns whether the work is to be done now. If so, the next period begins.
+    fn take(&mut self, now: Instant) -> bool {
         let is_due = now.saturating_duration_since(self.last_run) >= self.period;
         if is_due {
             self.last_run = now;

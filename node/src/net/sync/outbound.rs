@@ -82,7 +82,7 @@ impl<Id: Ord> Outbound<Id> {
     }
 
     /// The peer that has yet to answer this request.
-    pub(crate) fn awaited(&self, id: &Id) -> Option<PeerId> {
+    pub(crate) fn awaited_peer(&self, id: &Id) -> Option<PeerId> {
         self.sent.get(id).map(|(peer, _)| *peer)
     }
 
@@ -122,7 +122,7 @@ mod tests {
         assert!((0..MAX_WAITING_OFFERS).all(|_| matches!(outbound.add(offer()), Turn::Waits)));
         assert!(matches!(outbound.add(offer()), Turn::Refused(_)));
         assert!(matches!(outbound.ended(&0), Some(EndedRequest { next: Some(_), .. })));
-        assert_eq!((outbound.awaited(&0), outbound.awaited(&1)), (None, Some(peer)));
+        assert_eq!((outbound.awaited_peer(&0), outbound.awaited_peer(&1)), (None, Some(peer)));
         assert_eq!(outbound.disconnected(&peer).len(), MAX_WAITING_OFFERS - 1);
     }
 }

@@ -30,6 +30,8 @@ use crate::{
     util::time::now_ms,
 };
 
+/// The handle that no room ever gets.
+pub(crate) const NO_ROOM: u32 = 0;
 /// How long a room may take to answer a request.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -83,11 +85,11 @@ impl Rooms {
         handle
     }
 
-    /// Returns a handle that is neither 0 nor in use.
+    /// Returns a handle that is neither [`NO_ROOM`] nor in use.
     fn next_handle(&mut self) -> u32 {
         loop {
             self.last = self.last.wrapping_add(1);
-            if self.last != 0 && !self.rooms.contains_key(&self.last) {
+            if self.last != NO_ROOM && !self.rooms.contains_key(&self.last) {
                 return self.last;
             }
         }

@@ -99,6 +99,8 @@ pub(crate) struct Dialer {
     rotate_at: Option<Instant>,
     refused: BTreeMap<PeerId, Instant>,
     in_flight: usize,
+    /// Whether the run directory has been read before.
+    has_listing: bool,
     random: StdRng,
     /// The cached result of [`Dialer::deadline`], which the network task needs in every iteration. Any event clears it.
     due: Option<Option<Instant>>,
@@ -115,6 +117,7 @@ impl Dialer {
             rotate_at: None,
             refused: BTreeMap::new(),
             in_flight: 0,
+            has_listing: false,
             random: StdRng::seed_from_u64(seed),
             due: None,
         }
@@ -176,6 +179,13 @@ impl Dialer {
         }
         self.due = None;
         self.found.seen(now, source, peer, address, &self.connected, &mut self.random);
+    }
+
+    /// Notes that the run directory has been read. Returns true for the first listing, whose nodes have started before this one.
+    pub(crate) fn begin_listing(&mut self) -> bool {
+        let is_first = !self.has_listing;
+        self.has_listing = true;
+        is_first
     }
 
     /// Notes whether a peer that was [seen](Self::seen) in the run directory was there before this node. The younger of two

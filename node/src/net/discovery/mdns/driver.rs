@@ -19,7 +19,6 @@ use tokio::{
     net::UdpSocket,
     sync::{mpsc, watch},
     task::spawn_blocking,
-    time::sleep_until,
 };
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
@@ -38,6 +37,7 @@ use crate::{
         NetEvent,
         address::{dialable, ip},
         counters::LiveCounters,
+        deadline::sleep_until_some,
     },
     util::{poller::Poller, restart},
 };
@@ -146,7 +146,7 @@ impl Driver {
                     Err(_) => return,
                 },
                 (port, received) = receive(&self.ports, &mut self.turn, &mut buffer) => self.on_received(port, received, &mut buffer),
-                () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {}
+                () = sleep_until_some(deadline) => {}
             }
             self.perform_due();
         }

@@ -23,10 +23,7 @@ use libp2p::{
         dial_opts::{DialOpts, PeerCondition},
     },
 };
-use tokio::{
-    sync::{oneshot, watch},
-    time::sleep_until,
-};
+use tokio::sync::{oneshot, watch};
 use tracing::debug;
 
 use self::{
@@ -41,6 +38,7 @@ use super::{
 };
 use crate::net::{
     address::{is_circuit, is_routable},
+    deadline::sleep_until_some,
     relay::{
         Links, RelayIds, WantedLink,
         wire::{Request, Response},
@@ -87,7 +85,7 @@ impl Relays {
         tokio::select! {
             _ = self.wanted.changed() => RelayWork::Wanted,
             Some(resolved) = self.resolving.next() => RelayWork::Resolved(resolved),
-            () = sleep_until(self.deadline.unwrap_or_else(Instant::now).into()), if self.deadline.is_some() => RelayWork::Deadline,
+            () = sleep_until_some(self.deadline) => RelayWork::Deadline,
         }
     }
 

@@ -13,7 +13,7 @@ use tracing::debug;
 use super::NetworkTask;
 use crate::net::devices::{DeviceRequest, Request, Response};
 
-type DeviceAnswer = (ResponseChannel<Response>, Response);
+pub(super) type DeviceAnswer = (ResponseChannel<Response>, Response);
 
 /// The open requests in both directions. The node's queue and its callers bound their number.
 #[derive(Default)]
@@ -23,15 +23,20 @@ pub(super) struct DeviceRequests {
 }
 
 impl NetworkTask {
-    pub(super) fn ask_device(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
+    pub(in crate::net::swarm) fn ask_device(
+        &mut self,
+        peer: PeerId,
+        request: Request,
+        reply: oneshot::Sender<Response>,
+    ) {
         // libp2p would dial a peer that is not connected.
         if self.peers.is_ready(&peer) {
             let id = self.swarm.behaviour_mut().chat.devices.send_request(&peer, request);
-            self.devices.outbound.insert(id, reply);
+            self.services.devices.outbound.insert(id, reply);
         }
     }
 
-    pub(super) fn on_devices(&mut self, event: Event<Request, Response>) {
+    pub(in crate::net::swarm) fn on_devices(&mut self, event: Event<Request, Response>) {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 let (reply, answer) = oneshot::channel();
@@ -41,17 +46,20 @@ impl NetworkTask {
                         self.out.counting.busy.add();
                     }
                 }
-                self.devices.serving.push(answer.map(|answer| (channel, answer.unwrap_or(Response::Unknown))).boxed());
+                self.services
+                    .devices
+                    .serving
+                    .push(answer.map(|answer| (channel, answer.unwrap_or(Response::Unknown))).boxed());
             }
             Event::Message { message: Message::Response { request_id, response }, .. } => {
-                if let Some(reply) = self.devices.outbound.remove(&request_id) {
+                if let Some(reply) = self.services.devices.outbound.remove(&request_id) {
                     // This fails if the caller no longer waits.
                     let _ = reply.send(response);
                 }
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
                 debug!(%peer, %error, "a device does not answer");
-                self.devices.outbound.remove(&request_id);
+                self.services.devices.outbound.remove(&request_id);
             }
             Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "a device was not answered"),
             Event::ResponseSent { .. } => {}

@@ -28,28 +28,33 @@ pub(super) struct FileRequests {
 }
 
 impl NetworkTask {
-    pub(super) fn request_file(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
+    pub(in crate::net::swarm) fn request_file(
+        &mut self,
+        peer: PeerId,
+        request: Request,
+        reply: oneshot::Sender<Response>,
+    ) {
         // libp2p would dial a peer that is not connected.
         if self.peers.is_ready(&peer) {
             let id = self.swarm.behaviour_mut().chat.files.send_request(&peer, request);
-            self.files.outbound.insert(id, reply);
+            self.services.files.outbound.insert(id, reply);
         }
     }
 
-    pub(super) fn on_files(&mut self, event: Event<Request, FileReply>) {
+    pub(in crate::net::swarm) fn on_files(&mut self, event: Event<Request, FileReply>) {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 self.serve_file(peer, request, channel);
             }
             Event::Message { message: Message::Response { request_id, response }, .. } => {
-                if let Some(reply) = self.files.outbound.remove(&request_id) {
+                if let Some(reply) = self.services.files.outbound.remove(&request_id) {
                     // This fails if the fetch has ended.
                     let _ = reply.send(response.response);
                 }
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
                 debug!(%peer, %error, "a request for a file failed");
-                self.files.outbound.remove(&request_id);
+                self.services.files.outbound.remove(&request_id);
             }
             Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "a file was not served"),
             Event::ResponseSent { .. } => {}
@@ -63,7 +68,7 @@ impl NetworkTask {
             _ => return self.answer_file((channel, Response::Absent.into())),
         };
         let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(peer, &request.topic));
-        if is_stale || self.files.serving.len() >= MAX_SERVING {
+        if is_stale || self.services.files.serving.len() >= MAX_SERVING {
             return self.answer_file((channel, Response::Busy.into()));
         }
 
@@ -71,7 +76,7 @@ impl NetworkTask {
         if service.try_send(FileRequest { request, reply }).is_err() {
             return self.answer_file((channel, Response::Busy.into()));
         }
-        self.files.serving.push(answer.map(|reply| (channel, reply.unwrap_or(Response::Busy.into()))).boxed());
+        self.services.files.serving.push(answer.map(|reply| (channel, reply.unwrap_or(Response::Busy.into()))).boxed());
     }
 
     pub(super) fn answer_file(&mut self, (channel, reply): FileAnswer) {
