@@ -22,7 +22,7 @@ const READER_TIMEOUT: Duration = Duration::from_secs(3);
 impl Session {
     /// Stops the node, and shows the remaining output.
     pub(super) async fn finish(mut self, stop: StopReason) -> Result<(), Failure> {
-        let hurried = matches!(stop, StopReason::Asked);
+        let hurried = matches!(stop, StopReason::Signal);
         let mut has_reader = !matches!(stop, StopReason::Closed(_));
         let mut result = match stop {
             // The user has been told why.
@@ -30,15 +30,15 @@ impl Session {
                 Some(code) => Err(Failure { message: String::new(), code }),
                 None => Ok(()),
             },
-            StopReason::Asked => Ok(()),
+            StopReason::Signal => Ok(()),
             StopReason::Closed(closed) => closed.into_result(),
             StopReason::Failed(message) => Err(Failure::unexpected(message)),
         };
-        // Do not wait for messages that are not yet acknowledged.
+        // Dropping the old outbox gives up the posts that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone(), self.outbox.policy());
         self.receipts = None;
         // The node cannot say any more which conversations are accepted once it has stopped.
-        if self.holds_requests
+        if self.requests.is_enabled()
             && has_reader
             && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS_TIMEOUT, self.node.contacts()).await
         {
@@ -50,14 +50,14 @@ impl Session {
         let mut has_more_events = true;
         while shutdown.is_some() || has_more_events || (has_reader && self.printer.stdout.is_pending()) {
             let until = Instant::now() + if shutdown.is_some() { SHUTDOWN_TIMEOUT } else { READER_TIMEOUT };
-            let pending = has_reader && self.printer.stdout.is_pending();
+            let has_output = has_reader && self.printer.stdout.is_pending();
             tokio::select! {
                 () = await_if_some(&mut shutdown) => {}
-                sent = self.printer.stdout.send(), if pending => if let Err(closed) = sent {
+                sent = self.printer.stdout.send(), if has_output => if let Err(closed) = sent {
                     has_reader = false;
                     result = result.and(closed.into_result());
                 },
-                event = self.events.next(), if has_more_events && !pending => match event {
+                event = self.events.next(), if has_more_events && !has_output => match event {
                     // A person who leaves does not need to be told that the rooms are left.
                     Some(Notification::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
                     Some(Notification::Update(update)) if has_reader => self.admit(update),
@@ -68,14 +68,18 @@ impl Session {
                     has_reader = false;
                     break;
                 }
-                () = tokio::time::sleep_until(until), if hurried || !pending => {
-                    has_reader &= !pending;
+                // Without a signal, a slow reader may take as long as it likes.
+                () = tokio::time::sleep_until(until), if hurried || !has_output => {
+                    if has_output {
+                        has_reader = false;
+                    }
                     break;
                 }
             }
         }
 
-        if shutdown.is_some() {
+        let is_shutdown_unfinished = shutdown.is_some();
+        if is_shutdown_unfinished {
             result =
                 result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));
         }

@@ -2,14 +2,18 @@
 //!
 //! The loop never waits for a single thing only. While the reader of stdout is slow, it takes in neither lines nor
 //! events; the library then drops the oldest events, and reports that.
+//!
+//! Here a *line* is a line of stdin. The user is a *person* if stdin is a terminal and the output is text, and otherwise a
+//! *script*.
 
+mod destination;
 mod finish;
+mod input;
+mod notices;
 mod requests;
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::command::Command;
@@ -18,7 +22,6 @@ use distchat_client::exit::Failure;
 use distchat_client::outbox::{Finished, Outbox};
 use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
-use distchat_client::private::report::PrivateReport;
 use distchat_client::question::{Question, switch, typed};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Client, Events, Notification, Problem};
@@ -27,64 +30,48 @@ use distchat_client::slash;
 use distchat_client::stdio::input::{Stdin, StdinEvent};
 use distchat_client::stdio::output::OutputClosed;
 use distchat_client::system::signals::Signals;
-use distchat_client::{clock, nearby, profile};
+use distchat_client::{clock, profile};
 use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileState, RoomName, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
 use tokio_util::task::AbortOnDropHandle;
 
-use self::requests::LineRequests;
+use self::destination::Destination;
+use self::input::LineInput;
+use self::notices::LateNotices;
+use self::requests::ContactRequests;
 
 /// How many events are formatted before anything else gets its turn.
 const EVENT_BATCH: usize = 256;
-/// How often the rooms are asked for receipts. Each time, they request them from their peers for longer than this.
+/// How often the rooms are told to request receipts. A room goes on doing so for longer than this, so there is no gap.
 const RECEIPTS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A running chat.
 pub(crate) struct Session {
     node: Client,
-    events: Events,
-    stdin: Stdin,
-    printer: Printer,
-    signals: Signals,
-    /// The room that typed lines go to.
-    current: Option<RoomName>,
-    /// Whether a person types the input. A person's doubtful line is refused, while a script only gets a warning.
-    is_typed: bool,
-    /// Whether the running command is meant to enter a private room.
-    is_entering: bool,
-    /// Whether entering has failed. The lines that follow were meant for that room, and must not go to the current one.
-    has_failed_to_enter: bool,
-    /// The rooms that others have moved on from, with what is said about a line for them.
-    moved: BTreeMap<RoomName, String>,
-    /// Whether updates pass [`Self::requests`].
-    holds_requests: bool,
-    requests: LineRequests,
-    /// The profile's state, for its mutes and nick. `None` for a script, which gets all messages.
-    state: Option<ProfileState>,
     options: SessionOptions,
-    /// Whether to go on after the end of the input.
-    stay: bool,
-    /// How many lines were read, to say which one was wrong.
-    lines: u64,
+    signals: Signals,
+
+    // From the user to the node.
+    input: LineInput,
+    destination: Destination,
     outbox: Outbox,
     /// The exit code of the first message that could not be sent.
     unsent_exit_code: Option<u8>,
-    /// The input has ended, or the user wants to leave.
-    ended: bool,
-    /// Completes when it is time to leave.
-    leaving: Option<BoxFuture<'static, ()>>,
-    /// Rooms that have synced, and whose missing messages are still to be counted.
-    synced: BTreeSet<RoomName>,
-    missing: Option<BoxFuture<'static, Option<Report>>>,
-    /// Waits until the current room is empty while peers are in another.
-    hint: Option<BoxFuture<'static, Option<Report>>>,
-    /// Waits until a person has been without any peer for long.
-    solitude: Option<BoxFuture<'static, Option<&'static str>>>,
-    /// Requests receipts. Only for programs, which are told who has the messages written here.
+    /// Set once the input is done with. Completes when others have the messages, or `--linger` is over.
+    lingering: Option<BoxFuture<'static, ()>>,
+
+    // From the node to the user.
+    events: Events,
+    requests: ContactRequests,
+    /// A person's mutes, closed rooms and nick. `None` for a script, to which they do not apply.
+    person_state: Option<ProfileState>,
+    notices: LateNotices,
+    /// Requests receipts. Only for JSON, which tells who has the messages written here.
     receipts: Option<BoxFuture<'static, Infallible>>,
     ticks: Interval,
+    printer: Printer,
 }
 
 /// Why the loop has ended.
@@ -92,7 +79,7 @@ enum StopReason {
     /// Everything is done.
     Done,
     /// A signal has asked the program to end, so it hurries.
-    Asked,
+    Signal,
     /// Nothing can be written any more.
     Closed(OutputClosed),
     /// It makes no sense to continue.
@@ -109,9 +96,10 @@ async fn await_if_some<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
 
 /// Makes the rooms request receipts from their peers, until this is dropped. The receipts arrive as events.
 async fn request_receipts(node: Client) -> Infallible {
-    // From the main thread, each room's answer would wake two threads.
+    // This gets a task of its own: if the main thread asked, each room's answer would wake two threads.
     let requesting = AbortOnDropHandle::<Infallible>::new(tokio::spawn(async move {
         loop {
+            // The answer does not matter. Asking is what makes a room request receipts.
             session::is_delivered(&node, node.rooms()).await;
             tokio::time::sleep(RECEIPTS_INTERVAL).await;
         }
@@ -135,8 +123,9 @@ fn author_of(update: &Update) -> Option<(&RoomName, AuthorId)> {
 }
 
 /// Returns the room of an update that is of no interest once the user has closed that room.
-fn room_of_chatter(update: &Update) -> Option<&RoomName> {
+fn room_hidden_if_closed(update: &Update) -> Option<&RoomName> {
     match update {
+        // A message that concerns the user, such as a mention, is shown even then.
         Update::Line { change: Change::Added(line), .. } if line.concern.is_some() => None,
         Update::Line { room, .. } | Update::Revised { room, .. } | Update::Shared { room, .. } => Some(room),
         Update::Event(event) => event.room(),
@@ -144,24 +133,8 @@ fn room_of_chatter(update: &Update) -> Option<&RoomName> {
     }
 }
 
-/// Says where the others are, unless somebody comes into this room first.
-async fn hint(node: Client, room: RoomName) -> Option<Report> {
-    loop {
-        tokio::time::sleep(nearby::INTERVAL).await;
-        if node.room_info(&room)?.peers > 0 {
-            return None;
-        }
-        if let Some(text) = nearby::kept_out(&node, &room).await {
-            return Some(Report::Notice(text));
-        }
-        if let Some(others) = nearby::describe(&nearby::rooms(&node, &room).await) {
-            return Some(Report::Notice(format!("you are alone in {room}, and {others}: /join ROOM goes there")));
-        }
-    }
-}
-
 impl Session {
-    /// Creates a chat that has not begun.
+    /// Creates a chat that has not begun. With `stay`, it goes on after the end of the input.
     pub(crate) async fn new(
         node: Client,
         stdin: Stdin,
@@ -172,41 +145,34 @@ impl Session {
     ) -> Self {
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let is_typed = std::io::stdin().is_terminal();
+        let input = LineInput::new(stdin, stay);
+        let is_typed = input.is_typed();
         let asking = if is_typed { Asking::InLines } else { Asking::Never };
         let policy = Policy { asking, waiting: WaitPolicy::Briefly, reader: printer.reader() };
         let mut outbox = Outbox::new(node.clone(), policy);
         outbox.transfers.is_typed = is_typed;
         outbox.transfers.download_dir.clone_from(&options.download_dir);
-        let requests = LineRequests::new(&node, &options.rooms).await;
         let is_person = is_typed && printer.is_text();
+        let holds_requests = !options.requests && !is_person;
+        let requests = ContactRequests::new(&node, &options.rooms, holds_requests).await;
+        let events = node.events().await;
+        let receipts = if printer.is_text() { None } else { Some(request_receipts(node.clone()).boxed()) };
         Self {
-            is_typed,
-            is_entering: false,
-            has_failed_to_enter: false,
-            moved: BTreeMap::new(),
-            holds_requests: !options.requests && !is_person,
-            requests,
-            state: None,
-            events: node.events().await,
-            receipts: if printer.is_text() { None } else { Some(request_receipts(node.clone()).boxed()) },
-            outbox,
             node,
-            stdin,
-            printer,
-            signals,
-            current: None,
             options,
-            stay,
-            lines: 0,
+            signals,
+            input,
+            destination: Destination::default(),
+            outbox,
             unsent_exit_code: None,
-            hint: None,
-            solitude: None,
-            ended: false,
-            leaving: None,
-            synced: BTreeSet::new(),
-            missing: None,
+            lingering: None,
+            events,
+            requests,
+            person_state: None,
+            notices: LateNotices::default(),
+            receipts,
             ticks,
+            printer,
         }
     }
 
@@ -230,7 +196,7 @@ impl Session {
             name: self.node.profile().to_owned(),
             listen: self.node.listeners(),
         });
-        let is_person = self.is_typed && self.printer.is_text();
+        let is_person = self.input.is_typed() && self.printer.is_text();
         let second_window = if is_person { self.options.second_window.take() } else { None };
         let is_second_window = second_window.is_some();
         if let Some(text) = second_window.or(self.options.attached.take()) {
@@ -240,52 +206,55 @@ impl Session {
             self.printer.say(&Report::Error { code: "profile".into(), message: warning });
         }
         if is_person && !is_second_window {
-            self.solitude = Some(nearby::Solitude::begin().wait(self.node.clone()).boxed());
+            self.notices.watch_for_solitude(&self.node);
         }
         if is_person {
             match self.node.profile_state().await {
-                Ok(state) => self.state = Some(state),
+                Ok(state) => self.person_state = Some(state),
                 Err(problem) => self.printer.say(&problem.into()),
             }
         }
-        // A script's own node has the nick for this run only.
+        // A script that has started the node has given it the nick already, for this run only.
         let sets_nick = is_person || self.node.attached_to().is_some();
         let nick = if sets_nick { self.options.nick.take() } else { None };
         self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
     }
 
-    /// Whether to read more input. After a command, it may be meant for another room.
+    /// Whether to read more input. It waits while a command runs, since that may change the current room.
     fn takes_input(&self) -> bool {
         !self.outbox.is_full() && !self.outbox.has_command() && !self.printer.stdout.is_pending()
     }
 
+    /// Posts a line of the input, or starts its command.
     fn take_line(&mut self, line: String) {
         let read = slash::read(line.clone()).command();
-        let room = self.current.clone();
+        let room = self.destination.room().cloned();
         let command = read.as_ref().ok().and_then(Option::as_ref);
-        let input = if self.is_typed { switch::LineOrigin::Lines } else { switch::LineOrigin::Script };
-        let is_attempt = switch::is_attempt(&line, room.as_ref(), input);
-        if self.is_typed
+        let origin = if self.input.is_typed() { switch::LineOrigin::Lines } else { switch::LineOrigin::Script };
+        let tries_to_enter = switch::is_attempt(&line, room.as_ref(), origin);
+        // A doubtful line is refused if it is typed. A piped one gets at most the warning below.
+        if self.input.is_typed()
             && let Some(question) = typed::check(&line, command, room.as_ref())
         {
-            self.has_failed_to_enter |= is_attempt;
-            return self.hold_back(&question);
+            self.destination.line_refused(tries_to_enter);
+            return self.refuse_unconfirmed(&question);
         }
 
         if let Some(command) = command
             && let Some(room) = &room
         {
-            if self.has_failed_to_enter && command.acts_here() {
+            if self.destination.has_failed_to_enter() && command.acts_here() {
                 let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
-                return self.report_unsent(self.lines, "room-not-open".into(), &reason);
+                return self.report_unsent(self.input.line_number(), "room-not-open".into(), &reason);
             }
             if command.is_for_readers()
-                && let Some(warning) = self.moved.get(room).cloned()
+                && let Some(warning) = self.destination.move_warning(room)
             {
-                if self.is_typed {
-                    return self.report_unsent(self.lines, "held-back".into(), &warning);
+                if self.input.is_typed() {
+                    return self.report_unsent(self.input.line_number(), "held-back".into(), &warning);
                 }
-                self.moved.remove(room);
+                // Piped lines are sent, with a warning before the first.
+                self.destination.forget_move(room);
                 self.printer.say(&Report::Notice(warning));
             }
             if let Some(text) = typed::warning(&line, command, room) {
@@ -296,24 +265,26 @@ impl Session {
         match (read, room) {
             (Ok(None), _) => {}
             (Err(complaint), _) => {
-                self.has_failed_to_enter |= is_attempt;
+                self.destination.line_refused(tries_to_enter);
                 self.printer.say(&complaint.into());
             }
             (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
                 _ if text.len() > MAX_BODY => self.report_too_long(text.len()),
-                Some(room) if self.node.room(&room).is_some() => self.outbox.post(self.lines, room, Post::text(text)),
+                Some(room) if self.node.room(&room).is_some() => {
+                    self.outbox.post(self.input.line_number(), room, Post::text(text))
+                }
                 _ => self.drop_message(Problem::no_room()),
             },
             (Ok(Some(command)), room) => {
-                self.is_entering = is_attempt;
+                self.destination.command_started(tries_to_enter);
                 self.outbox.command(room, command);
             }
         }
     }
 
     /// Refuses a line that would need a confirmation. The next line cannot be the answer: it may have been typed already.
-    fn hold_back(&mut self, question: &Question) {
-        self.report_unsent(self.lines, "held-back".into(), &question.text.replace('\n', " "));
+    fn refuse_unconfirmed(&mut self, question: &Question) {
+        self.report_unsent(self.input.line_number(), "held-back".into(), &question.text.replace('\n', " "));
     }
 
     /// Reports a message that was not sent, now and in the exit code.
@@ -324,7 +295,7 @@ impl Session {
 
     fn report_too_long(&mut self, length: usize) {
         let reason = format!("it has {length} bytes, and the limit is {MAX_BODY}: send it in parts");
-        self.report_unsent(self.lines, "too-long".into(), &reason);
+        self.report_unsent(self.input.line_number(), "too-long".into(), &reason);
     }
 
     fn report_unsent(&mut self, number: u64, code: Cow<'static, str>, reason: &str) {
@@ -333,42 +304,38 @@ impl Session {
 
     /// Starts to leave once there is nothing more to do.
     fn leave_if_done(&mut self) {
-        if !self.ended || self.stay {
+        if !self.input.ends_chat() {
             return;
         }
         self.outbox.transfers.leave();
-        if self.outbox.is_empty() && self.leaving.is_none() {
-            self.leaving = Some(self.outbox.linger(self.options.linger));
+        if self.outbox.is_empty() && self.lingering.is_none() {
+            self.lingering = Some(self.outbox.linger(self.options.linger));
         }
     }
 
     /// Waits until something happens, and handles it. Returns why to stop, if it is time.
     async fn step(&mut self) -> Option<StopReason> {
-        let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
-        let pending = self.printer.stdout.is_pending();
+        let ticking = self.printer.needs_tick() || self.notices.needs_tick() || self.requests.is_holding();
+        let has_output = self.printer.stdout.is_pending();
         let takes_input = self.takes_input();
-        // A hint is about peers. If another process runs the node, its peers can change without an event.
-        let may_hint = self.hint.is_some() && (self.node.attached_to().is_some() || !self.node.peers().is_empty());
         tokio::select! {
-            () = self.signals.recv() => return Some(StopReason::Asked),
-            sent = self.printer.stdout.send(), if pending => return sent.err().map(StopReason::Closed),
-            event = self.events.next(), if !pending && !self.requests.is_full() => match event {
+            () = self.signals.recv() => return Some(StopReason::Signal),
+            sent = self.printer.stdout.send(), if has_output => return sent.err().map(StopReason::Closed),
+            event = self.events.next(), if !has_output && !self.requests.is_full() => match event {
                 Some(first) => self.handle_events(first),
                 None => return Some(StopReason::Failed("distchat has stopped unexpectedly".to_owned())),
             },
-            contacts = await_if_some(&mut self.requests.contacts) => self.release(&contacts),
+            contacts = self.requests.next_contacts() => self.release(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
-            input = self.stdin.next(), if takes_input => self.handle_inputs(input),
-            report = await_if_some(&mut self.missing) => self.say_if_any(report),
-            report = await_if_some(&mut self.hint), if may_hint => self.say_if_any(report),
-            text = await_if_some(&mut self.solitude) => self.say_if_any(text.map(|text| Report::Notice(text.into()))),
+            input = self.input.next(), if takes_input => self.handle_inputs(input),
+            report = self.notices.next(&self.node) => self.say_if_any(report),
             never = await_if_some(&mut self.receipts) => match never {},
-            _ = self.ticks.tick(), if ticking && !pending => {
-                self.requests.ask(&self.node);
+            _ = self.ticks.tick(), if ticking && !has_output => {
+                self.requests.ask_for_contacts(&self.node);
                 self.printer.tick(clock::now_millis());
-                self.count_missing();
+                self.notices.count_missing(&self.node);
             }
-            () = await_if_some(&mut self.leaving) => return Some(StopReason::Done),
+            () = await_if_some(&mut self.lingering) => return Some(StopReason::Done),
         }
         None
     }
@@ -398,12 +365,12 @@ impl Session {
 
     /// Shows an update, unless it is held back.
     fn admit(&mut self, update: Update) {
-        let admitted = if self.holds_requests { self.requests.admit(&self.node, update) } else { Some(update) };
-        if let Some(update) = admitted {
+        if let Some(update) = self.requests.admit(&self.node, update) {
             self.say_update(update);
         }
     }
 
+    /// Shows the held updates of the conversations that the user has entered, or that `contacts` lists as accepted.
     fn release(&mut self, contacts: &[Contact]) {
         for update in self.requests.release(contacts) {
             self.say_update(update);
@@ -411,12 +378,12 @@ impl Session {
     }
 
     fn say_update(&mut self, update: Update) {
-        if let Some(state) = &mut self.state {
+        if let Some(state) = &mut self.person_state {
             if let Update::State(change) = &update {
                 state.apply(change);
             }
             let is_muted = author_of(&update).is_some_and(|(room, author)| state.is_muted(room, author));
-            let other_room = room_of_chatter(&update).filter(|room| Some(*room) != self.current.as_ref());
+            let other_room = room_hidden_if_closed(&update).filter(|room| Some(*room) != self.destination.room());
             let is_closed = other_room.is_some_and(|room| state.is_closed(room));
             if is_muted || is_closed {
                 return;
@@ -425,7 +392,7 @@ impl Session {
         if let Update::Event(Event::Synced { room, .. }) = &update
             && self.printer.is_text()
         {
-            self.synced.insert(room.clone());
+            self.notices.room_has_synced(room.clone());
         }
         if let Some(report) = Report::of(update) {
             self.say(&report);
@@ -434,21 +401,11 @@ impl Session {
 
     /// Shows a report, and notes which rooms others have moved on from.
     fn say(&mut self, report: &Report) {
-        match report {
-            Report::Private(private @ PrivateReport::MovedOn(moved)) => {
-                let (_, warning) = private.text("/");
-                if let Some(warning) = warning {
-                    self.moved.insert(moved.room.clone(), warning);
-                }
-            }
-            Report::Private(PrivateReport::Replaced { room, .. } | PrivateReport::Dismissed(room)) => {
-                self.moved.remove(room);
-            }
-            _ => {}
-        }
+        self.destination.note_moves(report);
         self.printer.say(report);
     }
 
+    /// Handles what the outbox has finished, and whatever else is ready there, up to the first command.
     fn handle_finished(&mut self, mut finished: Finished) -> Option<StopReason> {
         loop {
             match finished {
@@ -471,63 +428,44 @@ impl Session {
         }
     }
 
-    /// Counts what is still missing after a sync, for people only: one room at a time, and at most once a second.
-    fn count_missing(&mut self) {
-        if self.missing.is_some() {
-            return;
-        }
-        let Some(name) = self.synced.pop_first() else { return };
-        if let Some(room) = self.node.room(&name) {
-            self.missing = Some(Box::pin(async move {
-                let info = room.fingerprint().await.ok()?;
-                Some(Report::Missing { room: name, missing: info.missing })
-            }));
-        }
-    }
-
     fn handle_outcome(&mut self, outcome: Outcome) -> Option<StopReason> {
         for room in outcome.entered.iter().chain(&outcome.written_to) {
             self.requests.want(room);
         }
+        // These rooms are released without a list of contacts. The command may also have accepted others, so ask.
         self.release(&[]);
-        self.requests.ask(&self.node);
+        self.requests.ask_for_contacts(&self.node);
         // Show the events that led to the outcome first.
         if let Some(Some(event)) = self.events.next().now_or_never() {
             self.handle_events(event);
         }
-        let was_entering = std::mem::take(&mut self.is_entering);
         for report in &outcome.reports {
             match report {
-                Report::Question(question) => self.hold_back(question),
+                Report::Question(question) => self.refuse_unconfirmed(question),
                 report => self.say(report),
             }
-            self.has_failed_to_enter |= was_entering && matches!(report, Report::Error { .. });
         }
-        if outcome.entered.is_some() {
-            self.has_failed_to_enter = false;
-        }
+        let has_switched = self.destination.room() != outcome.current.as_ref();
+        self.destination.command_ended(&outcome);
         if let Some(problem) = outcome.unsent {
             self.unsent_exit_code.get_or_insert(Failure::from(problem).code);
         }
 
-        let has_switched = self.current != outcome.current;
         if has_switched && self.printer.is_text() {
-            self.hint = outcome.current.clone().map(|room| hint(self.node.clone(), room).boxed());
+            self.notices.watch_room(&self.node, outcome.current.clone());
         }
         if has_switched && let Some(room) = &outcome.current {
             self.announce_name(room);
         }
-        self.current = outcome.current;
         if outcome.quit {
-            self.stay = false;
-            self.ended = true;
+            self.input.quit();
         }
         outcome.failure.map(StopReason::Failed)
     }
 
     /// Tells a person who has no name in a room how they will appear.
     fn announce_name(&mut self, room: &RoomName) {
-        let has_no_name = self.state.as_ref().is_some_and(|state| state.nick.is_none());
+        let has_no_name = self.person_state.as_ref().is_some_and(|state| state.nick.is_none());
         if has_no_name && profile::may_lack_name(&self.node, room) {
             let notice = profile::name_notice(profile::login_name().as_deref(), self.node.author());
             self.printer.say(&Report::Notice(notice));
@@ -536,29 +474,29 @@ impl Session {
 
     fn handle_inputs(&mut self, first: Option<StdinEvent>) {
         self.handle_input(first);
-        while self.takes_input() && !self.ended {
-            let Some(next) = self.stdin.next().now_or_never() else { break };
+        while self.takes_input() && !self.input.has_ended() {
+            let Some(next) = self.input.next().now_or_never() else { break };
             self.handle_input(next);
         }
     }
 
     fn handle_input(&mut self, input: Option<StdinEvent>) {
         match input {
-            None => self.ended = true,
+            None => self.input.end(),
             // After a request to leave, input is ignored.
-            Some(StdinEvent::Line(_) | StdinEvent::TooLong(_)) if self.ended => {}
+            Some(StdinEvent::Line(_) | StdinEvent::TooLong(_)) if self.input.has_ended() => {}
             Some(StdinEvent::Line(line)) => {
-                self.lines += 1;
+                self.input.count_line();
                 self.take_line(line);
             }
             Some(StdinEvent::TooLong(length)) => {
-                self.lines += 1;
+                self.input.count_line();
                 self.report_too_long(length);
             }
             Some(StdinEvent::Endless(limit)) => {
                 let reason = format!("it has more than {limit} bytes, so the rest of the input is not read");
-                self.report_unsent(self.lines + 1, "too-long".into(), &reason);
-                self.ended = true;
+                self.report_unsent(self.input.line_number() + 1, "too-long".into(), &reason);
+                self.input.end();
             }
             Some(StdinEvent::Replaced) => {
                 let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
@@ -566,7 +504,7 @@ impl Session {
             }
             Some(StdinEvent::Broken(message)) => {
                 self.printer.say(&Report::Error { code: "input".into(), message });
-                self.ended = true;
+                self.input.end();
             }
         }
     }

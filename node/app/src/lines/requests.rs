@@ -1,7 +1,8 @@
 //! Holds back what is written in a conversation until it is accepted.
 //!
-//! Anybody can begin a conversation. A script that obeys the messages of its room must not get a stranger's as one of
-//! them. No event says that a conversation is accepted, so the node is asked while something is held.
+//! Anybody can begin a conversation, which is a *contact request* until the user accepts it. A script that obeys the
+//! messages of its room must not take a stranger's for one of them. No event says that a conversation is accepted, so the
+//! node is asked for its contacts while something is held.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,31 +11,40 @@ use distchat_node::{AuthorId, Contact, Event, RoomName, RoomState, Standing, Upd
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
-/// How many updates may wait for the node's answer. Half as many stay held after it; the rest is counted, and is in the
-/// history.
+use super::await_if_some;
+
+/// How many updates may wait for the node's answer.
 const MAX_HELD: usize = 4096;
+/// How many stay held after the answer. The others are counted as lost, and can be read in the history.
+const MAX_HELD_AFTER_ANSWER: usize = MAX_HELD / 2;
 
 #[derive(Default)]
-pub(super) struct LineRequests {
+pub(super) struct ContactRequests {
+    /// Whether anything is held at all.
+    is_enabled: bool,
     /// The conversations that are accepted, or that the user has entered.
     wanted: BTreeSet<RoomName>,
-    /// The authors of the requests that the chat was started with. Their updates may still be on their way.
+    /// The authors of contact requests that `--room` names. If such a request is announced late, it stays wanted.
     initial_requesters: BTreeSet<AuthorId>,
     held: Vec<(RoomName, Update)>,
     /// The conversations that have lost updates, and how many.
     lost: BTreeMap<RoomName, u64>,
     /// The node's answer, while it is awaited.
-    pub(super) contacts: Option<BoxFuture<'static, Vec<Contact>>>,
+    awaited_contacts: Option<BoxFuture<'static, Vec<Contact>>>,
 }
 
-impl LineRequests {
-    pub(super) async fn new(node: &Client, rooms: &[RoomName]) -> Self {
+impl ContactRequests {
+    pub(super) async fn new(node: &Client, rooms: &[RoomName], is_enabled: bool) -> Self {
         let wanted: BTreeSet<RoomName> = rooms.iter().filter(|room| room.is_conversation()).cloned().collect();
         let contacts = if wanted.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
         let requests =
             contacts.iter().filter(|contact| contact.standing == Standing::Request && wanted.contains(&contact.room));
         let initial_requesters = requests.map(|contact| contact.author).collect();
-        Self { wanted, initial_requesters, ..Self::default() }
+        Self { is_enabled, wanted, initial_requesters, ..Self::default() }
+    }
+
+    pub(super) fn is_enabled(&self) -> bool {
+        self.is_enabled
     }
 
     pub(super) fn want(&mut self, room: &RoomName) {
@@ -43,9 +53,10 @@ impl LineRequests {
         }
     }
 
-    /// Whether updates should wait in the node until it has answered. They may be those of an accepted conversation.
+    /// Whether to stop reading events until the node has answered. Nothing may be dropped before that, since it may belong
+    /// to an accepted conversation.
     pub(super) fn is_full(&self) -> bool {
-        self.contacts.is_some() && self.held.len() >= MAX_HELD
+        self.awaited_contacts.is_some() && self.held.len() >= MAX_HELD
     }
 
     pub(super) fn is_holding(&self) -> bool {
@@ -54,6 +65,9 @@ impl LineRequests {
 
     /// Returns an update unless it is held.
     pub(super) fn admit(&mut self, node: &Client, update: Update) -> Option<Update> {
+        if !self.is_enabled {
+            return Some(update);
+        }
         if let Update::Request(contact) = &update {
             let was_given = self.initial_requesters.remove(&contact.author);
             if !was_given {
@@ -62,23 +76,30 @@ impl LineRequests {
             }
         }
         let Some(room) = room_of(&update).filter(|room| room.is_conversation()) else { return Some(update) };
+        // An update must not overtake held ones of its room.
         if self.wanted.contains(room) && !self.held.iter().any(|(held, _)| held == room) {
             return Some(update);
         }
         self.held.push((room.clone(), update));
-        self.ask(node);
+        self.ask_for_contacts(node);
         None
     }
 
-    pub(super) fn ask(&mut self, node: &Client) {
-        if self.is_holding() && self.contacts.is_none() {
+    /// Does nothing while nothing is held, or an answer is awaited already.
+    pub(super) fn ask_for_contacts(&mut self, node: &Client) {
+        if self.is_holding() && self.awaited_contacts.is_none() {
             let node = node.clone();
             // Without an answer, everything stays held until the next attempt.
-            self.contacts = Some(async move { node.contacts().await.unwrap_or_default() }.boxed());
+            self.awaited_contacts = Some(async move { node.contacts().await.unwrap_or_default() }.boxed());
         }
     }
 
-    /// Returns the updates of the conversations that are accepted now.
+    /// Waits for the answer to [`Self::ask_for_contacts`]. Cancel safe.
+    pub(super) async fn next_contacts(&mut self) -> Vec<Contact> {
+        await_if_some(&mut self.awaited_contacts).await
+    }
+
+    /// Returns the updates of the conversations that are wanted now, and drops those of blocked ones.
     pub(super) fn release(&mut self, contacts: &[Contact]) -> Vec<Update> {
         let rooms_with = |standing| {
             contacts.iter().filter(move |contact| contact.standing == standing).map(|contact| contact.room.clone())
@@ -90,10 +111,11 @@ impl LineRequests {
         let lost = self.lost.extract_if(.., |room, _| self.wanted.contains(room));
         released.extend(lost.map(|(_, missed)| Event::Lagged { missed }.into()));
         self.held.retain(|(room, _)| !blocked.contains(room));
-        if self.contacts.is_some() {
+        if self.awaited_contacts.is_some() {
+            // That answer may release more, so the rest is kept whole.
             return released;
         }
-        let kept = self.held.len().min(MAX_HELD / 2);
+        let kept = self.held.len().min(MAX_HELD_AFTER_ANSWER);
         for (room, _) in self.held.drain(kept..) {
             *self.lost.entry(room).or_default() += 1;
         }

@@ -1,0 +1,73 @@
+//! The room that the input goes to, and the reasons why a line should not go there.
+
+use std::collections::BTreeMap;
+
+use distchat_client::execute::Outcome;
+use distchat_client::private::report::PrivateReport;
+use distchat_client::report::Report;
+use distchat_node::RoomName;
+
+/// The current room. A line *tries to enter* if it is meant to switch to a private room or a conversation.
+#[derive(Default)]
+pub(super) struct Destination {
+    room: Option<RoomName>,
+    /// Whether the running command tries to enter.
+    is_entering: bool,
+    has_failed_to_enter: bool,
+    /// The rooms that others have left for a successor, each with the warning for somebody who writes there.
+    move_warnings: BTreeMap<RoomName, String>,
+}
+
+impl Destination {
+    pub(super) fn room(&self) -> Option<&RoomName> {
+        self.room.as_ref()
+    }
+
+    /// Whether entering has failed. The lines that follow were meant for that room, and must not go to the current one.
+    pub(super) fn has_failed_to_enter(&self) -> bool {
+        self.has_failed_to_enter
+    }
+
+    pub(super) fn line_refused(&mut self, tries_to_enter: bool) {
+        self.has_failed_to_enter |= tries_to_enter;
+    }
+
+    pub(super) fn command_started(&mut self, tries_to_enter: bool) {
+        self.is_entering = tries_to_enter;
+    }
+
+    pub(super) fn command_ended(&mut self, outcome: &Outcome) {
+        let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
+        if outcome.entered.is_some() {
+            self.has_failed_to_enter = false;
+        } else if self.is_entering && has_failed {
+            self.has_failed_to_enter = true;
+        }
+        self.is_entering = false;
+        self.room.clone_from(&outcome.current);
+    }
+
+    /// Notes that others have moved on from a room, or that the user has followed them or dismissed the move.
+    pub(super) fn note_moves(&mut self, report: &Report) {
+        match report {
+            Report::Private(private @ PrivateReport::MovedOn(moved)) => {
+                let (_, warning) = private.text("/");
+                if let Some(warning) = warning {
+                    self.move_warnings.insert(moved.room.clone(), warning);
+                }
+            }
+            Report::Private(PrivateReport::Replaced { room, .. } | PrivateReport::Dismissed(room)) => {
+                self.forget_move(room);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn move_warning(&self, room: &RoomName) -> Option<String> {
+        self.move_warnings.get(room).cloned()
+    }
+
+    pub(super) fn forget_move(&mut self, room: &RoomName) {
+        self.move_warnings.remove(room);
+    }
+}
