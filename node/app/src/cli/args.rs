@@ -31,6 +31,9 @@ use super::{help, hints};
 const DEFAULT_LOG_FILTER: &str =
     "off,distchat=warn,distchat_node=warn,distchat_node::supervisor=off,distchat_crdt=warn";
 
+/// The id of the argument by which a command names its room. clap takes it from the field's name.
+const ROOM_ARGUMENT: &str = "target";
+
 /// The longest name of a profile, in characters.
 pub(super) const MAX_PROFILE_NAME: usize = 64;
 
@@ -54,7 +57,7 @@ pub(crate) struct Args {
     #[arg(long = "room", value_name = "NAME", default_value = "lobby", value_parser = RoomName::parse_local)]
     pub(crate) rooms: Vec<RoomName>,
 
-    /// Whether the rooms were given in any way, and are not the default.
+    /// Whether a flag, the environment or the file has given the rooms.
     #[arg(skip)]
     pub(crate) rooms_are_given: bool,
 
@@ -71,9 +74,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NICK", value_parser = nick)]
     pub(crate) nick: Option<String>,
 
-    /// Whether the nick was given for this run. One in the file is only the name that a node starts with.
+    /// Whether a flag or the environment has given the nick. One in the file is only the name that a node starts with.
     #[arg(skip)]
-    pub(crate) nick_is_new: bool,
+    pub(crate) nick_is_for_this_run: bool,
 
     /// Keep the profiles in this folder instead of your data folder
     #[arg(long, value_name = "DIR")]
@@ -158,7 +161,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "HOW", default_value = "off")]
     pub(crate) notify: Notify,
 
-    /// Whether that was chosen in any way, and is not the default.
+    /// Whether a flag, the environment or the file has given `--notify`.
     #[arg(skip)]
     pub(crate) notify_is_given: bool,
 
@@ -181,7 +184,7 @@ pub(crate) struct Args {
 
     /// The options from flags and the environment, with one pair for each value.
     #[arg(skip)]
-    pub(crate) given: Vec<(String, OsString)>,
+    pub(crate) flags_and_variables: Vec<(String, OsString)>,
 }
 
 /// Why the program does not go on with the options.
@@ -215,6 +218,7 @@ pub(crate) fn command() -> clap::Command {
 /// Parses a command line, which begins with the program's name.
 pub(crate) fn parse(line: &[OsString]) -> Result<ArgMatches, EarlyExit> {
     let parsed = command().try_get_matches_from(line).or_else(|error| match error.kind() {
+        // The help pages are laid out only when they are needed, so parse again with them.
         ErrorKind::DisplayHelp => help::with_pages(command()).try_get_matches_from(line),
         _ => Err(error),
     });
@@ -231,14 +235,14 @@ pub(crate) fn check_room(typed: &ArgMatches) -> Result<(), EarlyExit> {
     if is_typed
         && let Some(room) = typed.get_one::<RoomName>("rooms")
         && let Some((name, command)) = typed.subcommand()
-        && matches!(command.try_contains_id("target"), Ok(true))
+        && matches!(command.try_contains_id(ROOM_ARGUMENT), Ok(true))
     {
         return Err(EarlyExit::Wrong(format!("the room comes first, without --room: distchat {name} {room} ...")));
     }
     Ok(())
 }
 
-/// Returns the options that were parsed.
+/// Returns the options that were parsed, with each room only once.
 pub(crate) fn of(matches: &ArgMatches) -> Result<Args, EarlyExit> {
     let mut args = Args::from_arg_matches(matches).map_err(|error| EarlyExit::Wrong(in_one_line(&error)))?;
     let mut seen = std::collections::HashSet::new();
@@ -307,9 +311,10 @@ fn filter(text: &str) -> Result<String, String> {
 impl Args {
     /// Replaces the names of private rooms and conversations by those under which the node reports them.
     pub(super) async fn resolve_rooms(&mut self, node: &Client) -> Result<(), Problem> {
+        // Rooms from the environment or the file are meant for the chat, the daemon and the page.
         let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon | Verb::Web(_)));
         let mut rooms: Vec<&mut RoomName> = if uses_rooms { self.rooms.iter_mut().collect() } else { Vec::new() };
-        rooms.extend(self.verb.as_mut().and_then(Verb::target_mut));
+        rooms.extend(self.verb.as_mut().and_then(Verb::room_to_resolve));
         for room in rooms {
             secret::check_room(node, room).await?;
             mailbox::look_for(node, room).await;
@@ -326,8 +331,10 @@ impl Args {
 
     /// Returns how this program notifies in the background. A chat shows desktop notifications itself.
     pub(super) fn notifications(&self) -> notify::NotifyOptions {
+        let is_chat = self.verb.is_none();
+        let wants_desktop = !self.notify_is_given || self.notify == Notify::Desktop;
         notify::NotifyOptions {
-            desktop: self.verb.is_some() && (!self.notify_is_given || self.notify == Notify::Desktop),
+            desktop: wants_desktop && !is_chat,
             expects_desktop: self.notify_is_given,
             command: self.notify_command.clone(),
             with_text: self.notify_text,
@@ -336,23 +343,25 @@ impl Args {
 
     /// Returns the options of a chat on this node.
     pub(super) fn session(&self, node: &Client) -> session::SessionOptions {
-        let given = [
+        // These have no effect on a node that another process has started.
+        let start_options = [
             ("--listen", !self.listen.is_empty()),
             ("--no-mdns", self.no_mdns),
             ("--any-network", self.any_network),
             ("--no-envelopes", self.no_envelopes),
             ("--keep-files", self.keep_files),
         ];
-        let ignored_options: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
+        let ignored_options: Vec<&str> =
+            start_options.iter().filter(|(_, is_given)| *is_given).map(|(option, _)| *option).collect();
         let ignored_note = if ignored_options.is_empty() {
             String::new()
         } else {
             format!(", which ignores {}", ignored_options.join(" and "))
         };
-        let nick = if self.nick_is_new { self.nick.as_deref() } else { None };
-        let other = if self.name == "bob" { "ana" } else { "bob" };
+        let nick = if self.nick_is_for_this_run { self.nick.as_deref() } else { None };
+        let example_name = if self.name == "bob" { "ana" } else { "bob" };
         let second_window = format!(
-            "this is a second window of the same person{ignored_note}; `--name {other}` starts a second person"
+            "this is a second window of the same person{ignored_note}; `--name {example_name}` starts a second person"
         );
         session::SessionOptions {
             rooms: self.rooms.clone(),

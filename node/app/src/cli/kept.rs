@@ -8,26 +8,28 @@ use distchat_client::exit::Failure;
 use distchat_client::service::unicode;
 
 use super::args::Args;
-use super::home;
+use super::tilde;
 
 /// These choose the profile, apply only once, or are about this command's output.
 const NOT_KEPT: [&str; 6] = ["name", "data-dir", "memory", "room", "nick", "json"];
 const PATH_OPTIONS: [&str; 3] = ["config", "run-dir", "download-dir"];
 
-/// Returns `options` and the general ones, for a program with another environment and working directory.
+/// Adds the global options of `args` to `options`, for a program with another environment and working directory.
 pub(super) fn for_login(args: &Args, mut options: Vec<String>) -> Result<Vec<String>, Failure> {
-    for (key, value) in args.given.iter().filter(|(key, _)| !NOT_KEPT.contains(&key.as_str())) {
+    for (key, value) in args.flags_and_variables.iter().filter(|(key, _)| !NOT_KEPT.contains(&key.as_str())) {
         let value = if PATH_OPTIONS.contains(&key.as_str()) { absolute(Path::new(value))? } else { value.into() };
         options.push(format!("--{key}={}", unicode(&value)?));
     }
     Ok(options)
 }
 
-/// Like [`for_login`], for a program that inherits the environment. The usual file must not replace an installed `--config`.
+/// Like [`for_login`], for a program that inherits the environment. `--config` is passed on only if the user has named
+/// a file: the default file must not replace the one that `service install` has saved.
 pub(super) fn for_now(args: &Args, options: Vec<String>) -> Result<Vec<String>, Failure> {
-    let is_named = args.config.is_some() || std::env::var_os("DISTCHAT_CONFIG").is_some_and(|path| !path.is_empty());
+    let names_config_file =
+        args.config.is_some() || std::env::var_os("DISTCHAT_CONFIG").is_some_and(|path| !path.is_empty());
     let mut options = for_login(args, options)?;
-    if !is_named {
+    if !names_config_file {
         options.retain(|option| key(option) != "--config");
     }
     Ok(options)
@@ -47,6 +49,6 @@ pub(super) fn key(option: &str) -> &str {
 }
 
 fn absolute(path: &Path) -> Result<PathBuf, Failure> {
-    let absolute = std::path::absolute(home::expand(path).as_deref().unwrap_or(path));
+    let absolute = std::path::absolute(tilde::expand(path).as_deref().unwrap_or(path));
     absolute.map_err(|error| Failure::usage(format!("{} cannot be used: {error}", path.display())))
 }

@@ -1,17 +1,17 @@
 //! The command line: reads the options, starts a front end or runs a command, and sets the exit code.
 //!
-//! [`settings`] collects the options of [`args`] from all sources. [`commands`] has one file for each command.
+//! [`settings`] collects the options of [`args`] from all sources. [`commands`] has the subcommands.
 
 pub(crate) mod args;
-mod bundle;
 mod commands;
 mod help;
 mod hints;
-mod home;
 mod kept;
+mod mac_app;
 mod priority;
 mod settings;
 mod terminal;
+mod tilde;
 
 use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
@@ -79,7 +79,7 @@ pub(crate) fn main() -> ExitCode {
 }
 
 fn try_main() -> Result<(), Failure> {
-    let settings = match settings::load(bundle::command_line(), &|name| std::env::var_os(name), settings::read) {
+    let settings = match settings::load(mac_app::command_line(), &|name| std::env::var_os(name), settings::read) {
         Ok(settings) => settings,
         Err(args::EarlyExit::Asked(text)) => return output::print(&text),
         Err(args::EarlyExit::Wrong(reason)) => return Err(Failure::usage(reason)),
@@ -87,12 +87,12 @@ fn try_main() -> Result<(), Failure> {
     if settings.args.verb == Some(Verb::Config) {
         return output::print(&settings.show());
     }
-    if let Some(text) = settings.args.verb.as_ref().and_then(Verb::answer) {
+    if let Some(text) = settings.args.verb.as_ref().and_then(Verb::fixed_output) {
         return output::print(&text);
     }
     open_files::raise_limit();
     let mut args = settings.args;
-    if let Some(notice) = home::expand_all(&mut args) {
+    if let Some(notice) = tilde::expand_all(&mut args) {
         let _ = writeln!(std::io::stderr(), "* {}", visible(&notice));
     }
     if let Some(result) = service::background::run(&args) {
@@ -130,7 +130,8 @@ async fn run(args: Args) -> Result<(), Failure> {
     result
 }
 
-/// Starts the node and the user interface. `logs` receives the lines of the log if the chat shows them.
+/// Runs a command that needs no node, or else goes on to [`start_with_node`]. `logs` receives the lines of the log if the
+/// chat shows them.
 async fn start(
     args: &Args,
     mode: Mode,
@@ -152,23 +153,25 @@ async fn start(
         };
     }
     let printer = || {
-        SessionOutput::start().map(|stdout| Printer::to(stdout, view(args), diagnostics.clone())).map_err(no_threads)
+        SessionOutput::start()
+            .map(|stdout| Printer::to(stdout, output_format(args), diagnostics.clone()))
+            .map_err(no_threads)
     };
-    let control = service::Control::new(args, &diagnostics);
+    let context = service::NodelessContext::new(args, &diagnostics);
     match args.verb.clone() {
         Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
         Some(verb @ (Verb::Open(_) | Verb::Service(_))) => {
             return tokio::select! {
-                result = Box::pin(control.run(printer()?)) => result,
+                result = Box::pin(context.run(printer()?)) => result,
                 () = signals.recv() => verb.interrupted(),
             };
         }
         Some(Verb::Backup(backup)) => {
-            let command = async |job, reports: &mut _| backup.run(job, &control, reports).await;
+            let command = async |job, reports: &mut _| backup.run(job, &context, reports).await;
             return Box::pin(BackupJob::run(config(args), printer()?, signals, command)).await;
         }
         Some(Verb::Restore(restore)) => {
-            let command = async |job, reports: &mut _| Box::pin(restore.run(job, &control, reports)).await;
+            let command = async |job, reports: &mut _| Box::pin(restore.run(job, &context, reports)).await;
             return Box::pin(BackupJob::run(config(args), printer()?, signals, command)).await;
         }
         _ => {}
@@ -191,20 +194,20 @@ async fn start_with_node(
     let front_end = args.verb.as_ref().map_or(FrontEnd::Chat, Verb::front_end);
     let mut prepared = args.clone();
     if let Some(Verb::Link(link)) = &mut prepared.verb {
-        let control = service::Control::new(args, &diagnostics);
+        let context = service::NodelessContext::new(args, &diagnostics);
         tokio::select! {
-            fetched = link.fetch_key(config(args), &control) => fetched?,
+            fetched = link.fetch_key(config(args), &context) => fetched?,
             () = signals.recv() => return interrupted(),
         }
     }
 
     // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
     let starting = tokio::spawn(open(prepared, front_end));
-    let client = tokio::select! {
-        client = starting => client,
+    let opened = tokio::select! {
+        opened = starting => opened,
         () = signals.recv() => return interrupted(),
     };
-    let failure = match client {
+    let failure = match opened {
         Ok(Ok((client, args))) if mode == Mode::Terminal => {
             let options = distchat_tui::TuiOptions {
                 session: args.session(&client),
@@ -215,7 +218,9 @@ async fn start_with_node(
             let chat = Box::pin(distchat_tui::run(client.clone(), options, signals, logs));
             return notify::beside(client, args.notifications(), chat).await;
         }
-        Ok(Ok((client, args))) => return Box::pin(serve(client, &args, view(&args), signals, diagnostics)).await,
+        Ok(Ok((client, args))) => {
+            return Box::pin(serve(client, &args, output_format(&args), signals, diagnostics)).await;
+        }
         Ok(Err(failure)) => failure,
         Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
     };
@@ -228,8 +233,9 @@ async fn start_with_node(
     Err(failure)
 }
 
-fn view(args: &Args) -> OutputFormat {
-    if args.json { OutputFormat::Json { all_events: args.all_events } } else { OutputFormat::text(args.verb.is_none()) }
+fn output_format(args: &Args) -> OutputFormat {
+    let is_chat = args.verb.is_none();
+    if args.json { OutputFormat::Json { all_events: args.all_events } } else { OutputFormat::text(is_chat) }
 }
 
 /// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
@@ -239,23 +245,25 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     let is_retiring = matches!(args.verb, Some(Verb::Retire(_)));
     let only_reads = matches!(&args.verb, Some(Verb::History(history)) if !history.syncs());
     let config = builder(&args).offline(is_retiring).defer_rooms(only_reads);
-    let gives_way = match &args.verb {
+    let yields_node_to_daemon = match &args.verb {
         Some(Verb::Tail(tail)) => tail.follow,
         Some(Verb::Web(web)) => web.is_background,
         _ => false,
     };
     let client = match front_end {
         FrontEnd::Daemon => Client::start(config, front_end).await?,
-        _ if gives_way => Client::follow(config, front_end).await?,
+        _ if yields_node_to_daemon => Client::follow(config, front_end).await?,
         FrontEnd::Chat | FrontEnd::Page | FrontEnd::Command => Client::open(config, front_end).await?,
     };
+    // A node that this process has started dials these addresses by itself.
     let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };
     if args.verb.is_none() || !connect.is_empty() {
         // A relay's mail, or the warning about an address, may come before the front end reads events.
         client.keep_events().await;
     }
     for address in connect {
-        client.connect(address, false).await?;
+        let remember = false;
+        client.connect(address, remember).await?;
     }
     if let Err(problem) = args.resolve_rooms(&client).await {
         client.shutdown().await;
@@ -265,7 +273,7 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
 }
 
 /// Returns a stream whose thread has started, or else stops the node.
-async fn started<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Failure> {
+async fn stream_or_shutdown<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Failure> {
     if stream.is_err() {
         client.shutdown().await;
     }
@@ -276,23 +284,24 @@ async fn started<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Fa
 async fn serve(
     client: Client,
     args: &Args,
-    view: OutputFormat,
+    format: OutputFormat,
     mut signals: Signals,
     diagnostics: Diagnostics,
 ) -> Result<(), Failure> {
-    let printer = Printer::to(started(&client, SessionOutput::start()).await?, view, diagnostics.clone());
+    let printer = Printer::to(stream_or_shutdown(&client, SessionOutput::start()).await?, format, diagnostics.clone());
     let Some(verb) = args.verb.clone() else {
-        let stdin = started(&client, Stdin::start(ENDLESS)).await?;
+        let stdin = stream_or_shutdown(&client, Stdin::start(ENDLESS)).await?;
         let options = args.session(&client);
         let chat = Box::pin(Session::new(client.clone(), stdin, printer, signals, options, args.stay).await.run());
         return notify::beside(client, args.notifications(), chat).await;
     };
-    // A daemon reports warnings itself, and so does another process whose node this command only uses.
+    // A daemon reports warnings itself. So does another process that runs the node, but a warning about an address of
+    // `--connect` belongs to this command.
     let shows_warnings = verb != Verb::Daemon && (client.attached_to().is_none() || !args.connect.is_empty());
     let warnings = if shows_warnings { Some(client.notices().await) } else { None };
     let mut context = Context::new(client, args.clone(), printer);
     let work = async {
-        context.warn().await?;
+        context.warn_of_profile().await?;
         verb.run(&mut context).await
     };
     let result = tokio::select! {

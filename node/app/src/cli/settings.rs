@@ -23,13 +23,13 @@ use std::path::{Path, PathBuf};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
-use self::file::ConfigFile;
+use self::file::{ConfigEntry, ConfigFile};
 use super::args::{self, Args, EarlyExit};
-use super::home;
+use super::tilde;
 
 pub(crate) use self::file::read;
 
-/// The option that cannot be in the file, because it says which one that is.
+/// The option that cannot be in the file, because it names the file.
 const CONFIG: &str = "config";
 
 /// Reads an environment variable.
@@ -95,40 +95,42 @@ pub(crate) fn load(
             sources.insert(key, SettingSource::Flag);
             continue;
         }
-        let mut values = from_env(&command, env, key, arg).map_err(EarlyExit::Wrong)?;
-        if values.is_none() {
-            let entry = entries.iter().find(|entry| entry.key == key);
-            values =
-                entry.map(|entry| (SettingSource::File(entry.line), entry.value.texts().map(OsString::from).collect()));
-        }
-        if let Some((source, values)) = values.filter(|(_, values)| !values.is_empty()) {
+        let in_environment = from_env(&command, env, key, arg).map_err(EarlyExit::Wrong)?;
+        if let Some((source, values)) = in_environment.or_else(|| from_file(&entries, key)) {
             sources.insert(key, source);
             added.extend(values.iter().map(|value| flag(key, value)));
         }
     }
     // Insert them before everything that was typed: after a `--` they would not be taken for flags.
-    let first = line.len().min(1);
-    line.splice(first..first, added);
+    let after_program = line.len().min(1);
+    line.splice(after_program..after_program, added);
     let matches = args::parse(&line)?;
     let options: Vec<Setting> =
         options(&command).map(|(key, arg)| Setting::new(key, arg, &matches, sources.get(key))).collect();
 
-    let mut given = given_for_this_run(&options);
-    // A program that starts at login lacks the shell's variables, and would look elsewhere.
+    let mut flags_and_variables = given_for_this_run(&options);
+    // A program that starts at login lacks the shell's variables, so it has to be told which file they have chosen.
     let is_chosen = flags.contains_id(CONFIG) || in_env(env, CONFIG).is_some() || env("XDG_CONFIG_HOME").is_some();
     if is_chosen
         && file.found
         && let Some(path) = &file.path
     {
-        given.push((CONFIG.to_owned(), path.clone().into()));
+        flags_and_variables.push((CONFIG.to_owned(), path.clone().into()));
     }
 
-    let nick_is_new = matches!(sources.get("nick"), Some(SettingSource::Flag | SettingSource::Environment(_)));
+    let nick_is_for_this_run = matches!(sources.get("nick"), Some(SettingSource::Flag | SettingSource::Environment(_)));
     let rooms_are_given = sources.contains_key("room");
     let notify_is_given = sources.contains_key("notify");
     let rooms_are_typed = sources.get("room") == Some(&SettingSource::Flag);
     Ok(Settings {
-        args: Args { nick_is_new, notify_is_given, rooms_are_given, rooms_are_typed, given, ..args::of(&matches)? },
+        args: Args {
+            nick_is_for_this_run,
+            notify_is_given,
+            rooms_are_given,
+            rooms_are_typed,
+            flags_and_variables,
+            ..args::of(&matches)?
+        },
         file,
         options,
     })
@@ -143,7 +145,8 @@ fn named_file(flags: &ArgMatches, env: Env<'_>) -> Option<PathBuf> {
             PathBuf::from(value)
         }
     };
-    match home::expand(&path) {
+    match tilde::expand(&path) {
+        // A folder that is really named `~` comes first.
         Some(expanded) if !path.exists() => Some(expanded),
         _ => Some(path),
     }
@@ -219,6 +222,14 @@ fn in_env(env: Env<'_>, key: &str) -> Option<(String, OsString)> {
     Some((variable, value))
 }
 
+/// Returns the values that the file gives an option. An empty list counts as unset.
+fn from_file(entries: &[ConfigEntry], key: &str) -> Option<(SettingSource, Vec<OsString>)> {
+    let entry = entries.iter().find(|entry| entry.key == key)?;
+    let values: Vec<OsString> = entry.value.texts().map(OsString::from).collect();
+    if values.is_empty() { None } else { Some((SettingSource::File(entry.line), values)) }
+}
+
+/// Returns the checked values that the environment gives an option.
 fn from_env(
     command: &Command,
     env: Env<'_>,
@@ -232,7 +243,7 @@ fn from_env(
             let words = text.split(|c: char| c == ',' || c.is_whitespace());
             words.filter(|word| !word.is_empty()).map(OsString::from).collect()
         }
-        // The option decides about a value that is not Unicode: a directory may be one.
+        // A value that is not Unicode is left to the option's parser, since it may be a valid path.
         _ => vec![value],
     };
     for value in &values {

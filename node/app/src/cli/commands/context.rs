@@ -20,6 +20,14 @@ use crate::cli::terminal::answers::Answers;
 /// By how many reports a command may be ahead of the reader of its output.
 const MAX_QUEUED_REPORTS: usize = 64;
 
+/// What follows a warning of [`Context::warn_of_rooms`] if the room is new.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum IfNewRoom {
+    /// A person can stop the command.
+    Ask,
+    GoOn,
+}
+
 /// The node, options and output of a command.
 pub(crate) struct Context {
     pub(crate) client: Client,
@@ -42,22 +50,23 @@ impl Context {
 
     /// Carries out a command in a room, and fails if that room could not catch up.
     pub(super) async fn run(&mut self, room: Option<&RoomName>, command: Command) -> Result<(), Failure> {
-        let outcome = self.execute(self.start(room), command).await?;
+        let outcome = self.execute(self.execution_in(room), command).await?;
         match outcome.behind {
             Some(problem) => Err(problem.into()),
             None => Ok(()),
         }
     }
 
-    /// Returns what a command in this room starts from.
-    pub(super) fn start(&self, room: Option<&RoomName>) -> execute::ExecutionContext {
+    /// Returns the first argument of [`Self::execute`], for a command in this room.
+    pub(super) fn execution_in(&self, room: Option<&RoomName>) -> execute::ExecutionContext {
         let mut start = execute::ExecutionContext::new(self.client.clone(), room.cloned(), self.policy);
         start.nick = self.args.session(&self.client).nick;
         start.has_name = self.args.nick.is_some();
         start
     }
 
-    /// Carries out a command, prints its reports, and asks its question.
+    /// Carries out a command, prints its reports, and asks its question. After a yes, carries out the command that
+    /// belongs to this answer.
     pub(super) async fn execute(
         &mut self,
         start: execute::ExecutionContext,
@@ -96,31 +105,32 @@ impl Context {
             match report {
                 Report::Question(asked) => question = Some(asked),
                 report if needs_reader => self.say(&report).await?,
-                report => self.mention(&report).await?,
+                report => self.say_if_read(&report).await?,
             }
         }
         Ok(question)
     }
 
-    /// Tells the user something, and waits until the text is on its way. So a slow reader slows the command down.
+    /// Tells the user something, and waits until the text is on its way. So a slow reader slows the command down, and a
+    /// closed stdout ends it.
     pub(super) async fn say(&mut self, report: &Report) -> Result<(), Failure> {
-        self.tell(report).await.map_err(Failure::from)
+        self.write(report).await.map_err(Failure::from)
     }
 
     /// Like [`Self::say`], for commands that do more than print: they continue even if nobody reads their output.
-    pub(super) async fn mention(&mut self, report: &Report) -> Result<(), Failure> {
-        match self.tell(report).await {
+    pub(super) async fn say_if_read(&mut self, report: &Report) -> Result<(), Failure> {
+        match self.write(report).await {
             Err(OutputClosed::ByReader) => {
-                // Discard it, since much more may follow.
+                // Discard the unwritten text, since much more may follow.
                 self.printer.stdout.forget();
                 Ok(())
             }
-            told => told.map_err(Failure::from),
+            written => written.map_err(Failure::from),
         }
     }
 
-    async fn tell(&mut self, report: &Report) -> Result<(), OutputClosed> {
-        // These may repeat what the user has typed.
+    async fn write(&mut self, report: &Report) -> Result<(), OutputClosed> {
+        // Notices and errors may repeat a secret that the user has typed.
         match report {
             Report::Notice(text) => self.printer.say(&Report::Notice(secret::hide(text))),
             Report::Error { code, message } => {
@@ -136,7 +146,7 @@ impl Context {
 
     /// Writes a notice to stderr.
     pub(super) async fn notice(&mut self, text: String) -> Result<(), Failure> {
-        self.mention(&Report::Notice(text)).await
+        self.say_if_read(&Report::Notice(text)).await
     }
 
     /// Asks a question, and returns whether the answer is yes.
@@ -155,25 +165,25 @@ impl Context {
     }
 
     /// Whether a person seems to be there, who can see a question and answer it.
-    pub(super) fn is_watched(&self) -> bool {
+    pub(super) fn has_person(&self) -> bool {
         self.answers.is_person()
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
-    pub(crate) async fn warn(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn warn_of_profile(&mut self) -> Result<(), Failure> {
         if self.client.attached_to().is_none() {
             for message in self.client.warnings() {
-                self.mention(&Report::Error { code: "profile".into(), message }).await?;
+                self.say_if_read(&Report::Error { code: "profile".into(), message }).await?;
             }
         }
         Ok(())
     }
 
-    /// Warns of public rooms whose names suggest other readers. With `asks`, a person can stop the command if one is new.
-    pub(super) async fn warn_of_rooms(&mut self, rooms: Vec<RoomName>, asks: bool) -> Result<(), Failure> {
+    /// Warns of public rooms that are named like a person or another room, and so may have been named by mistake.
+    pub(super) async fn warn_of_rooms(&mut self, rooms: Vec<RoomName>, if_new: IfNewRoom) -> Result<(), Failure> {
         for lookalike in warnings::lookalikes(&self.client, rooms).await? {
             self.notice(lookalike.warning).await?;
-            if asks && lookalike.is_new {
+            if if_new == IfNewRoom::Ask && lookalike.is_new {
                 let consent = Consent::Assumed { fallback: "it is posted there" };
                 let question = Question::yes_or_no("post in the public room anyway?", consent);
                 self.confirm(&question.unchanged("nothing was sent")).await?;

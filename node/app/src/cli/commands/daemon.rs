@@ -22,7 +22,8 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
         let joined = context.client.profile_state().await?.joined.into_iter();
         rooms.extend(joined.filter(|room| room.is_public() && !context.args.rooms.contains(room)));
     }
-    let outcome = session::open(context.client.clone(), rooms, None, false).await;
+    let is_person = false;
+    let outcome = session::open(context.client.clone(), rooms, None, is_person).await;
     context
         .say(&Report::Ready {
             author: context.client.author(),

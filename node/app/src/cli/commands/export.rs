@@ -36,7 +36,7 @@ pub(crate) struct Export {
 /// The temporary file beside the final one, to which the bundle is written.
 struct PartFile {
     file: Arc<File>,
-    path: PathBuf,
+    final_path: PathBuf,
     part: PathBuf,
 }
 
@@ -54,15 +54,15 @@ impl PartFile {
             let _ = std::fs::remove_file(&part);
             options.create_new(true);
         }
-        Ok(Self { file: Arc::new(options.open(&part)?), path, part })
+        Ok(Self { file: Arc::new(options.open(&part)?), final_path: path, part })
     }
 
     /// Moves the file into place once it is on disk. When this returns, its name is on disk as well.
     fn finish(self) -> std::io::Result<()> {
         self.file.sync_all()?;
         drop(self.file);
-        std::fs::rename(self.part, &self.path)?;
-        sync_name(&self.path)
+        std::fs::rename(self.part, &self.final_path)?;
+        sync_name(&self.final_path)
     }
 }
 
@@ -110,13 +110,14 @@ impl Export {
         };
         let mut messages = self.write(&room, full_name, to).await?;
         if context.printer.is_text() {
+            // Scripts get the number of all exported messages, and people the count that they know from other commands.
             messages = counts::in_room(&context.client, &self.target).await.unwrap_or(messages);
         }
         if let Some(part) = part {
             self.blocking(move || part.finish()).await?;
         }
 
-        // In JSON this report would go to stdout, where the bundle is.
+        // A report in JSON goes to stdout, so it is left out if the bundle is there.
         let file = self.output.as_ref().map(|path| path.display().to_string());
         if file.is_some() || !context.args.json {
             context.say(&Report::Exported { room: self.target.clone(), messages, file }).await?;
@@ -126,8 +127,8 @@ impl Export {
 
     /// Writes all pages, and returns the number of messages.
     async fn write(&self, room: &Room, full_name: RoomName, to: Box<dyn Write + Send>) -> Result<u64, Failure> {
-        let of = room.fingerprint().await?.messages;
-        let progress = ProgressDisplay::new(self.target.as_str(), of);
+        let total = room.fingerprint().await?.messages;
+        let progress = ProgressDisplay::new(self.target.as_str(), total);
         let mut writer = Writer::new(BufWriter::new(to), full_name);
         let mut before = None;
         let mut messages = 0;
@@ -145,7 +146,7 @@ impl Export {
                 Ok(writer)
             });
             writer = written.await?;
-            progress.set(messages, of.max(messages));
+            progress.set(messages, total.max(messages));
             before = page.next;
             if before.is_none() {
                 return self.blocking(move || writer.finish()?.flush().map(|()| messages)).await;

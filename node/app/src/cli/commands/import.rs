@@ -57,18 +57,19 @@ impl Import {
             }
             let rejected_count = |imported: &Imported| imported.unvouched + imported.foreign + imported.malformed;
             is_intact &= tally.is_whole() && rooms.values().all(|imported| rejected_count(imported) == 0);
-            context.mention(&Report::Imported { file, tally, rooms: rooms.into_iter().collect() }).await?;
+            context.say_if_read(&Report::Imported { file, tally, rooms: rooms.into_iter().collect() }).await?;
         }
         if is_intact { Ok(()) } else { Err(Failure::damaged()) }
     }
 
-    /// A message may be vouched for by one that comes later, perhaps in another file. So this imports the files again, for as
-    /// long as that brings anything new.
+    /// A message without a valid signature is *unvouched* until a later message of its author contains its hash. That one may
+    /// be in another file. So this imports the files again, for as long as that brings anything new.
     async fn retry_unvouched(&self, context: &mut Context, files: &mut [(Tally, ImportRooms)]) -> Result<(), Failure> {
         let mut has_progressed = true;
         while has_progressed {
             has_progressed = false;
             for (path, (_, rooms)) in self.files.iter().zip(files.iter_mut()) {
+                // Stdin cannot be read twice.
                 let is_stdin = path.as_os_str() == "-";
                 let is_complete = rooms.values().all(|imported| imported.unvouched == 0);
                 if is_stdin || is_complete {
@@ -78,7 +79,7 @@ impl Import {
                 for (room, more) in retried {
                     let imported = rooms.entry(room).or_default();
                     has_progressed |= more.new > 0;
-                    // The file's other messages are known by now.
+                    // The first pass has counted the file's other messages. What is new now was unvouched then.
                     imported.new += more.new;
                     imported.unvouched = imported.unvouched.saturating_sub(more.new);
                 }
@@ -91,8 +92,8 @@ impl Import {
 /// Imports a file.
 async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, ImportRooms), Failure> {
     let (pages, mut receiver) = mpsc::channel(MAX_QUEUED_PAGES);
-    let reading = path.to_owned();
-    let reader = tokio::task::spawn_blocking(move || read(&reading, &pages));
+    let owned_path = path.to_owned();
+    let reader = tokio::task::spawn_blocking(move || read(&owned_path, &pages));
     let progress = ProgressDisplay::new(&path.display().to_string(), 0);
     let mut rooms = ImportRooms::new();
     let mut opened = BTreeMap::<RoomName, Room>::new();
@@ -116,6 +117,7 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Impor
         done += messages.len() as u64;
         let imported = room.import(messages.into_iter().map(Bytes).collect()).await?;
         *rooms.entry(room.name().clone()).or_default() += imported;
+        // The total is unknown until the file ends.
         progress.set(done, done);
     }
     match reader.await {
@@ -136,7 +138,7 @@ fn read(path: &Path, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Tally>
     read_pages(BufReader::new(file), max_gap, pages)
 }
 
-/// A source that fails once `left` is used up.
+/// A source that fails once `left` bytes are read. [`read_pages`] resets `left` after each part of a bundle.
 struct Limited<'a, R> {
     source: R,
     left: &'a Cell<u64>,

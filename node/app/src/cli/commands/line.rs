@@ -67,6 +67,7 @@ impl LineVerb {
         }
     }
 
+    /// The key in each post is a placeholder. The command finds the line when it runs, by `--id` or as the latest.
     pub(super) fn command(&self) -> Command {
         match self {
             Self::Edit { line, text } => line.change(Post::Edit { to: TARGET, text: text.join(" ") }),

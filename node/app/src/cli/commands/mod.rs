@@ -36,6 +36,7 @@ use distchat_client::exit::Failure;
 use distchat_client::rpc::FrontEnd;
 use distchat_node::RoomName;
 
+use self::context::IfNewRoom;
 pub(crate) use self::{backup::BackupJob, context::Context};
 use super::terminal::answers;
 
@@ -101,8 +102,8 @@ pub(crate) enum Verb {
 }
 
 impl Verb {
-    /// Returns the output of a command that needs no node.
-    pub(super) fn answer(&self) -> Option<String> {
+    /// Returns the output of a command that only describes the command line.
+    pub(super) fn fixed_output(&self) -> Option<String> {
         match self {
             Self::Completions(completions) => Some(completions.text()),
             Self::Man(man) => Some(man.text()),
@@ -110,8 +111,8 @@ impl Verb {
         }
     }
 
-    /// Returns the room that the command is about, if it names one.
-    pub(super) fn target_mut(&mut self) -> Option<&mut RoomName> {
+    /// Returns the room that the command names, so that the node's name for it can be put in its place.
+    pub(super) fn room_to_resolve(&mut self) -> Option<&mut RoomName> {
         match self {
             // These look up a person themselves, to warn of namesakes.
             Self::Send(send) if send.target.is_conversation() => None,
@@ -136,6 +137,11 @@ impl Verb {
             ) => Some(target),
             _ => None,
         }
+    }
+
+    /// Returns a copy of [`Self::room_to_resolve`].
+    fn resolved_room(&self) -> Option<RoomName> {
+        self.clone().room_to_resolve().cloned()
     }
 
     /// Whether the command itself says what is wrong with the relay that it needs.
@@ -172,7 +178,7 @@ impl Verb {
     fn named_rooms(&self, context: &Context) -> Vec<RoomName> {
         let args = &context.args;
         let mut rooms = Vec::new();
-        rooms.extend(self.clone().target_mut().cloned());
+        rooms.extend(self.resolved_room());
         let opens_given_rooms = args.rooms_are_given && matches!(self, Self::Daemon | Self::Web(_));
         if args.rooms_are_typed || opens_given_rooms {
             rooms.extend(args.rooms.iter().cloned());
@@ -182,17 +188,19 @@ impl Verb {
 
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let asks = match self {
-            // If the message comes from stdin, a question would read it as the answer.
-            Self::Send(send) => !(send.reads_stdin() && answers::has_waiting_input()),
-            Self::Share(share) => !share.yes,
-            _ => false,
+        let if_new = match self {
+            // A question would read the waiting message as its answer.
+            Self::Send(send) if send.reads_stdin() && answers::has_waiting_input() => IfNewRoom::GoOn,
+            Self::Send(_) => IfNewRoom::Ask,
+            Self::Share(share) if !share.yes => IfNewRoom::Ask,
+            _ => IfNewRoom::GoOn,
         };
-        context.warn_of_rooms(self.named_rooms(context), asks).await?;
-        let room = self.clone().target_mut().cloned();
+        context.warn_of_rooms(self.named_rooms(context), if_new).await?;
+        let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
         if written_room.is_some_and(|room| room.is_private() && room.team().is_none()) {
-            // Another device may have given the alias to a new room. A node of an older release does not wait.
+            // Another device may have given the alias to a new room. The error is ignored, since a node of an older
+            // release lacks this operation.
             let _ = context.client.await_devices().await;
         }
         if matches!(self, Self::Daemon | Self::Web(_)) {

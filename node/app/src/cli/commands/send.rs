@@ -54,7 +54,7 @@ impl Send {
 
     /// Opens the room before it reads stdin, so that a wrong name is refused before the message is typed.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let start = execute::ExecutionContext { token: self.token, ..context.start(None) };
+        let start = execute::ExecutionContext { token: self.token, ..context.execution_in(None) };
         let opened = context.execute(start.clone(), Command::WriteTo(self.target.clone())).await?;
         let room = opened.current.unwrap_or_else(|| self.target.clone());
         let start = execute::ExecutionContext { current: Some(room.clone()), ..start };
@@ -75,10 +75,14 @@ impl Send {
     }
 }
 
-async fn report(context: &mut Context, room: &RoomName, said: Option<Message>) -> Result<Option<Key>, Failure> {
-    let Some(message) = said else { return Ok(None) };
+async fn report_posted(
+    context: &mut Context,
+    room: &RoomName,
+    posted: Option<Message>,
+) -> Result<Option<Key>, Failure> {
+    let Some(message) = posted else { return Ok(None) };
     let key = message.key;
-    context.mention(&Report::Posted { room: room.clone(), line: Box::new(message.into()) }).await?;
+    context.say_if_read(&Report::Posted { room: room.clone(), line: Box::new(message.into()) }).await?;
     Ok(Some(key))
 }
 
@@ -95,6 +99,7 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
         tokio::select! {
             biased;
             input = stdin.next(), if reading && !outbox.is_full() => {
+                // `Replaced` is a warning about invalid UTF-8, and no line of its own.
                 if input != Some(StdinEvent::Replaced) {
                     number += 1;
                 }
@@ -106,7 +111,7 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                         outbox.post(number, room.clone(), Post::text(line));
                     }
                     Some(StdinEvent::Replaced) => {
-                        if let Err(error) = warn_of_replaced(context).await {
+                        if let Err(error) = warn_of_invalid_utf8(context).await {
                             reading = false;
                             failure = Some(error);
                         }
@@ -114,7 +119,7 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     Some(StdinEvent::TooLong(length)) => {
                         *skipped += 1;
                         let message = format!("line {number} was not sent: it has {length} bytes, and the limit is {MAX_BODY}");
-                        context.mention(&Report::Error { code: "too-long".into(), message }).await?;
+                        context.say_if_read(&Report::Error { code: "too-long".into(), message }).await?;
                     }
                     Some(StdinEvent::Endless(limit)) => {
                         let why = format!("line {number} has more than {limit} bytes, so the rest of the input is not read");
@@ -128,13 +133,13 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                 }
             },
             Some(Finished::Post { number, result, .. }) = outbox.next() => match result {
-                // The limit of a conversation is lower.
+                // A line can pass the check above and fail here, since a conversation has a lower limit.
                 Err(problem) if problem.code == "too-long" => {
                     *skipped += 1;
                     let message = format!("line {number} was not sent: {problem}");
-                    context.mention(&Report::Error { code: problem.code, message }).await?;
+                    context.say_if_read(&Report::Error { code: problem.code, message }).await?;
                 }
-                Ok(said) => last = report(context, room, said).await?,
+                Ok(posted) => last = report_posted(context, room, posted).await?,
                 Err(problem) => {
                     outbox.discard_waiting();
                     reading = false;
@@ -161,7 +166,7 @@ fn token(text: &str) -> Result<PostToken, &'static str> {
     }
 }
 
-/// Stdin lets lines pass that are a little longer than a message.
+/// Applies the exact limit of a message. The reader of stdin has a slightly higher one.
 fn within_limit(input: StdinEvent) -> StdinEvent {
     match input {
         StdinEvent::Line(line) if line.len() > MAX_BODY => StdinEvent::TooLong(line.len()),
@@ -169,9 +174,9 @@ fn within_limit(input: StdinEvent) -> StdinEvent {
     }
 }
 
-async fn warn_of_replaced(context: &mut Context) -> Result<(), Failure> {
+async fn warn_of_invalid_utf8(context: &mut Context) -> Result<(), Failure> {
     let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
-    context.mention(&Report::Error { code: "not-utf8".into(), message }).await
+    context.say_if_read(&Report::Error { code: "not-utf8".into(), message }).await
 }
 
 /// Reads all of stdin as one message.
@@ -184,7 +189,7 @@ async fn read_all(context: &mut Context) -> Result<String, Failure> {
                 return Err(too_long(text.len() + line.len(), ", or use --lines"));
             }
             StdinEvent::Line(line) => text.extend([&line, "\n"]),
-            StdinEvent::Replaced => warn_of_replaced(context).await?,
+            StdinEvent::Replaced => warn_of_invalid_utf8(context).await?,
             StdinEvent::TooLong(length) | StdinEvent::Endless(length) => return Err(too_long(length, "")),
             StdinEvent::Broken(why) => return Err(Failure::unexpected(why)),
         }

@@ -39,7 +39,7 @@ async fn verify_histories(context: &mut Context) -> Result<(), Failure> {
         match step {
             Step::Store { problems } => {
                 is_intact &= problems.is_empty();
-                context.mention(&Report::Damaged { problems }).await?;
+                context.say_if_read(&Report::Damaged { problems }).await?;
             }
             Step::Progress { room, done, of } => {
                 progress.get_or_insert_with(|| ProgressDisplay::new(room.as_str(), of)).set(done, of);
@@ -47,7 +47,7 @@ async fn verify_histories(context: &mut Context) -> Result<(), Failure> {
             Step::Room(judged) => {
                 progress = None;
                 is_intact &= judged.problems.is_empty();
-                context.mention(&Report::Judged(judged)).await?;
+                context.say_if_read(&Report::Judged(judged)).await?;
             }
         }
     }

@@ -3,6 +3,8 @@
 const WIDTH: usize = 80;
 /// In a list, a longer term gets a line of its own.
 const WIDEST_TERM: usize = 20;
+/// The width of the first column if each term has a line of its own.
+const EMPTY_COLUMN: usize = 2;
 
 /// A term, and what it means.
 pub(super) type HelpRow = (String, String);
@@ -27,12 +29,14 @@ pub(super) fn paragraphs(text: &str) -> String {
 
 /// Returns two columns. A term that is longer than `widest` gets a line of its own.
 pub(super) fn columns(rows: &[HelpRow], widest: usize) -> String {
-    let width = rows.iter().map(|(term, _)| term.len()).filter(|length| *length <= widest).max().unwrap_or(2);
+    let width =
+        rows.iter().map(|(term, _)| term.len()).filter(|length| *length <= widest).max().unwrap_or(EMPTY_COLUMN);
+    let first_column = |term: &str| format!("  {term:width$}  ");
     let row = |(term, meaning): &HelpRow| {
         if term.len() <= width || meaning.is_empty() {
-            wrap(&format!("  {term:width$}  "), meaning)
+            wrap(&first_column(term), meaning)
         } else {
-            format!("  {term}\n{}", wrap(&" ".repeat(width + 4), meaning))
+            format!("  {term}\n{}", wrap(&first_column(""), meaning))
         }
     };
     rows.iter().map(row).collect()

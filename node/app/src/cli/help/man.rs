@@ -31,7 +31,7 @@ fn render(man: &Man, page: &HelpPage, out: &mut dyn Write) -> io::Result<()> {
     man.render_synopsis_section(out)?;
     man.render_description_section(out)?;
     verbatim("EXAMPLES", &page.examples_text(), out)?;
-    if page.path.is_empty() {
+    if page.is_of_program() {
         man.render_subcommands_section(out)?;
         man.render_options_section(out)?;
         verbatim("NOTES", topics::text().trim_start(), out)?;
@@ -46,6 +46,7 @@ fn render(man: &Man, page: &HelpPage, out: &mut dyn Write) -> io::Result<()> {
 
 /// Writes a section that keeps its layout. It is not indented, because the text fills a terminal's width.
 fn verbatim(heading: &str, text: &str, out: &mut dyn Write) -> io::Result<()> {
+    // A heading, no filling of lines, and no indent. The last line below undoes the latter two.
     writeln!(out, ".SH {heading}\n.nf\n.in 0")?;
     // roff would otherwise print typographic characters, which a shell does not understand.
     let escapes = [('\\', r"\e"), ('-', r"\-"), ('\'', r"\(aq"), ('`', r"\(ga"), ('~', r"\(ti")];
@@ -54,6 +55,7 @@ fn verbatim(heading: &str, text: &str, out: &mut dyn Write) -> io::Result<()> {
         escaped = escaped.replace(from, to);
     }
     for line in escaped.lines() {
+        // `\&` prints nothing, and keeps roff from taking a leading dot for a request.
         writeln!(out, r"\&{line}")?;
     }
     writeln!(out, ".in\n.fi")

@@ -21,6 +21,7 @@ use self::page::HelpPage;
 /// Returns the parser with its help pages. It lays out all of them, so call it only when help was asked for.
 pub(super) fn with_pages(parser: Command) -> Command {
     let page = HelpPage::program(parser.clone());
+    // The program's own `-h` is the overview.
     attach(parser, &page).before_help(overview::text(&page))
 }
 
@@ -29,5 +30,6 @@ fn attach(parser: Command, page: &HelpPage) -> Command {
         Some(page) => attach(parser, page),
         None => parser,
     });
+    // clap has a short and a long form of the text before the help. So the pages go there, and nothing else is printed.
     parser.help_template("{before-help}").before_help(page.short()).before_long_help(page.long())
 }

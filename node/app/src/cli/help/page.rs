@@ -71,6 +71,11 @@ impl HelpPage {
         Self::new(&mut parser.override_usage("distchat help [COMMAND]..."), "help".to_owned())
     }
 
+    /// Whether this is the page of the whole program.
+    pub(super) fn is_of_program(&self) -> bool {
+        self.path.is_empty()
+    }
+
     pub(super) fn command(&self, name: &str) -> Option<&Self> {
         self.commands.iter().find(|command| command.name == name)
     }
@@ -86,7 +91,7 @@ impl HelpPage {
 
     /// Returns the text of `--help`.
     pub(super) fn long(&self) -> String {
-        let topics = if self.path.is_empty() { topics::text() } else { String::new() };
+        let topics = if self.is_of_program() { topics::text() } else { String::new() };
         [self.own_text(), list(GLOBAL, &self.global_options), topics].concat()
     }
 

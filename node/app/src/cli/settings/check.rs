@@ -3,8 +3,8 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
-use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{ArgMatches, Command};
 
 use super::file::{ConfigEntry, Value};
 use super::{CONFIG, ValueKind, args, flag, options};
@@ -27,7 +27,7 @@ pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[ConfigEntr
             _ => Ok(single_value.as_slice()),
         };
         for (line, value) in values.map_err(|reason| error_at(*line, reason))? {
-            let reason = match value {
+            let checked = match value {
                 Value::Bool(value) if kind != ValueKind::Bool => Err(format!("`{key}` cannot be {value}")),
                 Value::Other(what) => Err(format!("`{key}` cannot be {what}")),
                 Value::List(_) => Err(format!("`{key}` cannot contain a list")),
@@ -35,7 +35,7 @@ pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[ConfigEntr
                     value.texts().try_for_each(|text| self::value(command, key, OsStr::new(&text), key))
                 }
             };
-            reason.map_err(|reason| error_at(*line, reason))?;
+            checked.map_err(|reason| error_at(*line, reason))?;
         }
     }
     Ok(())
@@ -43,16 +43,23 @@ pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[ConfigEntr
 
 /// Checks a value with the option's own parser. `shown` is what the option is called where the value stands.
 pub(super) fn value(command: &Command, key: &str, value: &OsStr, shown: &str) -> Result<(), String> {
-    match command.clone().try_get_matches_from([OsStr::new(""), &flag(key, value)]) {
+    match parse_alone(command, key, value) {
         Ok(_) => Ok(()),
         // Other required arguments may come from elsewhere. If they do not, a later check finds that.
         Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => Ok(()),
         Err(mut error) => {
-            let names_option = error.insert(ContextKind::InvalidArg, ContextValue::String(shown.to_owned())).is_some();
+            let replaced_name = error.insert(ContextKind::InvalidArg, ContextValue::String(shown.to_owned()));
+            let names_option = replaced_name.is_some();
             let reason = args::in_one_line(&error);
             Err(if names_option { reason } else { format!("{shown}: {reason}") })
         }
     }
+}
+
+/// Parses a command line that has only `--key=value`.
+fn parse_alone(command: &Command, key: &str, value: &OsStr) -> Result<ArgMatches, clap::Error> {
+    let program = OsStr::new("");
+    command.clone().try_get_matches_from([program, &flag(key, value)])
 }
 
 /// Returns the error for an unknown key, with the option that was probably meant.
@@ -61,7 +68,7 @@ fn unknown(command: &Command, key: &str) -> String {
         return "`config` selects the configuration file, and cannot be set in it".to_owned();
     }
     // Let the parser look for a similar option, as if the key had been typed.
-    let error = command.clone().try_get_matches_from([OsStr::new(""), &flag(key, OsStr::new(""))]).err();
+    let error = parse_alone(command, key, OsStr::new("")).err();
     let meant = error.as_ref().and_then(|error| match error.get(ContextKind::SuggestedArg)? {
         ContextValue::String(flag) => options(command).find(|(key, _)| flag.strip_prefix("--") == Some(key)),
         _ => None,

@@ -11,11 +11,12 @@ use serde_json::Value;
 use super::{Setting, SettingSource, Settings, ValueKind};
 
 impl Settings {
-    /// Returns what `distchat config` prints. Only the flag `--json` selects JSON: with `json = true` in the file, the
-    /// user can still see what the file could contain.
+    /// Returns what `distchat config` prints. Only the flag `--json` selects JSON. If `json = true` in the file did, too, its
+    /// user would no longer get the form that can be saved as a file.
     pub(crate) fn show(&self) -> String {
-        let typed = self.options.iter().any(|option| option.key == "json" && option.source == SettingSource::Flag);
-        if typed && self.args.json { self.json() } else { self.toml() }
+        let has_json_flag =
+            self.options.iter().any(|option| option.key == "json" && option.source == SettingSource::Flag);
+        if has_json_flag && self.args.json { self.json() } else { self.toml() }
     }
 
     /// Returns a file that puts the same options in force if it is given with `--config`.
@@ -24,7 +25,8 @@ impl Settings {
             Some(path) => format!("# {}", escape::visible(&path.display().to_string())),
             None => "# There is no home directory for a configuration file".to_owned(),
         };
-        text.push_str(if self.file.found || self.file.path.is_none() { "\n" } else { " (does not exist)\n" });
+        let is_missing = self.file.path.is_some() && !self.file.found;
+        text.push_str(if is_missing { " (does not exist)\n" } else { "\n" });
         for option in &self.options {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "\n# {}\n{}", option.help, option.toml());

@@ -172,7 +172,8 @@ mod terminal {
     }
 }
 
-/// On Windows, a question waits for its answer. Only the commands of teams have one there: see [`super::job`].
+/// On Windows, a question waits for its answer without a time limit. Only a required consent is asked for there, since
+/// [`super::job`] takes no command for a typed one.
 #[cfg(not(unix))]
 mod terminal {
     pub(super) const SEES_KEYS: bool = false;

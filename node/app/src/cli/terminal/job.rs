@@ -2,8 +2,8 @@
 
 use std::io::{self, IsTerminal};
 
-/// Whether the command seems to be typed at a terminal. Some scripts pass for that, so a question
-/// that depends on this must give up by itself.
+/// Whether the command seems to be typed at a terminal. Some scripts look the same, so a question that relies on this
+/// needs a time limit.
 pub(crate) fn is_typed() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal() && is_shell_job()
 }
@@ -13,9 +13,14 @@ pub(crate) fn is_typed() -> bool {
 #[cfg(unix)]
 fn is_shell_job() -> bool {
     use rustix::process::{getpid, setpgid, test_kill_process_group};
-    // In a container, `getpgrp` and `getsid` may return 0, which rustix does not expect. For the leader of a group,
-    // `setpgid` changes nothing, and fails only if that leads its session, too.
-    test_kill_process_group(getpid()).is_ok() && setpgid(None, None).is_ok()
+    // `getpgrp` and `getsid` would be the plain way. But in a container they may return 0, which rustix does not expect.
+    let leads_group = test_kill_process_group(getpid()).is_ok();
+    if !leads_group {
+        return false;
+    }
+    // For the leader of a group, this call changes nothing. It fails only for the leader of a session.
+    let leads_session = setpgid(None, None).is_err();
+    !leads_session
 }
 
 /// Windows runs the commands of a batch file exactly like typed ones.

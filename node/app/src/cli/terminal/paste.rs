@@ -37,18 +37,20 @@ pub(crate) async fn read(
     while let Some(input) = next {
         match input {
             StdinEvent::Line(line) if text.len() + line.len() < MAX_BYTES => text.extend([&*line, "\n"]),
-            // The checksum decides whether that matters.
+            // Invalid UTF-8 was replaced. If it was inside the expected part, that part's checksum will show it.
             StdinEvent::Replaced => {}
             StdinEvent::Broken(message) => return Err(Failure::unexpected(message)),
+            // In the remaining cases, the input is too long.
             _ if !drains_pipe && !is_unfinished(&text) => break,
             _ => return Err(Failure::usage(format!("this is not a valid {what}: the text is too long"))),
         }
-        // The rest of a paste must not be left to the shell.
+        // Read on until a pause, even if the text is finished: the shell would run the rest of a paste.
         next = match tokio::time::timeout(MAX_LINE_GAP, stdin.next()).await {
             Ok(next) => next,
             Err(_) if !is_typed && (drains_pipe || is_unfinished(&text)) => stdin.next().await,
             Err(_) if is_unfinished(&text) => {
                 prompt(format!("there is no whole {what} yet: paste the rest, and press Enter")).await?;
+                // An empty line gives up.
                 stdin.next().await.filter(|input| !matches!(input, StdinEvent::Line(line) if line.is_empty()))
             }
             Err(_) => None,

@@ -19,8 +19,9 @@ const LABEL: &str = "distchat-backup.json";
 const MAX_LABEL: u64 = 64 << 10;
 const FOLDER: &str = "profile";
 const CHECKSUM: &str = "sha256";
-/// The length of the checksum's entry and the end of the archive.
-const TRAILER_LEN: u64 = 2048;
+const TAR_BLOCK: u64 = 512;
+/// What follows the hashed bytes: the checksum's header, its content, and the two empty blocks that end an archive.
+const TRAILER_LEN: u64 = 4 * TAR_BLOCK;
 /// How a bundle begins.
 const BUNDLE_MARK: &[u8] = b"\x89dchat\r\n";
 const BUFFER_LEN: usize = 256 << 10;
@@ -120,7 +121,8 @@ impl<'a> BackupWriter<'a> {
         let mut content = BufReader::with_capacity(BUFFER_LEN, file).take(metadata.len());
         let mut header = header(metadata.len(), metadata.modified()?);
         self.archive.append_data(&mut header, Path::new(FOLDER).join(name), &mut content)?;
-        if content.limit() > 0 { Err(io::Error::other("it has changed while it was read")) } else { Ok(()) }
+        let has_shrunk = content.limit() > 0;
+        if has_shrunk { Err(io::Error::other("it has changed while it was read")) } else { Ok(()) }
     }
 
     /// Ends the backup, and makes it durable.
@@ -159,14 +161,16 @@ pub(super) fn label(mut file: &File) -> Result<Label, UnpackError> {
     let mut start = Vec::new();
     file.take(MAX_LABEL).read_to_end(&mut start).map_err(UnpackError::Unreadable)?;
     file.rewind().map_err(UnpackError::Unreadable)?;
+    // A tar archive begins with the name of its first entry.
     if !start.starts_with(LABEL.as_bytes()) {
         let is_bundle = start.starts_with(BUNDLE_MARK);
         return Err(if is_bundle { UnpackError::Bundle } else { UnpackError::Foreign });
     }
     let mut archive = tar::Archive::new(&start[..]);
-    let first = archive.entries().ok().and_then(|mut entries| entries.next()?.ok());
-    let label: serde_json::Value =
-        first.and_then(|text| serde_json::from_reader(text).ok()).ok_or(UnpackError::Damaged)?;
+    let mut entries = archive.entries().map_err(|_| UnpackError::Damaged)?;
+    let Some(Ok(first)) = entries.next() else { return Err(UnpackError::Damaged) };
+    // The format is read first, since a later one may have other fields.
+    let label: serde_json::Value = serde_json::from_reader(first).map_err(|_| UnpackError::Damaged)?;
     match label["format"].as_u64() {
         Some(format) if format > FORMAT => Err(UnpackError::Newer(format)),
         _ => serde_json::from_value(label).map_err(|_| UnpackError::Damaged),
@@ -182,7 +186,8 @@ pub(super) fn peek(file: &File, name: &str) -> Option<String> {
     io::read_to_string(entry.take(MAX_LABEL)).ok()
 }
 
-/// Unpacks the profile's files into a new folder, durably. They count only if this succeeds.
+/// Unpacks the profile's files into a new folder, durably. The checksum comes last, so after an error the caller
+/// must discard the folder.
 pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), UnpackError> {
     let metadata = file.metadata().map_err(UnpackError::Unreadable)?;
     let length = metadata.len().checked_sub(TRAILER_LEN).ok_or(UnpackError::Damaged)?;
@@ -202,6 +207,7 @@ pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(
         unpack_file(entry, into, &name)
     })?;
 
+    // Build the trailer that these bytes should have. Reading one byte more shows whether anything follows it.
     let mut expected = tar::Builder::new(Vec::new());
     append_text(&mut expected, CHECKSUM, &read.checksum()).map_err(read_error)?;
     let mut trailer = Vec::new();
@@ -231,6 +237,7 @@ fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) 
     file.set_modified(modified).map_err(UnpackError::Unwritable)?;
     file.sync_all().map_err(UnpackError::Unwritable)?;
 
+    // The folders between `into` and the file may be new, too.
     let depth = name.components().count();
     for created in path.ancestors().take(depth) {
         sync_name(created).map_err(UnpackError::Unwritable)?;

@@ -1,7 +1,7 @@
 //! `distchat backup` and `distchat restore`: a whole profile in one file.
 //!
-//! Neither uses the profile's node. So a backup works beside a node of any release, and neither migrates the history.
-//! Both work in a [`scratch`] folder, from which the result gets its name in one step.
+//! Neither uses the profile's node. So a backup works beside a node of any release, and the history is never migrated.
+//! Both build their result in a [`scratch`] folder, and then move it into place in one step.
 
 mod archive;
 mod restore;
@@ -38,7 +38,7 @@ pub(crate) struct BackupJob {
 
 impl BackupJob {
     /// Whether a backup has this profile's key, or `None` if either cannot be read. Blocks.
-    fn owns(&self, backup: &Path) -> Option<bool> {
+    fn has_same_key(&self, backup: &Path) -> Option<bool> {
         let file = File::open(backup).ok()?;
         archive::label(&file).ok()?;
         let theirs = archive::peek(&file, KEY)?;
@@ -46,7 +46,7 @@ impl BackupJob {
         Some(theirs.trim().eq_ignore_ascii_case(own.trim()))
     }
 
-    /// Runs a command, and prints its reports. After a signal, waits until it has removed what it has written.
+    /// Runs a command, and prints its reports. After one signal the command may clean up; a second ends it at once.
     pub(crate) async fn run(
         config: Config,
         mut printer: Printer,

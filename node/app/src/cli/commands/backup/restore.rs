@@ -16,7 +16,7 @@ use tokio::task::block_in_place;
 use super::archive::{self, Label, UnpackError};
 use super::scratch::Scratch;
 use super::{BackupJob, FILES, KEY, blocking, interrupted};
-use crate::cli::commands::service::{Control, report};
+use crate::cli::commands::service::{NodelessContext, report};
 use crate::cli::commands::{devices::aside::SetAsideConsent, export::sync_name, progress::ProgressDisplay};
 
 /// The folders in the scratch folder: the profile, and the copy of it that is verified.
@@ -43,25 +43,28 @@ impl Restore {
     pub(in crate::cli) async fn run(
         self,
         job: BackupJob,
-        control: &Control<'_>,
+        context: &NodelessContext<'_>,
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
         let opened = block_in_place(|| self.open()).map_err(|why| self.refused(&job, why))?;
-        if block_in_place(|| job.owns(&self.file)) == Some(true) {
-            control.notice(
+        if block_in_place(|| job.has_same_key(&self.file)) == Some(true) {
+            context.notice(
                 "this backup is a copy of the profile that is already here, and lacks what happened since it was made. \
                  Use only one of the two, or others are told that you write from two places",
             );
         }
         let consent = if block_in_place(|| is_taken(&job)) {
-            let asking = SetAsideConsent::ask(control, "restore", self.set_aside, USAGE);
+            let asking = SetAsideConsent::ask(context, "restore", self.set_aside, USAGE);
             Some(job.until_signal(asking).await?)
         } else {
             None
         };
 
-        let (job, unpacked) = blocking(move || self.unpack(&job, opened).map(|unpacked| (job, unpacked))).await?;
-        let (scratch, backup) = unpacked;
+        let unpacking = blocking(move || {
+            let (scratch, backup) = self.unpack(&job, opened)?;
+            Ok((job, scratch, backup))
+        });
+        let (job, scratch, backup) = unpacking.await?;
         let restoring = async {
             let trial = verify(&job, scratch.path()).await?;
             take_place(&job, &scratch, consent).await.map(|()| trial)
@@ -71,11 +74,12 @@ impl Restore {
 
         let TrialResult { author, problems, rooms, is_fine } = restored?;
         let directory = job.directory;
-        let is_for_person = !control.args.json && Wording::of_stdout() == Wording::Plain;
-        let warning = advice(control, &backup.time, is_for_person);
+        let is_for_person = !context.args.json && Wording::of_stdout() == Wording::Plain;
+        let warning = advice(context, &backup.time, is_for_person);
         reports.push(Report::Damaged { problems });
         let is_intact = |room: &Report| matches!(room, Report::Judged(judged) if judged.problems.is_empty());
-        reports.extend(rooms.into_iter().filter(|room| !(is_for_person && is_intact(room))));
+        // A person is told only of the damaged rooms.
+        reports.extend(rooms.into_iter().filter(|room| !is_for_person || !is_intact(room)));
         if let Some(hooks) = distchat_client::hooks::names_in(&directory).await {
             let notice = format!("the backup's webhooks work again, also those that you have removed since: {hooks}");
             reports.push(Report::Notice(notice));
@@ -118,8 +122,7 @@ impl Restore {
         owner_only::file().write(true).create(true).open(&marker).map_err(|error| write_failure(job, &error))?;
         sync_name(&marker).map_err(|error| write_failure(job, &error))?;
 
-        let rooms = fs::read_dir(unpacked.join(FILES)).into_iter().flatten().flatten();
-        let files = rooms.filter_map(|room| fs::read_dir(room.path()).ok()).flatten().count() as u64;
+        let files = count_shared_files(&unpacked);
         let file = self.file.display().to_string();
         let bytes = metadata.len();
         Ok((scratch, BackupReport { file, profile: job.profile.clone(), time: label.time, bytes, files }))
@@ -148,14 +151,26 @@ impl Restore {
     }
 }
 
+/// Counts the copies of shared files, which have a folder for each room. Blocks.
+fn count_shared_files(profile: &Path) -> u64 {
+    let Ok(rooms) = fs::read_dir(profile.join(FILES)) else { return 0 };
+    let mut count = 0;
+    for room in rooms.flatten() {
+        if let Ok(files) = fs::read_dir(room.path()) {
+            count += files.count() as u64;
+        }
+    }
+    count
+}
+
 fn write_failure(job: &BackupJob, error: &io::Error) -> Failure {
     Failure::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
 }
 
 /// Says what to do next with a backup of this time.
-fn advice(control: &Control<'_>, time: &str, is_for_person: bool) -> String {
-    let open = report::command("open", control.args);
-    let icon = if report::is_second_profile(control.args) { " (the icon opens another profile)" } else { "" };
+fn advice(context: &NodelessContext<'_>, time: &str, is_for_person: bool) -> String {
+    let open = report::command("open", context.args);
+    let icon = if report::is_second_profile(context.args) { " (the icon opens another profile)" } else { "" };
     let local = if is_for_person { time.parse::<jiff::Timestamp>().ok() } else { None };
     let local = local.map(|time| time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M").to_string());
     format!(
@@ -192,28 +207,32 @@ struct TrialResult {
     is_fine: bool,
 }
 
-/// Verifies the trial copy with an offline node. A node migrates what it opens, and the restored profile
-/// must still open in the release that made it.
+/// Verifies the trial copy with an offline node. It has to be a copy, because a node migrates what it opens, and the
+/// restored profile must still open in the release that made it.
 async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Failure> {
-    let reword = |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
+    let with_final_path =
+        |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
     let config =
         Config { profile: TRIAL.to_owned(), data_dir: Some(scratch.to_owned()), offline: true, ..Config::default() };
     let node = Node::start(config).await.map_err(|error| Failure {
-        message: format!("nothing was restored, because the profile would not open: {}", reword(error.to_string())),
+        message: format!(
+            "nothing was restored, because the profile would not open: {}",
+            with_final_path(error.to_string())
+        ),
         code: error.exit_code(),
     })?;
     let to_problem = |text: &String| {
-        let message = format!("in a trial start: {}", reword(text.clone()));
+        let message = format!("in a trial start: {}", with_final_path(text.clone()));
         HistoryProblem { code: "profile".to_owned(), message, id: None }
     };
     let problems: Vec<HistoryProblem> = node.warnings().iter().map(to_problem).collect();
     let mut trial = TrialResult { author: node.author(), is_fine: problems.is_empty(), problems, rooms: Vec::new() };
-    let judged = judge(job, &node, &mut trial).await;
+    let judged = verify_history(job, &node, &mut trial).await;
     node.shutdown().await;
     judged.map(|()| trial)
 }
 
-async fn judge(job: &BackupJob, node: &Node, trial: &mut TrialResult) -> Result<(), Failure> {
+async fn verify_history(job: &BackupJob, node: &Node, trial: &mut TrialResult) -> Result<(), Failure> {
     let failed = |error| Failure::unexpected(format!("nothing was restored, because verifying failed: {error}"));
     let mut verification = node.verify().await.map_err(failed)?;
     let mut progress = None;
@@ -237,25 +256,25 @@ async fn judge(job: &BackupJob, node: &Node, trial: &mut TrialResult) -> Result<
     Ok(())
 }
 
-/// Publishes the verified profile. An existing profile is stopped and set aside only now, and comes back on failure.
+/// Moves the verified profile into place. An existing profile is stopped and set aside only now, and comes back on failure.
 async fn take_place(job: &BackupJob, scratch: &Scratch, consent: Option<SetAsideConsent<'_>>) -> Result<(), Failure> {
-    let Some(consent) = consent else { return block_in_place(|| publish(job, scratch)) };
+    let Some(consent) = consent else { return block_in_place(|| move_into_place(job, scratch)) };
     job.until_signal(consent.stop()).await?;
     let kept = consent.set_aside(&job.directory)?;
-    let published = block_in_place(|| publish(job, scratch));
-    if published.is_err() {
+    let moved = block_in_place(|| move_into_place(job, scratch));
+    if moved.is_err() {
         let moved_back = block_in_place(|| fs::rename(&kept, &job.directory));
         if let Err(error) = moved_back {
             tracing::warn!(%error, "the profile stays in {}", kept.display());
         }
     }
-    published
+    moved
 }
 
 /// Gives the unpacked profile its name. Blocks.
-fn publish(job: &BackupJob, scratch: &Scratch) -> Result<(), Failure> {
+fn move_into_place(job: &BackupJob, scratch: &Scratch) -> Result<(), Failure> {
     job.check_not_interrupted().map_err(|_| interrupted())?;
-    // Both steps fail on a folder that has got anything in it since.
+    // Neither removing nor renaming replaces a folder with content, so a profile that was made meanwhile is safe.
     let freed = match fs::remove_dir(&job.directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         removed => removed,

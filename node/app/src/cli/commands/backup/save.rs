@@ -16,7 +16,7 @@ use tokio::task::block_in_place;
 use super::archive::{BackupWriter, Label};
 use super::scratch::Scratch;
 use super::{BackupJob, FILES, HISTORY, KEY, blocking};
-use crate::cli::commands::{export::sync_name, progress::ProgressDisplay, service::Control};
+use crate::cli::commands::{export::sync_name, progress::ProgressDisplay, service::NodelessContext};
 
 /// Save your whole profile to a file.
 ///
@@ -48,23 +48,23 @@ impl Backup {
     pub(in crate::cli) async fn run(
         self,
         job: BackupJob,
-        control: &Control<'_>,
+        context: &NodelessContext<'_>,
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
         block_in_place(|| self.check(&job))?;
         if let Some(overwrite_warning) = block_in_place(|| self.overwrite_warning(&job)) {
-            control.notice(&format!("{} {overwrite_warning}; --force replaces it", self.file.display()));
+            context.notice(&format!("{} {overwrite_warning}; --force replaces it", self.file.display()));
         }
         reports.extend(blocking(move || self.write(&job)).await?);
         Ok(())
     }
 
-    /// Says what would be replaced, unless that is nothing, or a backup of this identity.
+    /// Describes the file that would be replaced. A missing or empty file needs no warning, nor does a backup of this key.
     fn overwrite_warning(&self, job: &BackupJob) -> Option<&'static str> {
         if self.file.metadata().ok()?.len() == 0 {
             return None;
         }
-        match job.owns(&self.file) {
+        match job.has_same_key(&self.file) {
             Some(true) => None,
             Some(false) => Some("is the backup of another identity, and may be the only way back into its teams"),
             None => Some("cannot be recognised as a backup of this identity"),
@@ -75,7 +75,7 @@ impl Backup {
         let write_failure = |error: io::Error| self.write_failure(&error);
         let scratch = Scratch::beside(&self.file).map_err(write_failure)?;
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
-        // The history comes first, so that the other files know all its rooms.
+        // The history is copied first. So the other files are at least as new, and list all the rooms that it has.
         let history = self.copy_history(job, &scratch)?;
         let has_history = history.is_some();
         let sources = self.sources(job, history)?;
@@ -100,7 +100,7 @@ impl Backup {
         }
         let metadata = writer.finish().and_then(|file| file.metadata()).map_err(write_failure)?;
         job.check_not_interrupted().map_err(write_failure)?;
-        self.publish(&part).map_err(write_failure)?;
+        self.move_into_place(&part).map_err(write_failure)?;
 
         let file = self.file.display().to_string();
         let readers = if is_private(&metadata) { "" } else { "; its disk lets other users read it" };
@@ -126,6 +126,7 @@ impl Backup {
         let expiring = || inspect::expiring(&job.directory).map_err(|error| read_failure(&job.directory, &error));
         let before = expiring()?;
         self.list(&job.directory, Path::new(""), &before, &mut sources)?;
+        // A running node may have begun a new period meanwhile.
         let after = expiring()?;
         sources.retain(|source| after.iter().all(|folder| !source.name.starts_with(folder)));
         Ok(sources)
@@ -158,14 +159,14 @@ impl Backup {
     fn copy_history(&self, job: &BackupJob, scratch: &Scratch) -> Result<Option<PathBuf>, Failure> {
         let history = job.directory.join(HISTORY);
         let copy = scratch.path().join(HISTORY);
+        // Any size gives the display a bar. The real one comes with the first progress.
         let progress = ProgressDisplay::bytes("copying the history", Some(1));
         let goes_on = |done, of| {
             progress.set(done, of);
             job.check_not_interrupted().is_ok()
         };
         match inspect::copy_history(&history, &copy, goes_on) {
-            Ok(true) => Ok(Some(copy)),
-            Ok(false) => Ok(None),
+            Ok(has_history) => Ok(has_history.then_some(copy)),
             Err(error) if error.kind() == ErrorKind::InvalidData => {
                 let message = format!(
                     "the history {} cannot be copied ({error}): stop distchat, run `distchat verify`, and try again",
@@ -207,9 +208,10 @@ impl Backup {
     }
 
     /// Gives the finished backup its name.
-    fn publish(&self, part: &Path) -> io::Result<()> {
+    fn move_into_place(&self, part: &Path) -> io::Result<()> {
         if !self.force {
-            // Claims the name. A hard link would do, but USB sticks have none.
+            // Creating the file fails if the name was taken meanwhile, while renaming would replace it. A hard link would
+            // do both in one step, but USB sticks have none.
             owner_only::file().write(true).create_new(true).open(&self.file)?;
         }
         let renamed = fs::rename(part, &self.file);
@@ -258,7 +260,8 @@ fn is_left_out(name: &Path) -> bool {
 
 #[cfg(unix)]
 fn is_private(metadata: &fs::Metadata) -> bool {
-    std::os::unix::fs::MetadataExt::mode(metadata) & 0o077 == 0
+    const GROUP_AND_OTHERS: u32 = 0o077;
+    std::os::unix::fs::MetadataExt::mode(metadata) & GROUP_AND_OTHERS == 0
 }
 
 /// On other systems, the folder's permissions decide who can read the file.

@@ -1,6 +1,6 @@
 //! A private folder beside a result, in which that result is made. Everything here blocks.
 //!
-//! It holds a key, so it must not stay behind. Its name follows from the result's: what a killed command has left is
+//! It holds the author's secret key, so it must not stay behind. Its name follows from the result's: what a killed command has left is
 //! removed by the next one.
 
 use std::ffi::OsString;
@@ -29,10 +29,13 @@ impl Scratch {
                 return Err(io::Error::new(ErrorKind::ResourceBusy, "another command is writing it"));
             }
         }
-        match fs::remove_dir_all(&path) {
-            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-            _ => owner_only::folder().create(&path)?,
+        if let Err(error) = fs::remove_dir_all(&path)
+            && error.kind() != ErrorKind::NotFound
+        {
+            return Err(error);
         }
+        owner_only::folder().create(&path)?;
+        // From here on, an error removes the folder again.
         let mut scratch = Self { path, lock: None };
         let lock = File::create(lock_path)?;
         if try_take(&lock) {

@@ -10,7 +10,7 @@ use tokio::task::block_in_place;
 
 use crate::cli::args::MAX_PROFILE_NAME;
 use crate::cli::commands::export::sync_name;
-use crate::cli::commands::service::{Control, call_service, report};
+use crate::cli::commands::service::{NodelessContext, call_service, handle, report};
 
 /// Returns the first unused path among `PROFILE-SUFFIX`, `PROFILE-SUFFIX-2` and so on. Blocks.
 pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
@@ -23,8 +23,9 @@ pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
 
 /// The user's consent to stop the background program, and to put another profile in the place of this one.
 pub(in crate::cli) struct SetAsideConsent<'a> {
-    control: &'a Control<'a>,
+    context: &'a NodelessContext<'a>,
     service: Service,
+    /// `link` or `restore`.
     verb: &'static str,
     /// The exit code of a refusal.
     code: u8,
@@ -33,23 +34,22 @@ pub(in crate::cli) struct SetAsideConsent<'a> {
 impl<'a> SetAsideConsent<'a> {
     /// Asks one question, unless `--set-aside` is given. Changes nothing.
     pub(in crate::cli) async fn ask(
-        control: &'a Control<'a>,
+        context: &'a NodelessContext<'a>,
         verb: &'static str,
-        is_given: bool,
+        has_set_aside_flag: bool,
         code: u8,
     ) -> Result<Self, Failure> {
-        let service = block_in_place(|| Service::new(&crate::cli::config(control.args), Vec::new(), false))
-            .map_err(|failure| Failure { code, ..failure })?;
+        let service = block_in_place(|| handle(context.args)).map_err(|failure| Failure { code, ..failure })?;
         let is_running = block_in_place(|| service.is_running());
-        let consent = Self { control, service, verb, code };
-        let name = &control.args.name;
+        let consent = Self { context, service, verb, code };
+        let name = &context.args.name;
         consent.check_no_other_holder()?;
         let stop = if is_running { "stop DistributedChat, " } else { "" };
         let steps = format!("{stop}keep that profile and its messages under another name, and {verb} in its place");
         let fact = format!("this computer already has a profile `{name}`");
         let if_unanswered = question::Consent::Withheld { fallback: "nothing is changed" };
         let question = Question::yes_or_no(format!("{fact}. Do you want to {steps}?"), if_unanswered);
-        if is_given || control.agrees(&question).await? {
+        if has_set_aside_flag || context.agrees(&question).await? {
             return Ok(consent);
         }
         let message = format!("{fact}: add --set-aside to {steps}. To use both, choose another --name");
@@ -59,7 +59,7 @@ impl<'a> SetAsideConsent<'a> {
     /// Fails if the profile is held by a process that only the user may end.
     fn check_no_other_holder(&self) -> Result<(), Failure> {
         let Some(holder) = block_in_place(|| self.service.other_holder()) else { return Ok(()) };
-        let name = &self.control.args.name;
+        let name = &self.context.args.name;
         let remedy = holder.remedy();
         let message = format!(
             "profile `{name}` is in use by {holder}: {remedy}. Then {} again with --set-aside, which keeps that \
@@ -69,12 +69,12 @@ impl<'a> SetAsideConsent<'a> {
         Err(Failure { message, code: self.code })
     }
 
-    /// Returns once no process holds the profile.
+    /// Stops the background program. Fails if another process still holds the profile.
     pub(in crate::cli) async fn stop(&self) -> Result<(), Failure> {
         if call_service(&self.service, Service::is_running).await? {
             call_service(&self.service, Service::stop).await??;
-            let open = report::command("open", self.control.args);
-            self.control.notice(&format!("DistributedChat is stopped: afterwards, open it again with {open}"));
+            let open = report::command("open", self.context.args);
+            self.context.notice(&format!("DistributedChat is stopped: afterwards, open it again with {open}"));
         }
         self.check_no_other_holder()
     }
@@ -85,11 +85,11 @@ impl<'a> SetAsideConsent<'a> {
         let renamed = block_in_place(|| fs::rename(place, &kept).and_then(|()| sync_name(&kept)));
         renamed.map_err(|error| Failure::unexpected(format!("{} cannot be set aside: {error}", place.display())))?;
         let name = kept.file_name().unwrap_or_default().to_string_lossy();
-        let command = |words: &str| report::command_for(&name, words, self.control.args);
-        self.control.notice(&format!("after the {}, {} opens the profile that was here", self.verb, command("open")));
+        let command = |words: &str| report::command_for(&name, words, self.context.args);
+        self.context.notice(&format!("after the {}, {} opens the profile that was here", self.verb, command("open")));
         for room in block_in_place(|| distchat_node::inspect::forgetting(&kept)).unwrap_or_default() {
             let forget = command(&format!("forget {room}"));
-            self.control
+            self.context
                 .notice(&format!("the disappearing messages of {room} stay there until it runs: {forget} erases them"));
         }
         Ok(kept)
@@ -100,6 +100,7 @@ impl<'a> SetAsideConsent<'a> {
 pub(super) struct Aside {
     place: PathBuf,
     kept: PathBuf,
+    /// Whether linking has returned an error. It stays `false` if a signal interrupts the command.
     pub(super) has_failed: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Gives a new device what only the old one may have, since that may be wiped next.
+//! Gives a new device what only the old one may have, since the user may wipe the old one next.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
 const POLL: Duration = Duration::from_millis(50);
-/// How long a file may be without a holder.
+/// How long a file may be without a connected peer that has it.
 const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the old device may take to enter a room, whatever `--linger` says: it is connected already.
 const ENTER_TIMEOUT: Duration = Duration::from_secs(3);
 const PAGE: usize = 200;
 
-/// Catches up with these rooms, and fetches the user's own files in them. Returns what is missing.
+/// Catches up with these rooms, and fetches the user's own files in them. Describes what is still missing.
 pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec<String>, Problem> {
     let peer_timeout = linger.max(ENTER_TIMEOUT);
     for room in rooms {
@@ -24,13 +24,13 @@ pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) ->
     let contacts = node.contacts().await?;
     let is_blocked =
         |room: &RoomName| contacts.iter().any(|contact| contact.room == *room && contact.standing == Standing::Blocked);
-    let wait = async |room| {
+    let try_catch_up = async |room| {
         if is_blocked(room) {
             return false;
         }
         catch_up::wait(node, room, peer_timeout).await.is_ok()
     };
-    let caught_up = join_all(rooms.iter().map(wait)).await;
+    let caught_up = join_all(rooms.iter().map(try_catch_up)).await;
 
     let mut missing = Vec::new();
     let mut files = Vec::new();
@@ -43,7 +43,8 @@ pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) ->
         }
     }
     for (room, file) in files {
-        if fetch(node, room, &file).await != Ok(true) {
+        let has_come = fetch(node, room, &file).await.unwrap_or(false);
+        if !has_come {
             missing.push(format!("your file {} in {room}", file.name));
         }
     }
@@ -59,15 +60,16 @@ async fn own_missing_files(node: &Client, room: &RoomName) -> Result<Vec<SharedF
         let Some(last) = page.last() else { return Ok(files) };
         before = Some(last.file.key);
         for status in page {
-            let is_own = status.file.author == node.author() && status.earlier.is_none();
-            if is_own && status.state != FileState::Held {
+            let is_own = status.file.author == node.author();
+            let is_of_earlier_room = status.earlier.is_some();
+            if is_own && !is_of_earlier_room && status.state != FileState::Held {
                 files.push(status.file);
             }
         }
     }
 }
 
-/// Returns whether the file has come. If not, it is fetched whenever a holder is there.
+/// Returns whether the file has come. If not, the node fetches it later, once a peer has it.
 async fn fetch(node: &Client, room: &RoomName, file: &SharedFile) -> Result<bool, Problem> {
     node.fetch_file(room.clone(), file.key).await?;
     let mut last_active = Instant::now();

@@ -11,7 +11,7 @@ use distchat_client::question::{self, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Client, Problem};
 use distchat_client::units::seconds;
-use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState, Linked, SyncState};
+use distchat_node::{Builder, Config, Device, DeviceError, DeviceId, LinkCode, LinkState, Linked, SyncState};
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -19,7 +19,7 @@ use super::{
     copying,
 };
 use crate::cli::commands::context::Context;
-use crate::cli::commands::service::Control;
+use crate::cli::commands::service::NodelessContext;
 use crate::cli::terminal::paste::{self, Expected};
 
 const POLL: Duration = Duration::from_millis(25);
@@ -27,8 +27,9 @@ const POLL: Duration = Duration::from_millis(25);
 const REFUSAL_LINGER: Duration = Duration::from_millis(500);
 /// How long the node goes on for a new device that stays connected, once nothing is sent to it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Files do not show in the state of a room. They get the time that they take at this many bytes a second.
-const SLOW_RATE: u64 = 500_000;
+/// A room does not show whether its files are being sent. So the node also stays for as long as all files would take at
+/// this rate.
+const SLOW_BYTES_PER_SECOND: u64 = 500_000;
 /// How many public rooms a new device is told of.
 const MAX_GRANTED_ROOMS: usize = 200;
 
@@ -60,11 +61,15 @@ pub(crate) struct Link {
 
 impl Link {
     /// Does what must be done before the profile's node starts: with a code, gets the key.
-    pub(in crate::cli) async fn fetch_key(&mut self, config: Config, control: &Control<'_>) -> Result<(), Failure> {
-        let diagnostics = control.diagnostics;
+    pub(in crate::cli) async fn fetch_key(
+        &mut self,
+        config: Config,
+        context: &NodelessContext<'_>,
+    ) -> Result<(), Failure> {
+        let diagnostics = context.diagnostics;
         let text = match &self.code[..] {
             [] => return Ok(()),
-            [dash] if dash == "-" => read_code(control).await?,
+            [dash] if dash == "-" => read_code(context).await?,
             words => words.join(" "),
         };
         let code = LinkCode::read(&text).ok_or(DeviceError::Code)?;
@@ -75,7 +80,7 @@ impl Link {
         self.linked = Some(match link().await {
             Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(IN_USE, _))) => {
                 let consent =
-                    SetAsideConsent::ask(control, "link", self.set_aside, Failure::from(obstacle).code).await?;
+                    SetAsideConsent::ask(context, "link", self.set_aside, Failure::from(obstacle).code).await?;
                 consent.stop().await?;
                 let mut aside = Aside::new(super::retire::profile_directory(&config)?, &consent)?;
                 let linked = link().await;
@@ -94,6 +99,7 @@ impl Link {
         }
     }
 
+    /// On the old device: shows a code, asks the user, and stays until the new device has caught up.
     async fn offer(&self, context: &mut Context) -> Result<(), Failure> {
         let node = context.client.clone();
         context.say(&Report::Device(DeviceReport::Code(node.offer_link().await?))).await?;
@@ -116,16 +122,18 @@ impl Link {
         if !self.yes
             && let Err(refusal) = context.confirm(&question).await
         {
-            node.answer_link(false).await?;
+            let allow = false;
+            node.answer_link(allow).await?;
             sleep(REFUSAL_LINGER).await;
             return Err(refusal);
         }
 
         open_rooms_to_copy(context, &node).await?;
-        node.answer_link(true).await?;
+        let allow = true;
+        node.answer_link(allow).await?;
         let Some(LinkState::Allowed(id)) = node.link_state().await? else { return Err(DeviceError::Gone.into()) };
         let until = Instant::now() + self.timeout;
-        while is_connected(&node, id).await?.is_none() {
+        while listed_device(&node, id).await?.is_none() {
             if Instant::now() > until {
                 let why = format!(
                     "{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are \
@@ -135,33 +143,35 @@ impl Link {
             }
             sleep(POLL).await;
         }
-        context.mention(&Report::Device(DeviceReport::Linked { name, author: node.author() })).await?;
+        context.say_if_read(&Report::Device(DeviceReport::Linked { name, author: node.author() })).await?;
         Ok(serve(&node, id).await?)
     }
 
+    /// On the new device, which has the key by now: copies decisions, teams, rooms and files.
     async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Failure> {
         let node = context.client.clone();
         let linger = context.args.linger;
         // Another process's node reports its state only to programs that want its events.
         let _notices = node.notices().await;
         for address in context.args.connect.clone() {
-            node.connect(address, true).await?;
+            let remember = true;
+            node.connect(address, remember).await?;
         }
         let report = DeviceReport::Linked { name: linked.from.clone(), author: linked.author };
-        context.mention(&Report::Device(report)).await?;
+        context.say_if_read(&Report::Device(report)).await?;
 
         // Contacts come first, from the user's own room. Otherwise, their envelopes in public rooms would appear as requests
         // from strangers.
-        let own = node.contact("me".to_owned()).await?.room;
+        let own_room = node.contact("me".to_owned()).await?.room;
         let until = Instant::now() + self.timeout;
-        while node.room_info(&own).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
+        while node.room_info(&own_room).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
             sleep(POLL).await;
         }
         node.agree_now().await?;
         for room in &linked.rooms {
             node.visit_room(room).await?;
         }
-        if let Err(why) = catch_up::wait(&node, &own, until.saturating_duration_since(Instant::now())).await {
+        if let Err(why) = catch_up::wait(&node, &own_room, until.saturating_duration_since(Instant::now())).await {
             return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
         }
         node.agree_now().await?;
@@ -182,7 +192,8 @@ impl Link {
 /// Opens the rooms that the new device will copy.
 async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), Failure> {
     let mut rooms = node.rooms_for_devices().await?;
-    // Rooms that the user has left are copied, too. A node of an older release does not name them to the new device.
+    // Rooms that the user has left are copied, too. A node of an older release does not name them to the new
+    // device. Such a node is known by failing to list its aliases.
     if let Ok(aliases) = node.aliases().await {
         let stored = node.stored_rooms().await?.into_iter().map(|room| room.name);
         let left: Vec<_> = stored.filter(|room| room.is_public() && !rooms.contains(room)).collect();
@@ -202,26 +213,27 @@ async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), 
     Ok(())
 }
 
-async fn read_code(control: &Control<'_>) -> Result<String, Failure> {
+async fn read_code(context: &NodelessContext<'_>) -> Result<String, Failure> {
     let is_unfinished = |text: &str| LinkCode::read(text).is_none() && !has_typo(text);
     let expected = Expected { what: "code", hint: ", and press Enter", is_unfinished, drains_pipe: false };
     let prompt = async |text: String| {
-        control.notice(&text);
+        context.notice(&text);
         Ok(())
     };
     let text = paste::read(expected, prompt).await?;
     Ok(text.unwrap_or_default())
 }
 
-/// Whether an unreadable code has all its nine groups, so that waiting for more is useless.
+/// Whether an unreadable code has all its groups, so that waiting for more is useless.
 fn has_typo(text: &str) -> bool {
-    let groups = |digits: &str| digits.split('-').filter(|group| group.len() >= 3).count();
-    LinkCode::find(text).and_then(|digits| text.get(digits)).is_some_and(|digits| groups(digits) >= 9)
+    const GROUPS: usize = 9;
+    const MIN_GROUP_LEN: usize = 3;
+    let Some(code) = LinkCode::find(text).and_then(|range| text.get(range)) else { return false };
+    code.split('-').filter(|group| group.len() >= MIN_GROUP_LEN).count() >= GROUPS
 }
 
-/// Returns `None` for a device that is not listed.
-async fn is_connected(node: &Client, id: DeviceId) -> Result<Option<bool>, Problem> {
-    Ok(node.devices().await?.iter().find(|device| device.id == Some(id)).map(|device| device.online))
+async fn listed_device(node: &Client, id: DeviceId) -> Result<Option<Device>, Problem> {
+    Ok(node.devices().await?.into_iter().find(|device| device.id == Some(id)))
 }
 
 /// Keeps the node running, and its rooms open, while the new device catches up.
@@ -230,13 +242,14 @@ async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
     let _notices = node.notices().await;
     let mut last_busy = Instant::now();
     let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();
-    let idle_limit = IDLE_TIMEOUT + Duration::from_secs(bytes / SLOW_RATE);
+    let idle_limit = IDLE_TIMEOUT + Duration::from_secs(bytes / SLOW_BYTES_PER_SECOND);
     loop {
         sleep(4 * POLL).await;
         if node.rooms().iter().any(|room| matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })) {
             last_busy = Instant::now();
         }
-        if is_connected(node, id).await? != Some(true) || last_busy.elapsed() >= idle_limit {
+        let is_online = listed_device(node, id).await?.is_some_and(|device| device.online);
+        if !is_online || last_busy.elapsed() >= idle_limit {
             return Ok(());
         }
     }

@@ -1,7 +1,11 @@
 //! `distchat retire`: gives up the profile's key for a new one.
 //!
-//! The new key is made in the profile `NAME.next`, while both nodes are offline. Only then do the folders change their names.
-//! From there on, a file in the new profile says what is left to do, so a command that was interrupted can be repeated.
+//! 1. The new key is made in the profile `NAME.next`, while both nodes are offline.
+//! 2. The folders are *swapped*: `NAME` becomes `NAME-retired`, and `NAME.next` becomes `NAME`.
+//! 3. The old key's node spreads the retirement, catches up with the private rooms, and leaves its teams.
+//! 4. The new key's node spreads the retirement, too, and replaces each private room with a successor.
+//!
+//! After step 1, a file in the new profile says what is left to do, so a command that was interrupted can be repeated.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -64,14 +68,14 @@ impl Retire {
         // The folder in which an interrupted run has left its file tells whether that run has swapped the folders.
         let unswapped = block_in_place(|| Retiring::read(&next_directory))?;
         let swapped = block_in_place(|| Retiring::read(&directory))?;
-        let needs_swap = unswapped.is_some() || swapped.is_none();
         let is_resumed = unswapped.is_some() || swapped.is_some();
+        let needs_swap = !is_resumed || unswapped.is_some();
         let mut retiring = match unswapped.or(swapped) {
             Some(retiring) => retiring,
             None => {
                 let old = self.ask(context).await?;
                 context.client.shutdown().await;
-                let (new, rooms) = Box::pin(self.make_successor(context, &config, &next)).await?;
+                let (new, rooms) = Box::pin(self.make_new_profile(context, &config, &next)).await?;
                 block_in_place(|| Retiring::begin(old, new, rooms, &directory, &next_directory))?
             }
         };
@@ -81,31 +85,33 @@ impl Retire {
         }
         let old = retiring.old;
         let new = retiring.new;
-        let profile = retiring.old_profile.clone();
-        context.mention(&Report::Device(DeviceReport::Retired { old, new, profile: profile.clone() })).await?;
+        let old_profile = retiring.old_profile.clone();
+        context.say_if_read(&Report::Device(DeviceReport::Retired { old, new, profile: old_profile.clone() })).await?;
 
         let mut latest = BTreeMap::new();
         let mut failed = Vec::new();
-        if directory.with_file_name(&profile).exists() {
-            context.client = start(context, profile.clone()).await?;
+        // After an interruption, the user may have deleted the old profile.
+        if directory.with_file_name(&old_profile).exists() {
+            context.client = start(context, old_profile.clone()).await?;
             spread_retirement(context).await?;
             latest = self.catch_up_all(context, retiring.rooms()).await?;
-            failed
-                .extend(Box::pin(super::teams::retire(context, with_profile(&config, profile), config.clone())).await?);
+            let old_config = with_profile(&config, old_profile);
+            let team_failure = Box::pin(super::teams::retire(context, old_config, config.clone())).await?;
+            failed.extend(team_failure);
         }
 
         context.client = start(context, config.profile.clone()).await?;
         spread_retirement(context).await?;
         super::teams::report(context, old).await?;
         while let Some((room, invited)) = retiring.next_room() {
-            if latest.get(&room).is_some_and(|known| known.is_behind) {
+            if latest.get(&room).is_some_and(|known| known.lacks_own_successor) {
                 failed.push(format!(
                     "another device of yours has made a newer {room}, which the old key still reads: ask a member there to `remove` {}, \
                      and to `invite` {new}",
                     old.short()
                 ));
             }
-            // The other rooms must move on all the same.
+            // If this room fails, the others must move on all the same.
             if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), old).await? {
                 failed.push(format!("{} ({problem})", still_readable_warning(&room, old)));
             }
@@ -154,7 +160,8 @@ impl Retire {
         Ok(old)
     }
 
-    async fn make_successor(
+    /// Retires the old key. Returns the new one, and the private rooms that need a successor.
+    async fn make_new_profile(
         &self,
         context: &mut Context,
         config: &Config,
@@ -167,10 +174,10 @@ impl Retire {
         let old = offline(config).await?;
         let new = offline(next).await?;
         let mut notices = old.subscribe_to_notices();
-        let until = self.since.map_or(Timestamp::MAX, |since| Timestamp::from_millis(since.millis()));
+        let trusted_until = self.since.map_or(Timestamp::MAX, |since| Timestamp::from_millis(since.millis()));
         let retire = async {
             let mut rooms = Vec::new();
-            for room in old.retire(&new, until).await? {
+            for room in old.retire(&new, trusted_until).await? {
                 rooms.push(PendingRoom { alias: room.to_string(), invited: old.invited(&room).await? });
             }
             Ok::<_, DeviceError>(rooms)
@@ -181,7 +188,7 @@ impl Retire {
             if let Some(distchat_node::Event::Warning { code, message }) = update.into_event()
                 && code != "key-retired"
             {
-                context.mention(&Report::Error { code: code.to_string().into(), message }).await?;
+                context.say_if_read(&Report::Error { code: code.to_string().into(), message }).await?;
             }
         }
         Ok((new.author(), rooms?))
@@ -205,14 +212,15 @@ impl Retire {
         Ok(latest)
     }
 
-    /// Follows the removals that the old key has not followed yet. Only its profile has their invitations.
+    /// Joins the successors that other members have made meanwhile. Only the old profile has their invitations.
     async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<LatestRoom, Failure> {
         let node = context.client.clone();
-        let before = node.invitation(room.clone()).await?;
+        let first_invitation = node.invitation(room.clone()).await?;
         loop {
             let moves: Vec<Move> =
                 node.moves().await?.into_iter().filter(|moved| moved.room == *room && !moved.is_rival).collect();
             let Some(moved) = moves.first() else { break };
+            // If another move removes this mover, only the user can tell whom to follow.
             let is_disputed = moves.iter().any(|other| other.left_out.contains(&moved.by));
             if is_disputed {
                 break;
@@ -226,16 +234,18 @@ impl Retire {
             }
             node.accept_invitation(key).await?;
         }
-        // Asking for these lets the node follow the moves of the user's other devices.
+        // The answer does not matter: asking makes the node follow the moves of the user's other devices.
         node.successions().await?;
         node.visit_room(room).await?;
-        if node.invitation(room.clone()).await? != before {
+        let has_moved = node.invitation(room.clone()).await? != first_invitation;
+        if has_moved {
             // The result is ignored: it is no error if no member is online.
             let _ = catch_up::wait(&node, room, context.args.linger).await;
         }
-        let is_behind = node.moves().await?.iter().any(|moved| moved.room == *room && moved.by.author == node.author());
+        let lacks_own_successor =
+            node.moves().await?.iter().any(|moved| moved.room == *room && moved.by.author == node.author());
         let candidates = node.candidates(room, &[], &[]).await?;
-        Ok(LatestRoom { invitation: node.invitation(room.clone()).await?, candidates, is_behind })
+        Ok(LatestRoom { invitation: node.invitation(room.clone()).await?, candidates, lacks_own_successor })
     }
 
     /// Replaces a private room with one that the old key cannot read. The inner error concerns only this room.
@@ -247,7 +257,7 @@ impl Retire {
         latest: Option<LatestRoom>,
         old: AuthorId,
     ) -> Result<Result<(), Problem>, Failure> {
-        let roll = match roll(context, room, invited, latest, old).await {
+        let roll = match members_to_invite(context, room, invited, latest, old).await {
             Ok(roll) => roll,
             Err(problem) => return Ok(Err(problem)),
         };
@@ -270,11 +280,11 @@ struct LatestRoom {
     invitation: Secret<String>,
     candidates: Vec<(Member, Option<Exclusion>)>,
     /// Whether another device has made a successor whose secret has not come. Members send nothing to a retired key.
-    is_behind: bool,
+    lacks_own_successor: bool,
 }
 
 /// Brings the new profile into the latest room, and returns who moves on from there.
-async fn roll(
+async fn members_to_invite(
     context: &Context,
     room: &RoomName,
     invited: Vec<Person>,
@@ -294,9 +304,9 @@ async fn roll(
         removed.extend(candidates.into_iter().filter(|(_, exclusion)| *exclusion == Some(Exclusion::Removed)));
     }
     node.open_room(room).await?;
-    let gone: Vec<_> = removed.iter().map(|(member, _)| member.author).collect();
+    let removed_authors: Vec<_> = removed.iter().map(|(member, _)| member.author).collect();
     let candidates =
-        node.candidates(room, &gone, &others).await?.into_iter().filter(|(member, _)| member.author != old);
+        node.candidates(room, &removed_authors, &others).await?.into_iter().filter(|(member, _)| member.author != old);
     Ok(candidates.chain(removed).collect())
 }
 
@@ -322,7 +332,7 @@ async fn spread_retirement(context: &Context) -> Result<(), Failure> {
 
 async fn tell(context: &mut Context, reports: Vec<PrivateReport>) -> Result<(), Failure> {
     for report in reports {
-        context.mention(&Report::Private(report)).await?;
+        context.say_if_read(&Report::Private(report)).await?;
     }
     Ok(())
 }

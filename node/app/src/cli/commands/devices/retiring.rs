@@ -19,7 +19,9 @@ const ADDRESSES: &str = "addresses.cbor";
 pub(super) struct Retiring {
     pub(super) old: AuthorId,
     pub(super) new: AuthorId,
+    /// The name under which the old key's profile is kept.
     pub(super) old_profile: String,
+    /// In reverse order: the last one is next.
     rooms: Vec<PendingRoom>,
 }
 
@@ -116,6 +118,7 @@ impl Retiring {
 
     fn replace_file(&self, path: &Path) -> io::Result<()> {
         let part = path.with_extension("part");
+        // Only the owner may read it.
         let mut options = File::options();
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);

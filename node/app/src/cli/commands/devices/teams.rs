@@ -41,6 +41,7 @@ pub(super) async fn report(context: &mut Context, old: AuthorId) -> Result<(), F
     for name in context.client.teams().await?.into_iter().map(|team| team.name) {
         let team = sync::wait(&context.client, &name, context.args.linger).await?;
         let advice = match team.role {
+            // Only an owner's role passes to the new key.
             Some(_) => format!(
                 "your new key owns {name}: leave distchat running until `team members {name}` shows that all have heard, and check who is listed"
             ),

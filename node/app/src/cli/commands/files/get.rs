@@ -17,7 +17,7 @@ use distchat_node::{FileState, RoomName, SharedFile, SyncState};
 use futures::FutureExt;
 use tokio::sync::Notify;
 
-use super::{Bars, mention};
+use super::{Bars, report_file};
 use crate::cli::commands::Context;
 
 /// How often the room's state is checked while it catches up.
@@ -64,11 +64,11 @@ impl Get {
 
     async fn get(&self, context: &mut Context) -> Result<(), Failure> {
         let output = self.output.clone();
-        let target = blocking(move || SaveTarget::at(output)).await?;
+        let save_to = blocking(move || SaveTarget::at(output)).await?;
         let room = context.client.visit_room(&self.target).await?;
-        // The file itself may be on stdout.
-        let is_quiet = matches!(target, SaveTarget::Stdout) && context.args.json;
-        let mut batch = Batch::new(self.find(context, &room, &target).await?, target, self.extract)?;
+        // A report in JSON would end up in the middle of the file.
+        let is_quiet = matches!(save_to, SaveTarget::Stdout) && context.args.json;
+        let mut batch = Batch::new(self.find(context, &room, &save_to).await?, save_to, self.extract)?;
         while let Some(file) = batch.next_file() {
             self.save(context, &room, &mut batch, file, is_quiet).await?;
         }
@@ -83,15 +83,16 @@ impl Get {
         file: SharedFile,
         is_quiet: bool,
     ) -> Result<(), Failure> {
+        // The callback cannot await, so it signals to the loop below that no connected peer has the file.
         let no_holder = Notify::new();
         let mut bars = Bars::new(&file.name, Some(file.size));
-        let mut is_told = is_quiet || batch.is_told(&file);
+        let mut may_report_wait = !is_quiet && !batch.is_told(&file);
         let show = |progress| {
             match progress {
                 TransferProgress::Fetching(FileState::Fetching { done, .. }) => bars.show("fetching", Some(done)),
                 TransferProgress::Saving(done) => bars.show("saving", Some(done)),
                 TransferProgress::NoHolder => {
-                    bars.shown = None;
+                    bars.hide();
                     no_holder.notify_one();
                 }
                 _ => {}
@@ -103,32 +104,33 @@ impl Get {
         let saved = loop {
             tokio::select! {
                 saved = &mut getting => break saved,
-                () = no_holder.notified(), if !is_told => {
-                    mention(context, waiting()).await?;
-                    is_told = true;
+                () = no_holder.notified(), if may_report_wait => {
+                    report_file(context, waiting()).await?;
+                    may_report_wait = false;
                 }
             }
         };
         drop(getting);
         drop(bars);
-        // A file that is put off ends its turn at once.
-        if !is_told && no_holder.notified().now_or_never().is_some() {
-            mention(context, waiting()).await?;
+        // If the batch puts the file off until later, saving ends at once, perhaps before the loop has seen the signal.
+        if may_report_wait && no_holder.notified().now_or_never().is_some() {
+            report_file(context, waiting()).await?;
         }
         let reports =
             saved.map_err(|problem| if problem.code == "unread" { Failure::unread() } else { problem.into() })?;
         for report in reports {
-            context.mention(&report).await?;
+            context.say_if_read(&report).await?;
         }
         Ok(())
     }
 
-    /// Catches up first, unless that cannot change which files are meant.
-    async fn find(&self, context: &Context, room: &Room, target: &SaveTarget) -> Result<RequestedFiles, Failure> {
+    /// Returns the files that the user means. Catches up first, since a newer file may have the same name.
+    async fn find(&self, context: &Context, room: &Room, save_to: &SaveTarget) -> Result<RequestedFiles, Failure> {
         let are_ids = |wanted: &RequestedFiles| {
             let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
             !self.which.is_empty() && self.which.iter().all(is_id)
         };
+        // A node that was running has caught up already, and an id always means the same file.
         if let Ok(wanted) = self.matching_files(room).await
             && (context.client.attached_to().is_some() || are_ids(&wanted))
         {
@@ -140,15 +142,18 @@ impl Get {
         });
         let (prefetched, caught_up) = tokio::select! {
             caught_up = &mut catching_up => (None, caught_up),
-            Some(file) = Box::pin(self.likely_file(context, room, target)) => {
+            Some(file) = Box::pin(self.likely_file(context, room, save_to)) => {
                 // If this fails and the file is meant, saving it reports why.
                 let (began, caught_up) = tokio::join!(room.fetch_file(file.key), catching_up);
                 (began.is_ok().then_some(file), caught_up)
             }
         };
         let wanted = self.matching_files(room).await;
+        let is_wanted = |file: &SharedFile| {
+            wanted.as_ref().is_ok_and(|wanted| wanted.files.iter().any(|status| status.file.root == file.root))
+        };
         if let Some(prefetched) = prefetched
-            && !wanted.iter().flat_map(|wanted| &wanted.files).any(|status| status.file.root == prefetched.root)
+            && !is_wanted(&prefetched)
             && let Err(problem) = room.cancel_fetch(prefetched.key).await
         {
             tracing::info!(%problem, "the fetch of a file that is no longer meant is not cancelled");
@@ -168,11 +173,11 @@ impl Get {
         find::among(room, move |files| files.wanted(&words, all)).await
     }
 
-    /// Returns the one file that has to be fetched, unless a further peer knows a newer one. Catching up waits for such peers,
-    /// and the fetch can use that time.
-    async fn likely_file(&self, context: &Context, room: &Room, target: &SaveTarget) -> Option<SharedFile> {
+    /// Guesses which single file is meant, once the room is in sync with the peers met so far. Its fetch can then run while
+    /// catching up still waits for further peers, who may know a newer file.
+    async fn likely_file(&self, context: &Context, room: &Room, save_to: &SaveTarget) -> Option<SharedFile> {
         // Others may want the same file from a running node, so its fetch could not be cancelled.
-        if context.client.attached_to().is_some() || matches!(target, SaveTarget::Stdout) {
+        if context.client.attached_to().is_some() || matches!(save_to, SaveTarget::Stdout) {
             return None;
         }
         while context.client.room_info(&self.target).is_none_or(|info| info.sync != SyncState::InSync) {
@@ -186,7 +191,7 @@ impl Get {
         if status.state != FileState::Remote {
             return None;
         }
-        target.check().await.ok()?;
+        save_to.check().await.ok()?;
         Some(status.file)
     }
 }

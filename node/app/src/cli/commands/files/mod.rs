@@ -38,8 +38,8 @@ impl List {
     }
 }
 
-async fn mention(context: &mut Context, report: FileReport) -> Result<(), Failure> {
-    context.mention(&Report::File(report.into())).await
+async fn report_file(context: &mut Context, report: FileReport) -> Result<(), Failure> {
+    context.say_if_read(&Report::File(report.into())).await
 }
 
 /// A progress bar for each stage of a transfer.
@@ -57,6 +57,11 @@ impl Bars {
         Self { name: visible_start(name, Self::NAME_LENGTH), size, shown: None }
     }
 
+    fn hide(&mut self) {
+        self.shown = None;
+    }
+
+    /// Shows how many bytes of a stage are `done`, or a spinner if that cannot be measured.
     fn show(&mut self, stage: &'static str, done: Option<u64>) {
         let is_new_stage = self.shown.as_ref().is_some_and(|(shown, _)| *shown != stage);
         if is_new_stage {

@@ -20,7 +20,7 @@ use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, RoomName, SharedFile};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{Bars, mention};
+use super::{Bars, report_file};
 use crate::cli::commands::Context;
 
 /// After how long `--wait` says why it waits for a small file.
@@ -78,7 +78,7 @@ pub(crate) struct Share {
 struct CheckedSources {
     sources: Vec<ShareSource>,
     warnings: Vec<String>,
-    /// The files that may keep a position that is to be removed.
+    /// With `--remove-position`, the files from which a GPS position may not get removed.
     unchecked: Vec<String>,
 }
 
@@ -86,10 +86,10 @@ impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
         let CheckedSources { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
-        let opened = context.execute(context.start(None), Command::WriteTo(self.target.clone())).await?;
+        let opened = context.execute(context.execution_in(None), Command::WriteTo(self.target.clone())).await?;
         let target = opened.current.unwrap_or_else(|| self.target.clone());
         context.warn_of_text(&target, &self.caption).await?;
-        if context.is_watched() && target.is_public() && opened.is_new_room {
+        if context.has_person() && target.is_public() && opened.is_new_room {
             context.notice(warnings::new_room(&target)).await?;
         }
         let room = Room::new(context.client.clone(), target.clone());
@@ -103,7 +103,7 @@ impl Share {
         let mut files = Vec::new();
         for source in sources {
             let file = self.share_one(context, &room, source).await?;
-            mention(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
+            report_file(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
             files.push(file);
         }
         if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
@@ -174,6 +174,7 @@ impl Share {
                 let (sources, notes) = filter.select(&paths)?;
                 Ok((sources.into_iter().map(|source| source.named(name.clone())).collect(), notes))
             }
+            // No path, or only `-`.
             (Some(name), [] | [_]) => Ok((vec![ShareSource::stdin(name.clone())?], Notes::default())),
             (Some(_), _) => Err(Problem::new("usage", "--as names one file, and several are given")),
             (None, paths) if paths.iter().any(is_stdin) => {
@@ -183,8 +184,9 @@ impl Share {
         }
     }
 
-    /// Waits for the holders of a file. Says why, if that depends on a person or takes long.
-    async fn holders(
+    /// Waits until enough members have a file, and returns those who do. Explains the wait after a while, or at once if
+    /// the file is too large to be fetched automatically.
+    async fn wait_for_holders(
         &self,
         context: &mut Context,
         room: &Room,
@@ -194,8 +196,8 @@ impl Share {
         let name = &file.name;
         let size = ByteSize(file.size);
         let is_large = file.size > AUTO_FETCH;
-        let soon = Instant::now() + if is_large { Duration::ZERO } else { EXPLAIN_WAIT_AFTER };
-        let quiet_until = until.unwrap_or(soon).min(soon);
+        let explain_at = Instant::now() + if is_large { Duration::ZERO } else { EXPLAIN_WAIT_AFTER };
+        let quiet_until = until.unwrap_or(explain_at).min(explain_at);
         let holders = share::holders(room, file, self.wait, Some(quiet_until), Vec::new()).await?;
         if holders.len() >= self.wait {
             return Ok(holders);
@@ -214,7 +216,7 @@ impl Share {
     async fn wait(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
         let until = self.timeout.map(|timeout| Instant::now() + timeout);
         for file in files {
-            let holders = self.holders(context, room, &file, until).await?;
+            let holders = self.wait_for_holders(context, room, &file, until).await?;
             if holders.len() < self.wait {
                 let held = holders.len();
                 let wanted = self.wait;
@@ -223,7 +225,7 @@ impl Share {
                     "{held} of {wanted} other members have {name}; the others can download it while distchat runs here"
                 )));
             }
-            mention(context, FileReport::Holders { room: room.name().clone(), file, holders }).await?;
+            report_file(context, FileReport::Holders { room: room.name().clone(), file, holders }).await?;
         }
         Ok(())
     }
@@ -236,11 +238,13 @@ async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> R
     }
     // A relay keeps no files.
     context.policy.waiting.linger_for(&context.client, Keeper::Member).await;
+    // Nobody fetches a file whose message has not reached them.
     let time = if room.delivered().await? { context.args.linger } else { Duration::ZERO };
     let until = Instant::now() + time;
     for file in files {
         let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
-        if share::holders(room, &file, 1, Some(until), Vec::new()).await?.is_empty() {
+        let wanted_holders = 1;
+        if share::holders(room, &file, wanted_holders, Some(until), Vec::new()).await?.is_empty() {
             let hint = "others can download it while distchat runs here with the room open; --wait 1 waits until somebody \
                  has it";
             context.notice(format!("nobody else has {} yet: {hint}", file.name)).await?;

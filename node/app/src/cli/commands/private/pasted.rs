@@ -44,10 +44,12 @@ async fn read(
 
 /// Whether more of an invitation may follow. A terminal keeps the last line of a paste until Enter is pressed.
 fn is_unfinished(text: &str) -> bool {
+    // A single word names the person whose invitation is accepted.
     let is_name = !secret::is_meant(text) && text.split_whitespace().count() <= 1;
     if is_name || matches!(via::invitation::to_team(text), Ok(Some(_))) {
         return false;
     }
     let Some(room) = secret::find(text).and_then(|found| found.room) else { return true };
+    // The room is there, but the address of its relay may be cut off.
     via::invitation::relay(text, &room).is_err()
 }

@@ -74,8 +74,8 @@ impl Relay {
         let notice = |text: &str| diagnostics.say(&format!("* {}", visible(text)));
         let directory = directory(options)?;
         if self.address || self.new_token {
-            let read = if self.new_token { relay::replace_token } else { relay::address };
-            let address = tokio::task::spawn_blocking(move || read(&directory)).await;
+            let get_address = if self.new_token { relay::replace_token } else { relay::address };
+            let address = tokio::task::spawn_blocking(move || get_address(&directory)).await;
             let address = address.map_err(|error| Failure::unexpected(error.to_string()))??;
             if self.new_token {
                 notice(
@@ -105,7 +105,7 @@ impl Relay {
             tokio::select! {
                 () = signals.recv() => Ok(()),
                 () = relay.stopped() => Err(Failure::unexpected("the relay keeps crashing; its log says why".to_owned())),
-                never = export(exporter, relay.clone()) => match never {},
+                never = serve_metrics(exporter, relay.clone()) => match never {},
             }
         };
         let result = serving.await;
@@ -174,7 +174,7 @@ fn sockets(addresses: &[Multiaddr]) -> Result<Vec<SocketAddr>, Failure> {
     Ok(sockets)
 }
 
-async fn export(exporter: Option<Exporter>, relay: relay::Relay) -> Infallible {
+async fn serve_metrics(exporter: Option<Exporter>, relay: relay::Relay) -> Infallible {
     let measure = move || {
         let mut families = Families::default();
         families.add_fields("relay_", &relay.metrics(), &GAUGES);

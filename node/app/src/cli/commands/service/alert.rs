@@ -7,26 +7,29 @@ use distchat_client::notify::desktop::APP_NAME_OPTION;
 use distchat_client::system::System;
 
 use super::{Service, ServiceAction, Verb};
-use crate::cli::{args, bundle};
+use crate::cli::{args, mac_app};
 
 const TITLE: &str = "DistributedChat";
+/// 0 means no time limit, and 16 the icon for errors. The text comes in a variable, so that it cannot become code.
 const MESSAGE_BOX: &str = "(New-Object -ComObject WScript.Shell).Popup($env:ALERT_TEXT, 0, 'DistributedChat', 16)";
 
 /// Shows the text on the desktop, if the icon or the system has started this process.
 pub(in crate::cli) fn if_unseen(text: &str) {
     // The command line alone decides, since the failure may be in the configuration file.
-    let line = bundle::command_line();
+    let line = mac_app::command_line();
     let Ok(matches) = args::parse(&line) else { return };
     let Ok(args) = args::of(&matches) else { return };
     let has_terminal = std::io::stderr().is_terminal();
     let is_unseen = match args.verb {
-        Some(Verb::Open(_)) if bundle::is_started_by_icon() => true,
+        Some(Verb::Open(_)) if mac_app::is_started_by_icon() => true,
         // The launcher for Windows shows stderr itself.
         Some(
             Verb::Open(_) | Verb::Service(Service { action: Some(ServiceAction::Start(_) | ServiceAction::Stop) }),
         ) => System::CURRENT == System::Linux && !has_terminal && !args.json,
-        // On Windows, a console closes with this process, and without one the launcher has started it.
-        Some(Verb::Service(Service { action: Some(ServiceAction::Login) })) => has_terminal == cfg!(windows),
+        // On Windows, a console closes with this process, before anybody has read it. If there is no console, the launcher
+        // has started the process, and shows stderr.
+        Some(Verb::Service(Service { action: Some(ServiceAction::Login) })) if cfg!(windows) => has_terminal,
+        Some(Verb::Service(Service { action: Some(ServiceAction::Login) })) => !has_terminal,
         Some(Verb::Service(Service { action: Some(ServiceAction::Run(_)) })) => true,
         _ => false,
     };

@@ -7,12 +7,13 @@ use distchat_client::service::Service;
 
 use super::{Addresses, ServiceAction, Verb, report};
 use crate::cli::args::{Args, EarlyExit};
-use crate::cli::{self, home, kept, settings};
+use crate::cli::{self, kept, settings, tilde};
 
 /// Runs `service run` or `service login`. Returns `None` for any other command.
 pub(in crate::cli) fn run(args: &Args) -> Option<Result<(), Failure>> {
     let Some(Verb::Service(command)) = &args.verb else { return None };
-    let service = || Service::new(&cli::config(args), Vec::new(), true);
+    let is_background = true;
+    let service = || Service::new(&cli::config(args), Vec::new(), is_background);
     match command.action.as_ref()? {
         ServiceAction::Run(addresses) => Some(service().and_then(|service| run_now(&service, args, addresses))),
         ServiceAction::Login => Some(service().and_then(|service| log_in(&service, args))),
@@ -28,12 +29,15 @@ fn run_now(service: &Service, args: &Args, addresses: &Addresses) -> Result<(), 
 }
 
 fn log_in(service: &Service, args: &Args) -> Result<(), Failure> {
-    // If the profile was moved, or its disk is not mounted, a start would silently make a new person.
-    if service.installed_options()?.is_none() || !(service.profile().exists() || service.is_awaited()) {
+    let is_installed = service.installed_options()?.is_some();
+    // If the profile was moved, or its disk is not mounted, a start would silently make a new person. That is right only
+    // if the user has just asked for the start.
+    let may_start = is_installed && (service.profile().exists() || service.is_awaited());
+    if !may_start {
         let remedy = format!("bring it back, or run {}", report::command("service remove", args));
         return Err(Failure::unexpected(format!("the folder of the profile that starts at login is gone: {remedy}")));
     }
-    // On Windows this process may have a console, which closes only when it ends.
+    // On Windows this process may have a console, which closes only when it ends. So it starts another process.
     if cfg!(windows) { service.start().map(drop) } else { service.run(|| serve(service, Vec::new())) }
 }
 
@@ -44,9 +48,9 @@ fn serve(service: &Service, given: Vec<String>) -> Result<(), Failure> {
     let line = service.arguments(&["distchat", "web", "--no-open", "--memory=false", "--json=false"], &options);
     let loaded = settings::load(line.into_iter().map(OsString::from), &|name| std::env::var_os(name), settings::read);
     let mut args = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?.args;
-    // The returned notice is ignored: it only concerns a relative data directory.
-    home::expand_all(&mut args);
-    // Nobody can be asked whether strangers need approval, so they do, unless the user has decided otherwise.
+    // The returned notice is ignored: it only concerns a data directory with `~`, and this one is absolute.
+    tilde::expand_all(&mut args);
+    // At login nobody can be asked whether strangers need approval, so the default is that they do.
     args.home_networks |= is_unattended;
     if let Some(Verb::Web(web)) = &mut args.verb {
         web.is_background = true;

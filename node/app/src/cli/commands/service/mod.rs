@@ -1,4 +1,7 @@
 //! `distchat open` and `distchat service`: the page without a terminal.
+//!
+//! The *service*, or background program, is a `distchat web` that the icon or the system has started. A *holder* is a process
+//! that runs a profile's node. The *installed* options are those that `service install` has saved.
 
 pub(in crate::cli) mod alert;
 pub(in crate::cli) mod background;
@@ -18,6 +21,7 @@ use distchat_client::service::{self, ServedPage, upgrade};
 use distchat_client::stdio::diagnostics::Diagnostics;
 use distchat_client::stdio::output;
 
+use super::context::IfNewRoom;
 use super::web::{self, Addresses, Web, opener};
 use super::{Context, Verb};
 use crate::cli::args::Args;
@@ -68,12 +72,12 @@ enum ServiceAction {
 }
 
 /// What a command works with while it has no node.
-pub(in crate::cli) struct Control<'a> {
+pub(in crate::cli) struct NodelessContext<'a> {
     pub(in crate::cli) args: &'a Args,
     pub(in crate::cli) diagnostics: &'a Diagnostics,
 }
 
-impl<'a> Control<'a> {
+impl<'a> NodelessContext<'a> {
     pub(in crate::cli) fn new(args: &'a Args, diagnostics: &'a Diagnostics) -> Self {
         Self { args, diagnostics }
     }
@@ -91,7 +95,8 @@ impl<'a> Control<'a> {
             _ => Vec::new(),
         };
         let config = cli::config(self.args);
-        let service = blocking(move || Ok(service::Service::new(&config, options, false))).await??;
+        let is_background = false;
+        let service = blocking(move || Ok(service::Service::new(&config, options, is_background))).await??;
         match action {
             ServiceAction::Install(_) | ServiceAction::Start(_) => {
                 self.confirm_new_identity(&service).await?;
@@ -99,7 +104,7 @@ impl<'a> Control<'a> {
                 let started = Box::pin(self.start(&service, matches!(action, ServiceAction::Install(_)))).await?;
                 let older_holder = Box::pin(upgrade::older_holder(&cli::config(self.args))).await;
                 // The browser comes first, because a dialog waits for the user.
-                let shown = if opens_browser { self.show(started.page).await } else { Ok(()) };
+                let shown = if opens_browser { self.open_browser(started.page).await } else { Ok(()) };
                 for warning in started.warning.into_iter().chain(older_holder) {
                     self.warn(&warning).await?;
                 }
@@ -120,9 +125,13 @@ impl<'a> Control<'a> {
         let text = if self.args.json {
             report::json(&status, &others)
         } else {
-            let shows_online = stops || action == ServiceAction::Status;
-            if action != ServiceAction::Remove {
-                others.profiles.retain(|profile| shows_online && profile.holder.is_some());
+            match action {
+                // Somebody who removes the service is told of all profiles that stay behind.
+                ServiceAction::Remove => {}
+                ServiceAction::Stop | ServiceAction::Status => {
+                    others.profiles.retain(|profile| profile.holder.is_some())
+                }
+                _ => others.profiles.clear(),
             }
             report::text(&status, &others, self.args)
         };
@@ -156,21 +165,22 @@ impl<'a> Control<'a> {
         if self.agrees(&question).await? { Ok(()) } else { Err(Failure::usage("nothing was created".to_owned())) }
     }
 
-    /// Applies `--room` and `--nick` once. At each login, they would undo what the user has changed since.
+    /// Applies `--room` and `--nick` now. If they were kept for each login, they would undo later changes.
     async fn join_rooms(&self, printer: Printer) -> Result<(), Failure> {
-        if !self.args.given.iter().any(|(key, _)| key == "room" || key == "nick") {
+        if !self.args.flags_and_variables.iter().any(|(key, _)| key == "room" || key == "nick") {
             return Ok(());
         }
+        // The rooms are resolved as for `distchat web`.
         let mut args = Args { verb: Some(Verb::Web(Web::default())), ..self.args.clone() };
-        // Only the background program has the network options that were installed.
+        // This node stays offline, since it lacks the installed options, such as --no-mdns.
         let client = Client::open(cli::builder(&args).offline(true), FrontEnd::Command).await?;
         let resolved = args.resolve_rooms(&client).await;
         let mut context = Context::new(client, args, printer);
         let joining = async {
             resolved?;
-            context.warn().await?;
+            context.warn_of_profile().await?;
             let named = if context.args.rooms_are_given { context.args.rooms.clone() } else { Vec::new() };
-            context.warn_of_rooms(named, false).await?;
+            context.warn_of_rooms(named, IfNewRoom::GoOn).await?;
             web::join_rooms(&mut context, None).await
         };
         let joined = joining.await;
@@ -179,8 +189,8 @@ impl<'a> Control<'a> {
     }
 
     async fn start(&self, service: &service::Service, installs: bool) -> Result<upgrade::Started, Failure> {
-        let is_new = call_service(service, |service| !service.is_running() && service.page().is_none()).await?;
-        let attaches = is_new && running_node(&cli::config(self.args)).await.is_some();
+        let starts_anew = call_service(service, |service| !service.is_running() && service.page().is_none()).await?;
+        let uses_other_node = starts_anew && running_node(&cli::config(self.args)).await.is_some();
         let started = if installs {
             let page = call_service(service, service::Service::install).await??;
             upgrade::Started { page, notice: None, warning: None }
@@ -190,14 +200,14 @@ impl<'a> Control<'a> {
         if let Some(notice) = &started.notice {
             self.notice(notice);
         }
-        let idle = call_service(service, service::Service::idle_options).await?;
-        if !idle.is_empty() {
-            let keys: Vec<&str> = idle.iter().map(|option| kept::key(option)).collect();
-            let idle = keys.join(", ");
+        let unapplied = call_service(service, service::Service::idle_options).await?;
+        if !unapplied.is_empty() {
+            let keys: Vec<&str> = unapplied.iter().map(|option| kept::key(option)).collect();
+            let keys = keys.join(", ");
             self.notice(&format!(
-                "the page was running already, and keeps its own options until it ends; not applied: {idle}"
+                "the page was running already, and keeps its own options until it ends; not applied: {keys}"
             ));
-        } else if attaches {
+        } else if uses_other_node {
             self.notice(&format!(
                 "distchat is already running in a terminal or as a daemon. When that ends, its options, such as \
                  --no-mdns, no longer apply, and you stay online until you run {}",
@@ -222,7 +232,8 @@ impl<'a> Control<'a> {
         Ok(())
     }
 
-    async fn show(&self, mut page: ServedPage) -> Result<(), Failure> {
+    /// Opens the page, if possible with a *ticket*: a URL that signs the user in.
+    async fn open_browser(&self, mut page: ServedPage) -> Result<(), Failure> {
         let (ticket, plain) = blocking(move || Ok((page.ticket_url()?, page.url()))).await?;
         if ticket.is_none() {
             self.notice(
@@ -245,6 +256,12 @@ impl<'a> Control<'a> {
     }
 }
 
+/// Returns a handle with which to look at the profile's background program, or to stop it. Blocks.
+pub(super) fn handle(args: &Args) -> Result<service::Service, Failure> {
+    let is_background = false;
+    service::Service::new(&cli::config(args), Vec::new(), is_background)
+}
+
 /// Does blocking work on the service.
 pub(super) async fn call_service<T: Send + 'static>(
     service: &service::Service,
@@ -257,9 +274,7 @@ pub(super) async fn call_service<T: Send + 'static>(
 /// If a command has failed because the background program holds the profile, adds how to stop that program. Blocks.
 pub(in crate::cli) fn explain(mut failure: Failure, args: &Args) -> Failure {
     let needs_profile = failure.code == IN_USE && matches!(args.verb, Some(Verb::Retire(_) | Verb::Web(_)));
-    if needs_profile
-        && service::Service::new(&cli::config(args), Vec::new(), false).is_ok_and(|service| service.is_running())
-    {
+    if needs_profile && handle(args).is_ok_and(|service| service.is_running()) {
         let stop = report::command("service stop", args);
         let open = report::command("open", args);
         failure.message +=

@@ -77,7 +77,7 @@ fn other_profile(Profile { name, directory, holder }: &Profile, args: &Args) -> 
 
 /// Returns a command to suggest. Without the options that chose the profile, it would act on another one.
 pub(in crate::cli) fn command(words: &str, args: &Args) -> String {
-    if is_named(args) { command_for(&args.name, words, args) } else { in_data_dir(words, args) }
+    if names_profile(args) { command_for(&args.name, words, args) } else { in_data_dir(words, args) }
 }
 
 /// Returns a command to suggest for any profile in the same data directory.
@@ -87,16 +87,16 @@ pub(in crate::cli) fn command_for(profile: &str, words: &str, args: &Args) -> St
 
 /// Whether a flag or a variable has chosen a profile that the icon does not open.
 pub(in crate::cli) fn is_second_profile(args: &Args) -> bool {
-    is_named(args) && args.name != distchat_node::Config::default().profile
+    names_profile(args) && args.name != distchat_node::Config::default().profile
 }
 
-fn is_named(args: &Args) -> bool {
-    args.given.iter().any(|(key, _)| key == "name")
+fn names_profile(args: &Args) -> bool {
+    args.flags_and_variables.iter().any(|(key, _)| key == "name")
 }
 
 fn in_data_dir(words: &str, args: &Args) -> String {
-    let chooses = |key: &str| key == "data-dir" || key == "config" && args.config.is_some();
-    let options = args.given.iter().filter(|(key, _)| chooses(key)).map(|(key, value)| {
+    let chooses_data_dir = |key: &str| key == "data-dir" || (key == "config" && args.config.is_some());
+    let options = args.flags_and_variables.iter().filter(|(key, _)| chooses_data_dir(key)).map(|(key, value)| {
         let quote = if value.to_string_lossy().contains(' ') { "\"" } else { "" };
         format!(" --{key} {quote}{}{quote}", value.display())
     });

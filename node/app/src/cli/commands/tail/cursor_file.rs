@@ -13,6 +13,7 @@ const MAX_BYTES: u64 = 512 << 10;
 /// How long the `tail` of a pipeline that was just restarted may take to end.
 const LOCK_WAIT: Duration = Duration::from_secs(2);
 const LOCK_POLL: Duration = Duration::from_millis(50);
+/// Those of UTF-8 and of both forms of UTF-16, which tools on Windows put in front of a text.
 const BYTE_ORDER_MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
 
 /// A cursor's file, which no other `tail` uses. Opening and saving block.
@@ -24,10 +25,10 @@ pub(super) struct CursorFile {
 }
 
 impl CursorFile {
-    /// Fails unless the file is missing, empty or a cursor, and can be replaced.
+    /// The file may be missing or empty. Fails if it holds anything but a cursor, or if its folder cannot be written.
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
         let unusable = |error| Failure::usage(format!("cannot use {} for the cursor: {error}", path.display()));
-        // Nothing is created beside a file that was named by mistake.
+        // This first read only checks the file, so that no lock is created beside one that was named by mistake.
         read(path).map_err(unusable)?;
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let lock = File::options().create(true).write(true).truncate(false).open(beside(&path, "lock"));
@@ -44,6 +45,7 @@ impl CursorFile {
             }
         }
         let saved = read(&path).map_err(unusable)?;
+        // Find out before anything is printed whether saving will work.
         let part = beside(&path, "part");
         fs::write(&part, "\n").and_then(|()| fs::remove_file(&part)).map_err(unusable)?;
         Ok(Self { path, saved, _lock: lock })

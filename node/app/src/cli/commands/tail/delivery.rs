@@ -33,6 +33,7 @@ pub(super) struct TailDelivery {
     taken: Option<Cursor>,
     /// The cursor after the message in the pipe.
     written: Option<Cursor>,
+    /// True until the reader has taken a message, or the warning has been given.
     warns_of_stall: bool,
 }
 
@@ -44,7 +45,8 @@ impl TailDelivery {
     /// Prints a message, and waits until the reader has it.
     pub(super) async fn print(&mut self, context: &mut Context, line: &Report, after: Cursor) -> Result<(), Failure> {
         context.say(line).await?;
-        // A signal between the write and its confirmation would repeat the message, so this does not yield at once.
+        // A signal can end the command at any `await`. If that came after the write and before `written` is set, the next
+        // run would repeat the message. So this blocks for a while before it awaits.
         let writing = tokio::time::timeout(WRITE_GRACE, context.printer.stdout.finish());
         match block_in_place(|| Handle::current().block_on(writing)) {
             Ok(written) => written?,
@@ -54,6 +56,7 @@ impl TailDelivery {
         self.wait_for_reader(context).await?;
         self.taken = self.written.take();
         self.warns_of_stall = false;
+        // Here a signal does no harm, so give it a chance.
         tokio::task::yield_now().await;
         self.save_if_due()
     }
@@ -85,6 +88,7 @@ impl TailDelivery {
                 self.warns_of_stall = false;
                 context.notice("waiting until stdout is read: the cursor moves only then".to_owned()).await?;
             }
+            // The longer the reader takes, the less often it is polled.
             tokio::time::sleep((start.elapsed() / 4).min(LONG_POLL)).await;
         }
         Ok(())

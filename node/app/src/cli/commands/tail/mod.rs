@@ -1,4 +1,8 @@
 //! `distchat tail`: prints the newest messages of a room, and those that follow.
+//!
+//! A message comes in two ways: it is read from the room, or an event reports it. [`Printed`] keeps it from being printed
+//! twice. Events have a *gap* if this command falls behind, or if the process with the node ends and a *new node* takes
+//! over. The room is then read again. With `--cursor`, [`resume`] is used instead of all this.
 
 mod cursor_file;
 mod delivery;
@@ -27,7 +31,7 @@ const MAX_HELD_BACK: usize = 4096;
 const MAX_FUTURE_DATED: usize = 4096;
 /// How many messages are read at once.
 const PAGE: usize = 256;
-/// How many messages that were read are remembered beyond a gap, since a new node may still report them.
+/// How many ids of read messages are kept across a gap. A new node may still report these messages.
 const MAX_READ: usize = 65_536;
 
 const MISSED_NOTICE: &str =
@@ -69,7 +73,8 @@ impl Tail {
         if let Some(path) = &self.cursor {
             return Box::pin(resume::run(self, context, path)).await;
         }
-        // Subscribe before reading anything, so that no message is missed in between. But what --sync fetches is history.
+        // Subscribe before reading anything, so that no message is missed in between. With --sync, subscribe after
+        // catching up: of the fetched messages, only those that -n or --since selects are to be printed.
         let subscribes_first = self.follow && !self.catch_up.sync;
         let early_events = if subscribes_first { Some(context.client.events_from_start().await) } else { None };
         let (room, caught_up) = self.open(context).await?;
@@ -84,7 +89,7 @@ impl Tail {
         match self.since {
             Some(since) => {
                 printed.last = since.place();
-                show_after(context, &room, since.place(), |line| printed.read(line)).await?;
+                show_after(context, &room, since.place(), |line| printed.note_read(line)).await?;
             }
             None => self.show_newest(context, &room, &mut printed).await?,
         }
@@ -105,13 +110,14 @@ impl Tail {
             printed.last = newest_before_now(room, &newest).await?;
         }
         if self.newest > 0 {
-            return show(context, room, newest, |line| printed.read(line)).await;
+            return show(context, room, newest, |line| printed.note_read(line)).await;
         }
+        // With `-n 0`, the message only marks the place.
         for line in &newest {
-            printed.read(line);
+            printed.note_read(line);
         }
         // If the message has only just arrived, its event prints it.
-        printed.read.clear();
+        printed.read_ids.clear();
         Ok(())
     }
 
@@ -121,14 +127,15 @@ impl Tail {
         let only_follows = self.follow && !self.catch_up.sync;
         let mut caught_up = Ok(());
         if !only_follows {
-            let start = context.start(Some(&self.target));
+            let start = context.execution_in(Some(&self.target));
             let outcome = context.execute(start, self.catch_up.before(Listing::Nothing)).await?;
             if let Some(problem) = outcome.behind {
                 caught_up = Err(problem.into());
             }
         }
         let room = context.client.visit_room(&self.target).await?;
-        Ok((room.with_earlier(false), caught_up))
+        let reads_earlier_rooms = false;
+        Ok((room.with_earlier(reads_earlier_rooms), caught_up))
     }
 }
 
@@ -188,23 +195,23 @@ struct Printed {
     /// written until its time comes stands before it.
     last: Key,
     /// Printed messages after `last`, which are dated in the future.
-    ahead: BTreeSet<Key>,
+    future_dated: BTreeSet<Key>,
     /// Messages that were read from the room, and whose events may still come.
-    read: HashSet<MessageId>,
+    read_ids: HashSet<MessageId>,
     /// Whether a program may act on the messages. It gets only those of current members.
     is_for_bot: bool,
 }
 
 impl Default for Printed {
     fn default() -> Self {
-        Self { last: Key::MIN, ahead: BTreeSet::new(), read: HashSet::new(), is_for_bot: false }
+        Self { last: Key::MIN, future_dated: BTreeSet::new(), read_ids: HashSet::new(), is_for_bot: false }
     }
 }
 
 impl Printed {
     /// Notes a message that was read from the room. Returns whether to print it.
-    fn read(&mut self, line: &Line) -> bool {
-        self.read.insert(line.key.id);
+    fn note_read(&mut self, line: &Line) -> bool {
+        self.read_ids.insert(line.key.id);
         let is_new = self.mark_printed(line);
         let is_withheld = self.is_for_bot && line.non_member;
         is_new && !is_withheld
@@ -212,27 +219,28 @@ impl Printed {
 
     /// Notes a message that an event reports. Returns whether to print it.
     fn note_event(&mut self, line: &Line) -> bool {
-        let was_read = self.read.remove(&line.key.id);
+        let was_read = self.read_ids.remove(&line.key.id);
         if was_read {
             return false;
         }
         self.mark_printed(line)
     }
 
-    /// Marks a message as printed. Returns whether it was not printed before.
+    /// Marks a message as printed. Returns `false` if it was printed already while it was dated in the future.
     fn mark_printed(&mut self, line: &Line) -> bool {
-        let new = !self.ahead.contains(&line.key);
+        let is_new = !self.future_dated.contains(&line.key);
         if line.future {
-            self.ahead.insert(line.key);
-            if self.ahead.len() > MAX_FUTURE_DATED {
-                self.ahead.pop_last();
+            self.future_dated.insert(line.key);
+            if self.future_dated.len() > MAX_FUTURE_DATED {
+                self.future_dated.pop_last();
             }
         } else if line.key > self.last {
             self.last = line.key;
-            self.ahead = self.ahead.split_off(&line.key);
-            self.ahead.remove(&line.key);
+            // Keep only the keys after it.
+            self.future_dated = self.future_dated.split_off(&line.key);
+            self.future_dated.remove(&line.key);
         }
-        new
+        is_new
     }
 }
 
@@ -263,13 +271,14 @@ async fn follow(
             // Read what was missed after the last printed message. Missed messages that were written before it are only
             // in the history.
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
-                if !matches!(notification, Notification::Back) {
+                let has_lagged = !matches!(notification, Notification::Back);
+                if has_lagged {
                     context.notice(MISSED_NOTICE.to_owned()).await?;
                 }
-                if printed.read.len() > MAX_READ {
-                    printed.read.clear();
+                if printed.read_ids.len() > MAX_READ {
+                    printed.read_ids.clear();
                 }
-                show_after(context, room, printed.last, |line| printed.read(line)).await?;
+                show_after(context, room, printed.last, |line| printed.note_read(line)).await?;
                 for line in held_back.take().into_iter().flatten() {
                     if printed.note_event(&line) {
                         context.say(&Report::Line { room: room.name().clone(), line }).await?;
@@ -327,23 +336,26 @@ mod tests {
     fn future_dated_message_does_not_hide_later_ones() {
         let mut printed = Printed::default();
         let [first, second, third] = [1, 2, 3].map(|n| line(n, "ann", "hi"));
-        assert!(printed.read(&first) && printed.read(&future(9)));
+        assert!(printed.note_read(&first) && printed.note_read(&future(9)));
         // A message that was read is not printed again when its event arrives. Another one is.
         assert!(!printed.note_event(&first) && printed.note_event(&future(8)));
         assert_eq!(printed.last, first.key);
 
         // Events were missed, so everything after `last` is read again. Only what is new is printed.
-        printed.read.clear();
+        printed.read_ids.clear();
         assert!(
-            printed.read(&second) && printed.read(&third) && !printed.read(&future(8)) && !printed.read(&future(9))
+            printed.note_read(&second)
+                && printed.note_read(&third)
+                && !printed.note_read(&future(8))
+                && !printed.note_read(&future(9))
         );
         assert_eq!(printed.last, third.key);
 
         // The time of message 8 has come.
-        printed.read.clear();
-        assert!(!printed.read(&line(8, "eve", "from the past")) && printed.read(&line(10, "ann", "hi")));
+        printed.read_ids.clear();
+        assert!(!printed.note_read(&line(8, "eve", "from the past")) && printed.note_read(&line(10, "ann", "hi")));
         assert_eq!(printed.last, line(10, "ann", "hi").key);
-        assert!(printed.ahead.is_empty());
+        assert!(printed.future_dated.is_empty());
         // A late message is printed, but `last` does not go back to it.
         assert!(printed.note_event(&line(4, "bob", "late")));
         assert_eq!(printed.last, line(10, "ann", "hi").key);
@@ -357,7 +369,7 @@ mod tests {
             line.key.time = Timestamp::from_millis(n as u64);
             assert!(printed.note_event(&line));
         }
-        assert_eq!(printed.ahead.len(), MAX_FUTURE_DATED);
+        assert_eq!(printed.future_dated.len(), MAX_FUTURE_DATED);
     }
 
     #[tokio::test]

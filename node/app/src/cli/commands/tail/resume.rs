@@ -23,8 +23,8 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     let mut events = if tail.follow { Some(context.client.events().await) } else { None };
     let saved = file.saved().cloned();
     let mut delivery = TailDelivery::new(file);
-    let is_request = is_request(&room).await?;
-    if is_request {
+    let is_contact_request = is_contact_request(&room).await?;
+    if is_contact_request {
         context
             .notice(format!("{} is waiting for your approval: its messages come once you `accept` it", room.name()))
             .await?;
@@ -34,8 +34,8 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
         Some(cursor) => cursor,
         None => {
             // The cursor is taken before the first messages are read, so that none that arrives meanwhile is missed.
-            let end = room.arrivals(None, None, 0, false).await?.cursor;
-            if !is_request {
+            let end = cursor_at_end(&room).await?;
+            if !is_contact_request {
                 printed = show_start(tail, context, &room).await?;
             }
             delivery.commit(context, end.clone()).await?;
@@ -45,6 +45,7 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     if tail.follow {
         context.warn_of_alerts(room.name()).await?;
     }
+    // A gap that spans several pages is reported once.
     let mut is_in_gap = false;
     loop {
         let page = match &mut events {
@@ -69,12 +70,20 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     }
 }
 
+/// Without a cursor, the node answers with one after the latest arrival.
+async fn cursor_at_end(room: &Room) -> Result<Cursor, Problem> {
+    let wait_ms = 0;
+    let with_history = false;
+    Ok(room.arrivals(None, None, wait_ms, with_history).await?.cursor)
+}
+
 async fn read(tail: &Tail, room: &Room, after: &Cursor) -> Result<ArrivalPage, Problem> {
     let wait_ms = if tail.follow { WAIT_MS } else { 0 };
     room.arrivals(Some(after.to_string()), None, wait_ms, tail.history).await
 }
 
-async fn is_request(room: &Room) -> Result<bool, Problem> {
+/// Whether the room is a conversation that the user has not accepted yet.
+async fn is_contact_request(room: &Room) -> Result<bool, Problem> {
     let contacts = if room.name().is_conversation() { room.client().contacts().await? } else { Vec::new() };
     Ok(contacts.iter().any(|contact| contact.room == *room.name() && contact.standing == Standing::Request))
 }
@@ -130,7 +139,7 @@ async fn report_gap(context: &mut Context, room: &Room) -> Result<(), Failure> {
         room.name()
     );
     if !context.printer.is_text() {
-        // Most scripts pick only the messages from stdout.
+        // Most scripts pick only the messages from stdout, so say it on stderr, too.
         context.notice(message.clone()).await?;
     }
     context.say(&Report::Error { code: "gap".into(), message }).await

@@ -18,9 +18,10 @@ use distchat_node::{RoomName, StateChange};
 use distchat_web::{self, CODE_MINUTES, PublicUrl, Server, WebOptions};
 
 use super::Context;
+use super::context::IfNewRoom;
 use crate::cli::{self, kept};
 
-/// The light border that a QR code needs, in modules.
+/// The light border that a QR code needs, in *modules*, which are its small squares.
 const QUIET_ZONE: usize = 2;
 const BLACK_ON_WHITE: &str = "\x1b[30;107m";
 const RESET_COLOURS: &str = "\x1b[0m";
@@ -92,12 +93,12 @@ impl Web {
         let addresses = Addresses { public_url, guest_public_url, ..self.addresses };
         let service = match self.service(context, addresses.options()?).await {
             Err(failure) if self.is_background => return Err(failure),
-            // A profile that cannot start at login, such as one in memory, has a page without that switch.
+            // A profile that cannot start at login, such as one in memory, gets a page without that setting.
             service => service.ok(),
         };
         if let Some(room) = &self.guests {
             secret::check_room(&context.client, room).await?;
-            context.warn_of_rooms(vec![room.clone()], false).await?;
+            context.warn_of_rooms(vec![room.clone()], IfNewRoom::GoOn).await?;
         }
         let events = context.client.events().await;
         join_rooms(context, self.guests.clone()).await?;
@@ -159,7 +160,7 @@ impl Web {
         // This terminal may be shown to guests, who must not scan the owner's code.
         let phone_url = if guest_url.is_none() { server.phone_url() } else { None };
         let urls = Report::Web { url: server.url(), guest_url: guest_url.clone(), phone_url: phone_url.clone() };
-        context.mention(&urls).await?;
+        context.say_if_read(&urls).await?;
         let (public_url, guest_public_url) = self.public_urls();
         if guest_url.is_some()
             && let Some(url) = public_url
@@ -193,22 +194,23 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     let chat = context.args.session(&context.client);
     let state = context.client.profile_state().await?;
     // A host of guests needs no default room.
-    let has_own = chat.rooms_are_given || !state.joined.is_empty() || guests.is_none();
-    let mut rooms = if has_own { chat.first_rooms(&state) } else { Vec::new() };
+    let only_hosts_guests = guests.is_some() && !chat.rooms_are_given && state.joined.is_empty();
+    let mut rooms = if only_hosts_guests { Vec::new() } else { chat.first_rooms(&state) };
     if let Some(room) = guests {
         rooms.insert(0, room);
     }
-    let outcome = session::open(context.client.clone(), rooms.clone(), chat.nick, true).await;
+    let is_person = true;
+    let outcome = session::open(context.client.clone(), rooms.clone(), chat.nick, is_person).await;
     for room in rooms.into_iter().filter(|room| !state.joined.contains(room)) {
         context.client.change_state(StateChange::Joined(room)).await?;
     }
     for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
-        context.mention(report).await?;
+        context.say_if_read(report).await?;
     }
     match receive_left_rooms(&context.client).await {
         Ok(None) => {}
-        Ok(Some(notice)) => context.mention(&notice).await?,
-        Err(problem) => context.mention(&problem.into()).await?,
+        Ok(Some(notice)) => context.say_if_read(&notice).await?,
+        Err(problem) => context.say_if_read(&problem.into()).await?,
     }
     // Rooms that are only remembered must not keep the page from starting.
     let must_open = chat.rooms_are_given || state.joined.is_empty();

@@ -5,14 +5,16 @@ use distchat_node::Config;
 use super::args::Args;
 pub(super) use distchat_client::files::paths::in_home as expand;
 
-/// Expands the directories in the options. Returns a notice if the profile is in a folder named `~`, where release 0.4 put
-/// it. Blocks.
+/// Expands the directories in the options. Blocks.
+///
+/// Release 0.4 made a folder named `~` instead. If the profile is there, it is used there, and a notice is returned.
 pub(super) fn expand_all(args: &mut Args) -> Option<String> {
     args.run_dir = args.run_dir.take().map(|path| expand(&path).unwrap_or(path));
     args.download_dir = args.download_dir.take().map(|path| expand(&path).unwrap_or(path));
     let expanded = expand(args.data_dir.as_deref()?)?;
     let as_written = Config { profile: args.name.clone(), data_dir: args.data_dir.clone(), ..Config::default() };
-    let Some(old) = as_written.directory().ok().flatten().filter(|old| old.is_dir()) else {
+    let unexpanded = as_written.directory().ok().flatten();
+    let Some(old) = unexpanded.filter(|profile| profile.is_dir()) else {
         args.data_dir = Some(expanded);
         return None;
     };

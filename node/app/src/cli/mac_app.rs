@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::Path;
 
-/// The link `distchat` beside it is the ordinary command.
+/// The path of the executable in the app. Started by the link `distchat` beside it, the program behaves as usual.
 const EXECUTABLE: &str = "Contents/MacOS/DistributedChat";
 
 /// Returns this process's command line, which is `distchat open` for the app's icon.
