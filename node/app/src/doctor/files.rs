@@ -9,7 +9,7 @@ use std::{
 
 use distchat_node::{Config, inspect};
 
-use super::observed::{Files, KeyFile};
+use super::observed::{Files, KeyFile, ProfileLock};
 
 /// The time limit for checking a history.
 const HISTORY_CHECK_TIMEOUT: Duration = Duration::from_secs(20);
@@ -30,14 +30,15 @@ pub(crate) fn observe(config: &Config) -> Result<Option<Files>, String> {
         key: examine_key(&dir.join("key")),
         history: inspect::history(&dir.join("history.sqlite3"), HISTORY_CHECK_TIMEOUT),
         aside: histories_moved_aside(&dir),
-        in_use: in_use(&dir.join("lock")),
+        lock: examine_lock(&dir.join("lock")),
         dir,
     }))
 }
 
 /// Returns the histories that were moved aside because they could not be used.
 fn histories_moved_aside(dir: &Path) -> Vec<PathBuf> {
-    let files = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let Ok(entries) = fs::read_dir(dir) else { return Vec::new() };
+    let files = entries.flatten().map(|entry| entry.path());
     let is_aside = |path: &PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         name.starts_with("history-") && name.ends_with(".sqlite3")
@@ -99,7 +100,7 @@ fn examine_key(path: &Path) -> KeyFile {
                 return KeyFile::Bad("it is not 64 hex digits".to_owned());
             }
             match mode(path) {
-                Some(mode) if mode & GROUP_AND_OTHERS != 0 => KeyFile::Open(mode),
+                Some(mode) if mode & GROUP_AND_OTHERS != 0 => KeyFile::Exposed(mode),
                 _ => KeyFile::Good,
             }
         }
@@ -117,12 +118,15 @@ fn mode(_: &Path) -> Option<u32> {
     None
 }
 
-/// Returns the process that uses the profile, if any, with its id if known. Does not keep the lock if it is free.
-fn in_use(path: &Path) -> Option<Option<u32>> {
-    let file = File::open(path).ok()?;
+/// Does not keep the lock if it is free. A lock that cannot be tested counts as free.
+fn examine_lock(path: &Path) -> ProfileLock {
+    let Ok(file) = File::open(path) else { return ProfileLock::Free };
     match file.try_lock_shared() {
-        Err(TryLockError::WouldBlock) => Some(fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok())),
-        Ok(()) | Err(TryLockError::Error(_)) => None,
+        Err(TryLockError::WouldBlock) => {
+            let text = fs::read_to_string(path).unwrap_or_default();
+            ProfileLock::Held { pid: text.trim().parse().ok() }
+        }
+        Ok(()) | Err(TryLockError::Error(_)) => ProfileLock::Free,
     }
 }
 
@@ -141,7 +145,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let files = observe(&config(&temp.path().join("not/yet"))).unwrap().unwrap();
         assert!(!files.exists && files.unwritable.is_none() && files.free.is_some());
-        assert_eq!((files.key, files.history, files.in_use), (KeyFile::Absent, History::Absent, None));
+        assert_eq!((files.key, files.history, files.lock), (KeyFile::Absent, History::Absent, ProfileLock::Free));
         assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 0, "nothing was made");
         assert!(observe(&Config { memory: true, ..config(temp.path()) }).unwrap().is_none());
     }
@@ -183,7 +187,7 @@ mod tests {
         let lock = File::create(dir.join("lock")).unwrap();
         lock.lock().unwrap();
         fs::write(dir.join("lock"), "77\n").unwrap();
-        assert_eq!(in_use(&dir.join("lock")), Some(Some(77)));
+        assert_eq!(examine_lock(&dir.join("lock")), ProfileLock::Held { pid: Some(77) });
     }
 
     #[cfg(unix)]
@@ -193,7 +197,9 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("key");
         fs::write(&path, "0".repeat(64)).unwrap();
-        for (mode, expect) in [(0o600, KeyFile::Good), (0o644, KeyFile::Open(0o644)), (0o640, KeyFile::Open(0o640))] {
+        for (mode, expect) in
+            [(0o600, KeyFile::Good), (0o644, KeyFile::Exposed(0o644)), (0o640, KeyFile::Exposed(0o640))]
+        {
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
             assert_eq!(examine_key(&path), expect);
         }

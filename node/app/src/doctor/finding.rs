@@ -12,9 +12,9 @@ pub(crate) enum Severity {
     Ok,
     /// It works, though not as well as it could, or this could not be determined.
     Warning,
-    /// An error: it keeps nodes apart, so that they cannot connect, or keeps the program from starting. `--json` prints
-    /// this name.
-    Apart,
+    /// An error: nodes cannot connect, or the program cannot start. `--json` calls it `apart`.
+    #[serde(rename = "apart")]
+    Error,
 }
 
 impl Severity {
@@ -23,7 +23,7 @@ impl Severity {
         match self {
             Self::Ok => 0,
             Self::Warning => 10,
-            Self::Apart => 11,
+            Self::Error => 11,
         }
     }
 }
@@ -91,8 +91,8 @@ impl Finding {
         Self::new(Severity::Warning, code, title.into())
     }
 
-    pub(super) fn apart(code: &'static str, title: impl Into<String>) -> Self {
-        Self::new(Severity::Apart, code, title.into())
+    pub(super) fn error(code: &'static str, title: impl Into<String>) -> Self {
+        Self::new(Severity::Error, code, title.into())
     }
 
     pub(super) fn cause(mut self, cause: impl Into<String>) -> Self {

@@ -30,7 +30,8 @@ pub(super) fn of(finding: &Finding) -> Option<&'static str> {
     })
 }
 
-/// Returns a sentence that replaces a finding which a relay makes harmless. Its cause and remedy would read as a warning.
+/// Returns a sentence to show in place of a finding that a relay makes harmless. The finding's own cause and remedy would
+/// read as a warning.
 pub(super) fn instead_of(finding: &Finding) -> Option<&'static str> {
     let is_alone = matches!(finding.code, "nobody-found" | "no-network");
     if is_alone && finding.severity == Severity::Ok {

@@ -67,9 +67,9 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
         multicast: leaves_by(&links, MDNS_GROUP),
         networks: interfaces
             .iter()
-            .filter(|interface| interface.kind == InterfaceKind::Lan && interface.carrier != Some(false))
+            .filter(|interface| interface.kind == InterfaceKind::Lan && !interface.is_unplugged())
             .flat_map(|interface| &interface.links)
-            .filter_map(|link| Some((link.name.clone(), leaves_by(&links, neighbour(link)?))))
+            .filter_map(|link| Some((link.name.clone(), leaves_by(&links, other_host(link)?))))
             .collect(),
         gateways: gateways(),
     };
@@ -78,7 +78,8 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
 
 fn kind_of(name: &str, links: &[Link]) -> InterfaceKind {
     let is_loopback = !links.is_empty() && links.iter().all(|link| link.address.is_loopback());
-    let has_vpn_address = links.iter().any(|link| link.prefix == 32 && is_shared(link.address.into()));
+    // Providers use that range, too, but a VPN gives out single addresses without a subnet.
+    let has_vpn_address = links.iter().any(|link| link.prefix == 32 && is_in_vpn_range(link.address.into()));
     if is_loopback || name == "lo" {
         InterfaceKind::Loopback
     } else if has_vpn_address {
@@ -98,7 +99,8 @@ pub(crate) fn answers_arp(host: IpAddr) -> Option<bool> {
     arp_answer(&std::fs::read_to_string("/proc/net/arp").ok()?, host, &gateways())
 }
 
-/// Looks a host up in the ARP table. Some access points answer for all their clients, with the router's address.
+/// Looks a host up in the ARP table. Some access points answer for all their clients, with the router's hardware
+/// address, which does not count as the host's answer.
 fn arp_answer(table: &str, host: IpAddr, gateways: &[IpAddr]) -> Option<bool> {
     // The flags, and the hardware address.
     let entry = |ip: IpAddr| {
@@ -107,15 +109,15 @@ fn arp_answer(table: &str, host: IpAddr, gateways: &[IpAddr]) -> Option<bool> {
             _ => None,
         })
     };
-    let own = entry(host)?;
-    let is_proxied = gateways.iter().any(|gateway| *gateway != host && entry(*gateway) == Some(own));
-    let (flags, _) = own;
+    let host_entry = entry(host)?;
+    let is_proxied = gateways.iter().any(|gateway| *gateway != host && entry(*gateway) == Some(host_entry));
+    let (flags, _) = host_entry;
     let is_resolved = flags != "0x0";
     Some(is_resolved && !is_proxied)
 }
 
 /// Whether an address is in 100.64.0.0/10, from which Tailscale and other VPNs take theirs.
-pub(crate) fn is_shared(ip: IpAddr) -> bool {
+pub(crate) fn is_in_vpn_range(ip: IpAddr) -> bool {
     matches!(ip, IpAddr::V4(ip) if matches!(ip.octets(), [100, 64..128, ..]))
 }
 
@@ -129,7 +131,7 @@ pub(crate) fn leaves_by(links: &[Link], to: IpAddr) -> Option<String> {
 }
 
 /// Returns the address of some other host on the link's network, or `None` if there can be none.
-fn neighbour(link: &Link) -> Option<IpAddr> {
+fn other_host(link: &Link) -> Option<IpAddr> {
     // A longer prefix leaves fewer than two addresses besides those of the network and of broadcast.
     if link.prefix > 30 {
         return None;
@@ -164,9 +166,9 @@ mod system {
     }
 
     pub(super) fn names() -> Vec<String> {
-        let entries = fs::read_dir("/sys/class/net").into_iter().flatten().flatten();
+        let Ok(entries) = fs::read_dir("/sys/class/net") else { return Vec::new() };
         // The directory also has a file about bonding.
-        let interfaces = entries.filter(|entry| entry.path().join("ifindex").exists());
+        let interfaces = entries.flatten().filter(|entry| entry.path().join("ifindex").exists());
         interfaces.filter_map(|entry| entry.file_name().into_string().ok()).collect()
     }
 
@@ -255,13 +257,13 @@ mod tests {
     }
 
     #[test]
-    fn neighbour_is_another_address_of_the_subnet() {
-        let neighbour = |address: &str, prefix| {
+    fn other_host_is_another_address_of_the_subnet() {
+        let other_host = |address: &str, prefix| {
             let address = address.parse().unwrap();
-            neighbour(&Link { name: "e".into(), index: None, address, prefix }).map(|ip| ip.to_string())
+            other_host(&Link { name: "e".into(), index: None, address, prefix }).map(|ip| ip.to_string())
         };
-        assert_eq!(neighbour("10.0.0.7", 24).as_deref(), Some("10.0.0.1"));
-        assert_eq!(neighbour("10.0.0.1", 24).as_deref(), Some("10.0.0.2"));
-        assert_eq!(neighbour("10.0.0.1", 32), None);
+        assert_eq!(other_host("10.0.0.7", 24).as_deref(), Some("10.0.0.1"));
+        assert_eq!(other_host("10.0.0.1", 24).as_deref(), Some("10.0.0.2"));
+        assert_eq!(other_host("10.0.0.1", 32), None);
     }
 }

@@ -49,7 +49,7 @@ impl Listener {
 }
 
 /// Returns one link of each interface except the loopback interface.
-pub(super) fn one_each(links: &[Link]) -> Vec<Link> {
+pub(super) fn one_per_interface(links: &[Link]) -> Vec<Link> {
     let mut one: BTreeMap<&str, &Link> = BTreeMap::new();
     for link in links.iter().filter(|link| !link.address.is_loopback()) {
         one.entry(&link.name).or_insert(link);

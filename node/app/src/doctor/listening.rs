@@ -19,7 +19,7 @@ use libp2p::multiaddr::Protocol;
 use tokio::time::Instant;
 
 use super::{
-    listeners::{Listeners, one_each},
+    listeners::{Listeners, one_per_interface},
     observed::MulticastCheck,
 };
 
@@ -27,8 +27,8 @@ use super::{
 const SERVICE: &str = "_p2p._udp.local.";
 /// The query as a packet: id 0, one question, type PTR, class IN.
 const QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x0c\0\x01";
-/// The same for the type TXT. Avahi's reflector answers the first from its cache, without addresses, and tells the nodes
-/// to keep quiet. This one it passes on, and nodes answer any type.
+/// The same for the type TXT, which nodes answer, too. Avahi's reflector passes this one on. The PTR question it answers from
+/// its cache, without addresses, and tells the nodes to keep quiet.
 const UNCACHED_QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x10\0\x01";
 /// The time between the two questions.
 const QUESTION_GAP: Duration = Duration::from_millis(170);
@@ -60,15 +60,14 @@ pub(super) struct DiscoveredNode {
     pub(super) addresses: Vec<Multiaddr>,
 }
 
-/// Sends and listens. If nobody answers and the user gave no addresses (`alone`), listens for longer.
-/// `own` are this machine's addresses.
+/// Sends and listens. With `waits_long`, listens for longer if nobody answers. `own` are this machine's addresses.
 pub(super) async fn observe(
     links: &[Link],
     own: BTreeSet<IpAddr>,
-    alone: bool,
+    waits_long: bool,
     progress: &mut (dyn FnMut(&str) + Send),
 ) -> Listened {
-    let distinct_links = one_each(links);
+    let distinct_links = one_per_interface(links);
     let mut listeners = Listeners::open(&distinct_links);
     let mut collector = Collector { own, links: links.to_vec(), ..Collector::default() };
 
@@ -84,6 +83,7 @@ pub(super) async fn observe(
         collector.listen(&mut listeners, Instant::now() + FIRST_LISTEN.max(PERIOD)),
         browse(FIRST_LISTEN)
     );
+    // `browse` also finds nodes by the fallback. Add those that mDNS over IPv4 has missed.
     for (peer, address) in browsed {
         if let Some((ip, _)) = Prober::destination(&address)
             && collector.found.get(&peer).is_none_or(|found| found.interface.is_none())
@@ -93,7 +93,7 @@ pub(super) async fn observe(
         }
     }
 
-    if alone && collector.found.is_empty() && !distinct_links.is_empty() {
+    if waits_long && collector.found.is_empty() && !distinct_links.is_empty() {
         progress("no answer yet; listening for other computers for half a minute");
         let until = Instant::now() + LONG_LISTEN;
         while collector.has_heard_nobody() && Instant::now() < until {
@@ -130,8 +130,11 @@ struct Collector {
     own: BTreeSet<IpAddr>,
     links: Vec<Link>,
     reflected: BTreeMap<IpAddr, IpAddr>,
+    /// The random number in each test packet, and the interface on which it was sent.
     nonces: BTreeMap<u64, String>,
+    /// The interfaces on which the test packet came back.
     echoes: BTreeSet<String>,
+    /// The interfaces on which another host was heard.
     others: BTreeSet<String>,
     found: BTreeMap<PeerId, DiscoveredNode>,
     callers: BTreeSet<(IpAddr, String)>,
@@ -169,6 +172,7 @@ impl Collector {
     /// Remembers nodes, with only those addresses that a node would dial: a packet must not make the doctor dial others.
     fn record_answers(&mut self, from: IpAddr, interface: Option<&str>, answers: Vec<(PeerId, Multiaddr)>) {
         let host = |address: &Multiaddr| Prober::destination(address).map(|(ip, _)| ip);
+        // These nodes run on the packet's sender. Their addresses in other subnets are no sign of a reflector.
         let senders: BTreeSet<PeerId> =
             answers.iter().filter(|(_, address)| host(address) == Some(from)).map(|(peer, _)| *peer).collect();
         let is_on_link = |ip| self.links.iter().any(|link| link.holds(ip));

@@ -20,7 +20,7 @@ use tokio::{
 
 use super::{
     interfaces::{answers_arp, leaves_by},
-    listeners::{Listeners, one_each},
+    listeners::{Listeners, one_per_interface},
     listening::DiscoveredNode,
     observed::{DialBack, MulticastTest, NoHelp, ObservedPeer},
 };
@@ -88,21 +88,20 @@ pub(super) async fn observe(
     distinct
 }
 
-/// Returns the nodes to connect to, with their addresses.
+/// Returns the nodes to connect to, the given ones first. Each address counts as silent until [`meet`] has dialled it.
 fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) -> Vec<ObservedPeer> {
-    // `found` is `None` for a node that was not discovered, and otherwise its `DiscoveredNode::interface`.
-    let candidate = |ip, found: Option<Option<String>>, addresses: Vec<Multiaddr>| ObservedPeer {
+    let candidate = |ip, discovered: Option<&DiscoveredNode>, addresses: Vec<Multiaddr>| ObservedPeer {
         ip,
-        by_fallback: found == Some(None),
-        found_on: found.flatten(),
+        by_fallback: discovered.is_some_and(|node| node.interface.is_none()),
+        found_on: discovered.and_then(|node| node.interface.clone()),
         transfer: None,
         dials: addresses.into_iter().take(MAX_DIALS).map(|address| (address, Err(Unmet::Silence))).collect(),
-        here: None,
+        local_interface: None,
         on_link: false,
         answers_arp: None,
         who: None,
         clock_ahead_ms: None,
-        exchange: None,
+        multicast_test: None,
         dial_backs: Vec::new(),
     };
     let mut candidates = Vec::new();
@@ -113,14 +112,14 @@ fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) 
             Some(peer) => **id == peer,
             None => found.addresses.iter().any(is_same_address),
         };
-        let known = found.iter().find(is_given).map(|(id, _)| *id);
-        let known = known.and_then(|id| found.remove(&id));
+        let known_id = found.iter().find(is_given).map(|(id, _)| *id);
+        let known = known_id.and_then(|id| found.remove(&id));
         let mut addresses = vec![address.clone()];
         addresses
             .extend(known.iter().flat_map(|found| &found.addresses).filter(|other| !is_same_address(other)).cloned());
-        candidates.push(candidate(ip, known.map(|found| found.interface), addresses));
+        candidates.push(candidate(ip, known.as_ref(), addresses));
     }
-    candidates.extend(found.into_values().map(|found| candidate(found.ip, Some(found.interface), found.addresses)));
+    candidates.extend(found.values().map(|node| candidate(node.ip, Some(node), node.addresses.clone())));
     candidates
 }
 
@@ -130,8 +129,8 @@ fn without_peer(address: &Multiaddr) -> Multiaddr {
 }
 
 async fn meet(links: &[Link], mut peer: ObservedPeer, ports: Ports) -> ObservedPeer {
-    peer.here = leaves_by(links, peer.ip);
-    let link = links.iter().find(|link| Some(&link.name) == peer.here.as_ref() && link.holds(peer.ip));
+    peer.local_interface = leaves_by(links, peer.ip);
+    let link = links.iter().find(|link| Some(&link.name) == peer.local_interface.as_ref() && link.holds(peer.ip));
     peer.on_link = link.is_some();
     let dials = peer.dials.iter().map(|(address, _)| dial(address.clone()));
     let mut results = futures::future::join_all(dials).await;
@@ -156,7 +155,7 @@ async fn meet(links: &[Link], mut peer: ObservedPeer, ports: Ports) -> ObservedP
         let ((), transfer) = futures::join!(test_with_helper(&mut peer, &mut helper, links, link, ports), transfer);
         peer.transfer = transfer;
     } else if peer.met().is_some() {
-        peer.who = Some(Err(NoHelp::Unknown));
+        peer.who = Some(Err(NoHelp::TooOld));
     } else if peer.on_link {
         let ip = peer.ip;
         peer.answers_arp = spawn_blocking(move || answers_arp(ip)).await.ok().flatten();
@@ -171,15 +170,17 @@ struct DialAttempt {
     met: Result<Met, Unmet>,
 }
 
-/// Dials an address, twice if nothing comes back: a packet may be lost, and a busy machine is slow to shake hands.
+/// Dials an address. After silence it dials again, since a packet may be lost, and a busy machine is slow to shake hands.
+/// A TCP port that does not even accept a plain connection gets no second try.
 async fn dial(address: Multiaddr) -> DialAttempt {
     let (mut prober, mut met) = dial_once(&address).await;
     if met == Err(Unmet::Silence) {
-        let open = is_open(&address).await;
-        if open != Some(false) {
+        let tcp_accepts = is_open(&address).await;
+        let is_tcp_blocked = tcp_accepts == Some(false);
+        if !is_tcp_blocked {
             (prober, met) = dial_once(&address).await;
         }
-        if met == Err(Unmet::Silence) && open == Some(true) {
+        if met == Err(Unmet::Silence) && tcp_accepts == Some(true) {
             // The port is open, so this is not the work of a firewall.
             met = Err(Unmet::Mute);
         }
@@ -211,24 +212,27 @@ async fn test_with_helper(
     link: Option<&Link>,
     ports: Ports,
 ) {
-    let who = who(helper).await;
-    peer.clock_ahead_ms = who.as_ref().ok().map(|(_, ahead)| *ahead);
-    let helps = who.is_ok();
-    peer.who = Some(who.map(|(who, _)| who));
-    if !helps {
-        return;
+    match who(helper).await {
+        Ok((who, ahead_ms)) => {
+            peer.who = Some(Ok(who));
+            peer.clock_ahead_ms = Some(ahead_ms);
+        }
+        Err(why) => {
+            peer.who = Some(Err(why));
+            return;
+        }
     }
     // What a machine sends to itself tells nothing about the network.
     if let Some(link) = link
         && !is_own(links, peer.ip)
     {
-        match exchange(helper, links, link).await {
-            Ok(exchange) => peer.exchange = Some(exchange),
-            // Earlier answers remain known. From here on the peer no longer helps.
+        match test_multicast(helper, links, link).await {
+            Ok(test) => peer.multicast_test = Some(test),
+            // Its clock remains known, and the ports are still tested.
             Err(why) => peer.who = Some(Err(why)),
         }
     }
-    let own = links.iter().find(|link| Some(&link.name) == peer.here.as_ref()).map(|link| link.address);
+    let own = links.iter().find(|link| Some(&link.name) == peer.local_interface.as_ref()).map(|link| link.address);
     let Some(own) = own else { return };
     peer.dial_backs.extend(dial_back_tcp(helper, own, ports.tcp).await);
     peer.dial_backs.extend(dial_back_udp(helper, own, ports.udp).await);
@@ -238,7 +242,7 @@ async fn answer(helper: &mut Prober, request: Request) -> Result<Answer, NoHelp>
     match helper.ask(request).await {
         Ok(Answer::Refused(refusal)) => Err(NoHelp::Refused(refusal)),
         Ok(answer) => Ok(answer),
-        Err(AskError::Unknown) => Err(NoHelp::Unknown),
+        Err(AskError::Unknown) => Err(NoHelp::TooOld),
         Err(AskError::Lost(why)) => Err(NoHelp::Lost(why)),
     }
 }
@@ -259,10 +263,10 @@ async fn who(helper: &mut Prober) -> Result<(Who, i64), NoHelp> {
     Ok((who, ahead))
 }
 
-async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<MulticastTest, NoHelp> {
+async fn test_multicast(helper: &mut Prober, links: &[Link], link: &Link) -> Result<MulticastTest, NoHelp> {
     let own_nonce = rand::random::<u64>();
     let helper_nonce = rand::random::<u64>();
-    let mut listeners = Listeners::open(&one_each(links));
+    let mut listeners = Listeners::open(&one_per_interface(links));
     let mut echo_here = false;
     let mut heard_here = Vec::new();
     let listening = async {
@@ -302,7 +306,9 @@ async fn dial_back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<
         let listener = listener.as_ref()?;
         Some(timeout(DIAL_BACK_TIMEOUT, listener.accept()).await.is_ok_and(|came| came.is_ok()))
     };
-    let (answer, came) = futures::join!(answer(helper, Request::Dial(via, port, 0)), came);
+    // Only a datagram carries the nonce.
+    let unused_nonce = 0;
+    let (answer, came) = futures::join!(answer(helper, Request::Dial(via, port, unused_nonce)), came);
     let Ok(Answer::Dial(outcome)) = answer else { return None };
     Some(DialBack { via, port, outcome, came })
 }
@@ -310,7 +316,7 @@ async fn dial_back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<
 /// Asks the helper to send datagrams to a port of this machine. Returns `None` if it does not.
 async fn dial_back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
     let via = Via::Udp;
-    // If a node has the port, another port shows the same, unless the firewall has a rule for the node's.
+    // If a node has the port, any free one is tested instead. That misses a firewall's rule for the node's port.
     let socket = match UdpSocket::bind((own, port)).await {
         Ok(socket) => socket,
         Err(_) => UdpSocket::bind((own, 0)).await.ok()?,

@@ -17,19 +17,23 @@
 //! clock, and data goes there and back for some seconds. Peers are found as a node finds them, or given by address with
 //! `--connect`, because where discovery is broken there would be nobody to ask.
 //!
-//! *With neither*, it listens for half a minute for mDNS queries. Their senders are there, but do not hear this
+//! *If no peer is found or given*, it listens for half a minute for mDNS queries. Their senders are there, but do not hear this
 //! machine.
 //!
 //! # Terms
 //! A *helper* is a peer that takes part in these tests. A *caller* is a host whose mDNS queries are heard. A *reflector* is
 //! a router that passes mDNS on between networks. An interface is *mute* if the system refuses to send multicasts on it,
-//! and *deaf* if the system refuses to listen on it.
+//! and *deaf* if the system refuses to listen on it. A *link* is here an IPv4 address of an interface with its subnet, and
+//! a host in that subnet is *on link*. The *fallback* is discovery by broadcast or over IPv6. *Neighbours* are this user's
+//! nodes on this machine.
 //!
 //! # What it leaves alone
 //! A running node of the same profile is not disturbed. The doctor uses a temporary key of its own, answers nobody,
 //! announces nothing, and only reads the history and other files. It dials addresses that the user gave. Of the
 //! addresses found on the network, it dials only those that a node would: of the host that sent them, or private ones
-//! that a reflector passes on. The one exception is a profile with [`relays`]: to test them, its node runs for a moment.
+//! that a reflector passes on.
+//!
+//! A profile with [`relays`] is the exception to all this: to test them, its node runs for a moment.
 
 mod files;
 mod finding;
@@ -71,7 +75,7 @@ struct Machine {
     has_relays: bool,
 }
 
-/// Examines everything that `config` uses, and returns the findings, worst first. Reports each step to `progress`, as
+/// Examines everything that `config` uses, and returns the findings. Reports each step to `progress`, as
 /// one line. Takes about ten seconds, and half a minute longer if there is nobody to ask.
 pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
     progress("checking this computer's network and files");
@@ -94,15 +98,16 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
             Err(error) => unresolved.push((address.to_string(), error.to_string())),
         }
     }
-    let heard = listening::observe(&links, machine.addresses.clone(), config.connect.is_empty(), progress).await;
+    let waits_long = config.connect.is_empty();
+    let heard = listening::observe(&links, machine.addresses.clone(), waits_long, progress).await;
     let found = heard.found;
     if !found.is_empty() || !given.is_empty() {
         progress("testing connections with other computers");
     }
-    let running_addresses: Vec<Multiaddr> =
-        machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
+    let neighbours = machine.neighbours.as_deref().unwrap_or_default();
+    let running_addresses: Vec<Multiaddr> = neighbours.iter().flat_map(|(_, addresses)| addresses.clone()).collect();
     let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running_addresses)).await;
-    let (connected, held) = running_node(&config).await.unwrap_or_default();
+    let (connected, awaiting_approval) = running_node(&config).await.unwrap_or_default();
     let mut findings = Vec::new();
     let mut relays = Relays::default();
     if machine.has_relays {
@@ -120,7 +125,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         Ok(files) => files,
         Err(why) => {
             let title = "there is no directory for the profile: the program cannot start";
-            findings.push(Finding::apart("data-dir", title).cause(why).fix("give a directory with --data-dir"));
+            findings.push(Finding::error("data-dir", title).cause(why).fix("give a directory with --data-dir"));
             None
         }
     };
@@ -145,7 +150,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         relays,
     }));
     findings.extend(machine.clones.iter().map(of_clone));
-    for peer in &held {
+    for peer in &awaiting_approval {
         let cause = "rooms of one name on two networks would merge for good";
         let who = report::who(peer);
         let room = &peer.room;
@@ -181,7 +186,7 @@ fn observe(config: &Config) -> std::io::Result<Machine> {
         addresses: if_addrs::get_if_addrs()?.iter().map(if_addrs::Interface::ip).collect(),
         interfaces,
         routes,
-        has_relays: files.iter().flatten().any(relays::are_used),
+        has_relays: matches!(&files, Ok(Some(on_disk)) if relays::can_be_tested(on_disk)),
         files,
         neighbours: inspect::neighbours(config),
         // The next start reports a list that cannot be read.

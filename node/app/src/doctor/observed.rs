@@ -36,10 +36,10 @@ pub(crate) struct Observed {
 /// What the profile's node knows of its relays.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Relays {
-    /// The moves that the user has not followed, after the mail was fetched.
+    /// The successors that the user has not joined, as known after reading the relays' mailboxes.
     pub(super) moves: Vec<distchat_node::Move>,
     pub(crate) rooms: Vec<RoomRelay>,
-    /// The peers that were met there, each with the first digits of its key.
+    /// The peers that were met there, each with a name to show.
     pub(crate) far: Vec<(String, FarPeer)>,
 }
 
@@ -110,7 +110,7 @@ pub(crate) struct ObservedPeer {
     /// The result of dialling each of its addresses.
     pub(crate) dials: Vec<(Multiaddr, Result<Met, Unmet>)>,
     /// The interface of this machine that leads to it.
-    pub(crate) here: Option<String>,
+    pub(crate) local_interface: Option<String>,
     /// Whether it is on the network of that interface.
     pub(crate) on_link: bool,
     /// Whether it has answered the system's request for its hardware address (ARP), which firewalls let pass. Unknown on
@@ -120,7 +120,7 @@ pub(crate) struct ObservedPeer {
     pub(crate) who: Option<Result<Who, NoHelp>>,
     /// How far its clock is ahead, in milliseconds.
     pub(crate) clock_ahead_ms: Option<i64>,
-    pub(crate) exchange: Option<MulticastTest>,
+    pub(crate) multicast_test: Option<MulticastTest>,
     pub(crate) dial_backs: Vec<DialBack>,
     pub(crate) transfer: Option<Transfer>,
 }
@@ -129,7 +129,7 @@ pub(crate) struct ObservedPeer {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NoHelp {
     /// It runs an older version, which cannot.
-    Unknown,
+    TooOld,
     /// It refused.
     Refused(Refusal),
     /// The connection did not last.
@@ -174,8 +174,14 @@ pub(crate) struct Files {
     pub(crate) history: History,
     /// Histories that were moved aside because they could not be used.
     pub(crate) aside: Vec<PathBuf>,
-    /// The process that uses the profile, if any, with its id if known.
-    pub(crate) in_use: Option<Option<u32>>,
+    pub(crate) lock: ProfileLock,
+}
+
+/// Whether a process uses the profile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ProfileLock {
+    Free,
+    Held { pid: Option<u32> },
 }
 
 /// The author's key.
@@ -184,7 +190,7 @@ pub(crate) enum KeyFile {
     Absent,
     Good,
     /// Other users of this machine can read it. Holds its mode.
-    Open(u32),
+    Exposed(u32),
     /// It cannot be read, or is not a key.
     Bad(String),
 }
@@ -200,12 +206,36 @@ impl Observed {
 
     /// Returns the VPN interface that leads to a peer.
     pub(crate) fn vpn_to(&self, peer: &ObservedPeer) -> Option<&Interface> {
-        self.interface(peer.here.as_ref()?).filter(|interface| interface.kind == InterfaceKind::Vpn)
+        self.interface(peer.local_interface.as_ref()?).filter(|interface| interface.kind == InterfaceKind::Vpn)
     }
 
     /// Returns the LAN interfaces with an IPv4 address.
     pub(crate) fn lans(&self) -> impl Iterator<Item = &Interface> {
         self.interfaces.iter().filter(|interface| interface.kind == InterfaceKind::Lan && !interface.links.is_empty())
+    }
+}
+
+impl Interface {
+    /// Whether it is known to have neither a cable nor a Wi-Fi connection.
+    pub(crate) fn is_unplugged(&self) -> bool {
+        self.carrier == Some(false)
+    }
+
+    /// Whether multicast is known to be disabled on it.
+    pub(crate) fn has_multicast_off(&self) -> bool {
+        self.multicast == Some(false)
+    }
+}
+
+impl MulticastTest {
+    /// Whether the peer has heard this machine, on the interface that leads here.
+    pub(crate) fn gets_out(&self) -> bool {
+        self.there.heard.contains(&self.there.interface)
+    }
+
+    /// Whether this machine has heard the peer, on the interface that leads there.
+    pub(crate) fn gets_in(&self) -> bool {
+        self.heard_here.contains(&self.here)
     }
 }
 

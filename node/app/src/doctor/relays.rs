@@ -1,4 +1,6 @@
-//! Observes the profile's relays through its node: only a member of a room meets the peers to punch a hole to.
+//! Observes the profile's relays. That takes its node, since only a member of a room meets peers there.
+//!
+//! To *punch a hole* is to replace a circuit with a direct connection through both routers.
 
 use std::time::Duration;
 
@@ -15,7 +17,7 @@ const QUIC_DELAY: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Whether there is anything to test. A node is not started on damaged files, which it would repair. Blocks.
-pub(super) fn are_used(files: &Files) -> bool {
+pub(super) fn can_be_tested(files: &Files) -> bool {
     let is_sound = files.key == KeyFile::Good && matches!(files.history, History::Sound | History::Unfinished);
     is_sound && distchat_node::inspect::has_relays(&files.dir)
 }
@@ -37,11 +39,11 @@ async fn ask(node: &Client) -> Result<Relays, String> {
 
     let expected = rooms.iter().map(|relay| relay.peers).max().unwrap_or(0);
     let is_punching = |peer: &FarPeer| peer.is_relayed && peer.punch_failure.is_none();
-    let far = async || node.far_peers().await.unwrap_or_default();
+    let far_peers = async || node.far_peers().await.unwrap_or_default();
     let settled = async {
         // The list of another process's node is current only for programs that want its events.
         let _notices = node.notices().await;
-        while node.peers().len() < expected || far().await.iter().any(is_punching) {
+        while node.peers().len() < expected || far_peers().await.iter().any(is_punching) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
@@ -49,7 +51,7 @@ async fn ask(node: &Client) -> Result<Relays, String> {
     let _ = tokio::time::timeout(HOLE_PUNCH_TIMEOUT, settled).await;
     let peers = node.peers();
     let mut named = Vec::new();
-    for far in far().await {
+    for far in far_peers().await {
         let name = match peers.iter().find(|peer| peer.peer_id == far.peer_id).and_then(|peer| peer.author) {
             Some(author) => match node.find_person(author.to_string()).await {
                 Ok(found) => person(&found),

@@ -22,8 +22,9 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
         let mark = match finding.severity {
             Severity::Ok => "ok     ",
             Severity::Warning => "WARNING",
-            Severity::Apart => "ERROR  ",
+            Severity::Error => "ERROR  ",
         };
+        // The released wording has no headlines.
         if let Some(sentence) = wording.pick(headline::instead_of(finding), None) {
             push_paragraph(&mut text, &format!("{mark}  "), sentence);
             continue;
@@ -44,7 +45,7 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
     let summary = match worst(findings) {
         Severity::Ok => "No problems found.",
         Severity::Warning => "No errors found, but see the warnings.",
-        Severity::Apart => wording.pick(
+        Severity::Error => wording.pick(
             "Follow \"do\" under each error, or send this report to whoever looks after your network.",
             "Something keeps nodes from connecting; see the errors.",
         ),
@@ -67,19 +68,19 @@ fn push_paragraph(to: &mut String, label: &str, text: &str) {
     let text = escape::visible(text);
     let indent = " ".repeat(label.len());
     let mut line = label.to_owned();
-    let mut has_no_word = true;
+    let mut has_word = false;
     for word in text.split(' ') {
-        if !has_no_word && line.len() + 1 + word.len() > WIDTH {
+        if has_word && line.len() + 1 + word.len() > WIDTH {
             to.push_str(line.trim_end());
             to.push('\n');
             line.clone_from(&indent);
-            has_no_word = true;
+            has_word = false;
         }
-        if !has_no_word {
+        if has_word {
             line.push(' ');
         }
         line.push_str(word);
-        has_no_word = false;
+        has_word = true;
     }
     to.push_str(line.trim_end());
     to.push('\n');
@@ -100,7 +101,7 @@ mod tests {
 
     fn finding() -> Finding {
         let long = "word ".repeat(40);
-        Finding::apart("multicast-in-blocked", "incoming mDNS is blocked")
+        Finding::error("multicast-in-blocked", "incoming mDNS is blocked")
             .cause(long.trim_end())
             .fix("allow \u{1b}[31mit")
             .on_interface("eth0")

@@ -10,25 +10,26 @@ use crate::doctor::{
 const TOLERATED_SKEW_MS: i64 = 30_000;
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+    // Each peer, and how far its clock is ahead. By as much, this machine is behind.
     let clocks: Vec<(&ObservedPeer, i64)> =
         seen.peers.iter().filter_map(|peer| Some((peer, peer.clock_ahead_ms?))).collect();
-    let is_far = |ahead: i64| ahead.unsigned_abs() > TOLERATED_SKEW_MS.unsigned_abs();
-    let far: Vec<&(&ObservedPeer, i64)> = clocks.iter().filter(|(_, ahead)| is_far(*ahead)).collect();
-    let farthest = clocks.iter().map(|(_, ahead)| *ahead).max_by_key(|ahead| ahead.unsigned_abs());
-    let Some(farthest) = farthest else { return Vec::new() };
+    let is_skewed = |ahead: i64| ahead.unsigned_abs() > TOLERATED_SKEW_MS.unsigned_abs();
+    let skewed: Vec<&(&ObservedPeer, i64)> = clocks.iter().filter(|(_, ahead)| is_skewed(*ahead)).collect();
+    let largest_skew = clocks.iter().map(|(_, ahead)| *ahead).max_by_key(|ahead| ahead.unsigned_abs());
+    let Some(largest_skew) = largest_skew else { return Vec::new() };
     let Some(median) = median(&clocks) else { return Vec::new() };
-    if far.is_empty() {
+    if skewed.is_empty() {
         return vec![Finding::ok(
             "clock",
-            format!("the clock agrees with {} within {}", whose_clocks(&clocks), duration_in_words(farthest)),
+            format!("the clock agrees with {} within {}", whose_clocks(&clocks), duration_in_words(largest_skew)),
         )];
     }
     let how_to_set = format!("set it (on this machine: {})", HERE.set_clock());
     let own_offset =
         |ahead: i64| format!("{} {}", duration_in_words(ahead), if ahead > 0 { "behind" } else { "ahead" });
     // This machine's clock is the wrong one if most of several peers agree on another time.
-    let agreeing = clocks.iter().filter(|(_, ahead)| !is_far(ahead - median)).count();
-    if clocks.len() > 1 && is_far(median) && agreeing * 2 > clocks.len() {
+    let agreeing = clocks.iter().filter(|(_, ahead)| !is_skewed(ahead - median)).count();
+    if clocks.len() > 1 && is_skewed(median) && agreeing * 2 > clocks.len() {
         let title = format!("this machine's clock is wrong: it is {}", own_offset(median));
         return vec![
             Finding::warning("clock", title)
@@ -38,7 +39,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     }
 
     let mut findings = Vec::new();
-    for (peer, ahead) in far {
+    for (peer, ahead) in skewed {
         let title = format!("this machine's clock is {} that of {}", behind_or_ahead_of(*ahead), peer.ip);
         let finding = if clocks.len() > 1 {
             Finding::warning("clock-peer", title)

@@ -4,7 +4,7 @@ use distchat_node::inspect::History;
 
 use crate::doctor::{
     finding::Finding,
-    observed::{Files, KeyFile, Observed},
+    observed::{Files, KeyFile, Observed, ProfileLock},
 };
 
 /// With less free space than this, in bytes, no message can be stored: SQLite's write-ahead log alone takes 16 MiB
@@ -25,7 +25,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
                 .fix("its readable messages were recovered: delete it once you are sure that nothing is missing");
             findings.push(finding);
         }
-        if let Some(pid) = files.in_use {
+        if let ProfileLock::Held { pid } = files.lock {
             let whom = match pid {
                 Some(pid) => format!("process {pid}"),
                 None => "another process".to_owned(),
@@ -55,7 +55,7 @@ fn directory(files: &Files) -> Option<Finding> {
     if let Some(why) = &files.unwritable {
         let what = if files.exists { "is not writable" } else { "cannot be created" };
         return Some(
-            Finding::apart("data-dir", format!("the profile's directory {dir} {what}: the program cannot start"))
+            Finding::error("data-dir", format!("the profile's directory {dir} {what}: the program cannot start"))
                 .cause(why.clone())
                 .fix("check that it and its parent directory belong to you, or give another one with --data-dir"),
         );
@@ -72,7 +72,7 @@ fn space(files: &Files) -> Option<Finding> {
     let title = format!("only {} MiB are free on the disk with the history, {}", free >> 20, files.dir.display());
     let fix = "free some space on it, or move the profile to another disk and give its directory with --data-dir";
     Some(if free < FULL_BELOW {
-        Finding::apart("disk-full", title)
+        Finding::error("disk-full", title)
             .cause("the disk is full: messages cannot be stored, and so cannot be sent")
             .fix(fix)
     } else {
@@ -91,7 +91,7 @@ fn key(files: &Files) -> Option<Finding> {
                 .cause("there is a history, but no key")
                 .fix("restore the key from a backup before you start the program"),
         ),
-        KeyFile::Open(mode) => Some(
+        KeyFile::Exposed(mode) => Some(
             Finding::warning(
                 "key-readable",
                 format!("other users of this machine can read the key {path}, and write as you"),
@@ -100,7 +100,7 @@ fn key(files: &Files) -> Option<Finding> {
             .fix(format!("`chmod 600 {path}`; if somebody may have read it, move it away to start as a new author")),
         ),
         KeyFile::Bad(why) => Some(
-            Finding::apart("key-unusable", format!("the key {path} cannot be used: the program cannot start"))
+            Finding::error("key-unusable", format!("the key {path} cannot be used: the program cannot start"))
                 .cause(why.clone())
                 .fix("restore it from a backup, or move it away to start as a new author"),
         ),
@@ -121,7 +121,7 @@ fn history(files: &Files) -> Option<Finding> {
                 .fix("start the program, which recovers what it can and reports it; then run `distchat verify`"),
         ),
         History::Unusable(why) => Some(
-            Finding::apart("history-unusable", "the history cannot be used: the program cannot start")
+            Finding::error("history-unusable", "the history cannot be used: the program cannot start")
                 .cause(why.clone())
                 .fix("follow the advice there; missing messages are fetched from nodes that have them"),
         ),
@@ -156,21 +156,21 @@ mod tests {
     #[test]
     fn each_file_problem_is_reported() {
         check(|files| files.exists = false, "data-dir-absent", Severity::Ok);
-        check(|files| files.unwritable = Some("Permission denied".into()), "data-dir", Severity::Apart);
-        check(|files| files.free = Some(FULL_BELOW - 1), "disk-full", Severity::Apart);
+        check(|files| files.unwritable = Some("Permission denied".into()), "data-dir", Severity::Error);
+        check(|files| files.free = Some(FULL_BELOW - 1), "disk-full", Severity::Error);
         check(|files| files.free = Some(FULL_BELOW), "disk-scarce", Severity::Warning);
-        check(|files| files.key = KeyFile::Open(0o644), "key-readable", Severity::Warning);
-        check(|files| files.key = KeyFile::Bad("no".into()), "key-unusable", Severity::Apart);
+        check(|files| files.key = KeyFile::Exposed(0o644), "key-readable", Severity::Warning);
+        check(|files| files.key = KeyFile::Bad("no".into()), "key-unusable", Severity::Error);
         check(|files| files.key = KeyFile::Absent, "key-absent", Severity::Warning);
-        check(|files| files.history = History::Unusable("newer".into()), "history-unusable", Severity::Apart);
+        check(|files| files.history = History::Unusable("newer".into()), "history-unusable", Severity::Error);
         check(|files| files.history = History::Damaged("page 7".into()), "history-damaged", Severity::Warning);
         check(|files| files.aside = vec!["history-damaged-x.sqlite3".into()], "history-aside", Severity::Ok);
-        check(|files| files.in_use = Some(Some(7)), "profile-in-use", Severity::Ok);
+        check(|files| files.lock = ProfileLock::Held { pid: Some(7) }, "profile-in-use", Severity::Ok);
     }
 
     #[test]
     fn file_mode_is_shown_in_octal() {
-        assert_eq!(only(judge_changed(|files| files.key = KeyFile::Open(0o644))).cause, "its mode is 644");
+        assert_eq!(only(judge_changed(|files| files.key = KeyFile::Exposed(0o644))).cause, "its mode is 644");
     }
 
     #[test]

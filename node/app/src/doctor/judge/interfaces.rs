@@ -18,21 +18,18 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 
 /// Reports that there is no network on which nodes could be found.
 fn no_network(seen: &Observed) -> Option<Finding> {
-    let is_usable =
-        |interface: &Interface| (interface.ip6 || !interface.links.is_empty()) && interface.carrier != Some(false);
+    let is_usable = |interface: &Interface| (interface.ip6 || !interface.links.is_empty()) && !interface.is_unplugged();
     let has_lan = seen.interfaces.iter().any(|interface| interface.kind == InterfaceKind::Lan && is_usable(interface));
-    // Link-local IPv6 addresses are enough.
+    // A peer that was found by the fallback proves a network, even one with only link-local IPv6 addresses.
     if has_lan || seen.peers.iter().any(|peer| peer.by_fallback) {
         return None;
     }
     let is_virtual_with_address = |interface: &&Interface| {
         !matches!(interface.kind, InterfaceKind::Loopback | InterfaceKind::Lan) && !interface.links.is_empty()
     };
-    let finding = Finding::apart("no-network", "this machine is not on a local network");
-    let unplugged = seen
-        .interfaces
-        .iter()
-        .find(|interface| interface.kind == InterfaceKind::Lan && interface.carrier == Some(false));
+    let finding = Finding::error("no-network", "this machine is not on a local network");
+    let unplugged =
+        seen.interfaces.iter().find(|interface| interface.kind == InterfaceKind::Lan && interface.is_unplugged());
     Some(match (unplugged, seen.interfaces.iter().find(is_virtual_with_address)) {
         (Some(interface), _) => finding
             .cause(format!("{} has no cable or Wi-Fi connection, or is switched off", interface.name))
@@ -49,12 +46,12 @@ fn no_network(seen: &Observed) -> Option<Finding> {
 }
 
 fn multicast_off(interface: &Interface) -> Option<Finding> {
-    if interface.carrier == Some(false) || interface.multicast != Some(false) {
+    if interface.is_unplugged() || !interface.has_multicast_off() {
         return None;
     }
     let name = &interface.name;
     Some(
-        Finding::apart("multicast-off", format!("{name} does not carry multicast"))
+        Finding::error("multicast-off", format!("{name} does not carry multicast"))
             .cause(format!("multicast is switched off on {name}"))
             .fix(format!("`ip link set {name} multicast on`"))
             .on_interface(name),
@@ -76,7 +73,7 @@ fn misrouted_networks(seen: &Observed) -> Vec<Finding> {
 
 fn lan_elsewhere(seen: &Observed, own: &str, by: &str) -> Finding {
     let words = seen.interface(by).map_or("another interface", |other| other.kind.words());
-    Finding::apart("lan-elsewhere", format!("packets to the network of {own} leave through {by}"))
+    Finding::error("lan-elsewhere", format!("packets to the network of {own} leave through {by}"))
         .cause(format!(
             "{by}, {words}, has a route for the same network that takes precedence, and swallows the packets"
         ))
@@ -90,19 +87,19 @@ fn lan_elsewhere(seen: &Observed, own: &str, by: &str) -> Finding {
 }
 
 fn lan_unreachable(own: &str) -> Finding {
-    Finding::apart("lan-unreachable", format!("there is no route to the network of {own}"))
+    Finding::error("lan-unreachable", format!("there is no route to the network of {own}"))
         .cause(format!("the route to {own}'s own network is missing or blocked"))
         .fix(format!("switch {own} off and on again; if a VPN is running, have it allow LAN access"))
         .on_interface(own)
         .in_direction(Direction::Out)
 }
 
-/// Reports that multicasts leave through an interface that is no LAN, unless the sender chooses another.
+/// Reports that the system's route for multicasts leads to something other than a working LAN.
 fn multicast_route(seen: &Observed) -> Option<Finding> {
-    let lan = seen.lans().find(|interface| interface.carrier != Some(false))?;
+    let lan = seen.lans().find(|interface| !interface.is_unplugged())?;
     let Some(by) = &seen.routes.multicast else { return None };
     let other = seen.interface(by)?;
-    if other.kind == InterfaceKind::Lan && (other.carrier != Some(false)) {
+    if other.kind == InterfaceKind::Lan && !other.is_unplugged() {
         return None;
     }
     let words = other.kind.words();
@@ -121,11 +118,12 @@ fn multicast_route(seen: &Observed) -> Option<Finding> {
     )
 }
 
-/// Reports a VPN as the default route, as a warning if nobody was found.
+/// Reports a default route through a VPN or another virtual interface. It is a warning only if nobody was found.
 fn default_route(seen: &Observed) -> Option<Finding> {
     let by = seen.routes.default.as_ref()?;
     let other = seen.interface(by)?;
-    if other.kind == InterfaceKind::Lan || seen.routes.multicast.as_ref() == Some(by) {
+    let is_left_to_multicast_route = seen.routes.multicast.as_ref() == Some(by);
+    if other.kind == InterfaceKind::Lan || is_left_to_multicast_route {
         return None;
     }
     let title = format!("the default route leads through {by}, {}", other.kind.words());
@@ -155,7 +153,7 @@ mod tests {
         let mut seen = healthy();
         seen.interfaces.retain(|interface| interface.kind == InterfaceKind::Loopback);
         let found = only(judge(&seen));
-        assert_eq!((found.code, found.severity), ("no-network", Severity::Apart));
+        assert_eq!((found.code, found.severity), ("no-network", Severity::Error));
         assert!(found.cause.contains("only the loopback interface"));
 
         let mut seen = healthy();
@@ -175,7 +173,7 @@ mod tests {
         let mut seen = healthy();
         seen.interfaces[1].multicast = Some(false);
         let found = only(judge(&seen));
-        assert_eq!((found.code, found.severity), ("multicast-off", Severity::Apart));
+        assert_eq!((found.code, found.severity), ("multicast-off", Severity::Error));
     }
 
     #[test]
@@ -192,7 +190,7 @@ mod tests {
         seen.interfaces.push(interface("tun0", InterfaceKind::Vpn, "10.8.0.2"));
         seen.routes.networks = vec![("eth0".into(), Some("tun0".into()))];
         let found = only(judge(&seen));
-        assert_eq!((found.code, found.severity), ("lan-elsewhere", Severity::Apart));
+        assert_eq!((found.code, found.severity), ("lan-elsewhere", Severity::Error));
         assert_eq!((found.interface.as_deref(), found.direction), (Some("tun0"), Some(Direction::Out)));
         assert!(found.cause.contains("a VPN"), "{}", found.cause);
         seen.routes.networks = vec![("eth0".into(), None)];

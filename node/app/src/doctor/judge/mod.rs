@@ -28,7 +28,7 @@ pub(crate) fn judge(seen: &Observed) -> Vec<Finding> {
     findings.extend(clock::judge(seen));
     findings.extend(files::judge(seen));
     findings.extend(relays::judge(seen));
-    relays::excuse_solitude(seen, &mut findings);
+    relays::excuse_empty_lan(seen, &mut findings);
     evidence::weigh(seen, &mut findings);
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     findings

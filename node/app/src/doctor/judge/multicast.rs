@@ -1,8 +1,8 @@
 //! Whether multicasts get through, in which direction they fail, and who drops them.
 //!
-//! Alone, a machine notices a packet that it may not send, and one that it has sent but does not hear itself, since
-//! that one also passes its own firewall. A peer adds whether it heard this machine, on which interface, and the same
-//! two observations of its own side.
+//! Alone, a machine can notice two things: the system refuses to send a packet, or the packet's echo does not come back
+//! through the machine's own firewall. A peer reports the same two things of its side, and on which interface it heard
+//! this machine.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -25,15 +25,15 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     for multicast in &seen.multicast_checks {
         // Containers and tunnels that drop multicasts keep nobody apart.
         let lan = seen.interface(&multicast.interface).filter(|interface| interface.kind == InterfaceKind::Lan);
-        if lan.is_some_and(|interface| interface.multicast != Some(false) && interface.carrier != Some(false)) {
+        if lan.is_some_and(|interface| !interface.has_multicast_off() && !interface.is_unplugged()) {
             findings.extend(judge_alone(multicast, heard_on(seen, &multicast.interface)));
         }
     }
     for peer in &seen.peers {
-        if let Some(exchange) = &peer.exchange {
+        if let Some(test) = &peer.multicast_test {
             // Nobody expects multicast of a VPN.
             let is_vpn = seen.vpn_to(peer).is_some();
-            let with_peer = judge_with_peer(peer, exchange, seen);
+            let with_peer = judge_with_peer(peer, test, seen);
             findings.extend(with_peer.into_iter().filter(|finding| !is_vpn || finding.severity == Severity::Ok));
         }
     }
@@ -65,12 +65,12 @@ fn heard_on(seen: &Observed, interface: &str) -> bool {
         || seen
             .peers
             .iter()
-            .filter_map(|peer| peer.exchange.as_ref())
-            .any(|exchange| exchange.heard_here.iter().any(|on| on == interface))
+            .filter_map(|peer| peer.multicast_test.as_ref())
+            .any(|test| test.heard_here.iter().any(|on| on == interface))
 }
 
 /// Returns what can be said about an interface without a peer.
-fn judge_alone(multicast: &MulticastCheck, heard: bool) -> Vec<Finding> {
+fn judge_alone(multicast: &MulticastCheck, hears_others: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     let name = &multicast.interface;
     if let Some(why) = &multicast.mute {
@@ -78,7 +78,7 @@ fn judge_alone(multicast: &MulticastCheck, heard: bool) -> Vec<Finding> {
     }
     if let Some(why) = &multicast.deaf {
         findings.push(
-            Finding::apart("multicast-deaf", format!("cannot listen for mDNS on {name}"))
+            Finding::error("multicast-deaf", format!("cannot listen for mDNS on {name}"))
                 .cause(format!("the system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
                 .fix(format!(
                     "find that program with {} and stop it, or have it share the port",
@@ -87,14 +87,14 @@ fn judge_alone(multicast: &MulticastCheck, heard: bool) -> Vec<Finding> {
                 .on_interface(name)
                 .in_direction(Direction::In),
         );
-    } else if !multicast.echo && !heard && multicast.mute.is_none() {
+    } else if !multicast.echo && !hears_others && multicast.mute.is_none() {
         findings.push(cannot_hear(name));
     }
     findings
 }
 
 fn cannot_send(name: &str, why: &str) -> Finding {
-    Finding::apart("multicast-out-blocked", format!("outgoing mDNS is blocked on {name}"))
+    Finding::error("multicast-out-blocked", format!("outgoing mDNS is blocked on {name}"))
         .cause(format!(
             "this machine's own firewall drops outgoing UDP to port 5353, or {name} leads nowhere: the system says \"{why}\""
         ))
@@ -106,7 +106,7 @@ fn cannot_send(name: &str, why: &str) -> Finding {
 }
 
 fn cannot_hear(name: &str) -> Finding {
-    Finding::apart("multicast-in-blocked", format!("incoming mDNS is blocked on {name}"))
+    Finding::error("multicast-in-blocked", format!("incoming mDNS is blocked on {name}"))
         .cause("this machine's own firewall drops incoming UDP to port 5353: not even its own packets come back to it")
         .fix(format!("allow incoming UDP port 5353 on {name} ({}), then run doctor again", HERE.allow_mdns_in()))
         .on_interface(name)
@@ -114,47 +114,47 @@ fn cannot_hear(name: &str) -> Finding {
 }
 
 /// Returns what this machine and a peer can say together.
-fn judge_with_peer(peer: &ObservedPeer, exchange: &MulticastTest, seen: &Observed) -> Vec<Finding> {
-    let here = &exchange.here;
-    let name = peer.ip;
-    let gets_out = exchange.there.heard.contains(&exchange.there.interface);
-    let gets_in = exchange.heard_here.contains(here);
+fn judge_with_peer(peer: &ObservedPeer, test: &MulticastTest, seen: &Observed) -> Vec<Finding> {
+    let here = &test.here;
+    let ip = peer.ip;
+    let gets_out = test.gets_out();
+    let gets_in = test.gets_in();
     if gets_out && gets_in {
-        let title = format!("multicast works in both directions between {here} and {name}");
-        return vec![Finding::ok("multicast-passes", title).on_interface(here).with_peer(name)];
+        let title = format!("multicast works in both directions between {here} and {ip}");
+        return vec![Finding::ok("multicast-passes", title).on_interface(here).with_peer(ip)];
     }
 
     let mut findings = Vec::new();
     if !gets_out {
-        findings.push(outgoing_loss(name, exchange).with_peer(name));
+        findings.push(outgoing_loss(ip, test).with_peer(ip));
     }
     if !gets_in {
-        findings.push(incoming_loss(name, exchange, seen).with_peer(name));
+        findings.push(incoming_loss(ip, test, seen).with_peer(ip));
     }
     findings
 }
 
 /// Explains why a peer does not hear this machine.
-fn outgoing_loss(name: IpAddr, exchange: &MulticastTest) -> Finding {
-    let MulticastTest { here, there, .. } = exchange;
-    if let Some(why) = &exchange.send_error_here {
+fn outgoing_loss(ip: IpAddr, test: &MulticastTest) -> Finding {
+    let MulticastTest { here, there, .. } = test;
+    if let Some(why) = &test.send_error_here {
         cannot_send(here, why)
     } else if let Some(on) = there.heard.first() {
-        Finding::warning("multicast-crossed", format!("{name} hears this machine on {on}, not on {}", there.interface))
+        Finding::warning("multicast-crossed", format!("{ip} hears this machine on {on}, not on {}", there.interface))
             .cause("that machine has two interfaces on this network, or two of its networks are bridged")
             .fix(format!("use only one of them {THERE}"))
             .on_interface(here)
             .in_direction(Direction::Out)
     } else if let Some(why) = &there.deaf {
-        Finding::apart("multicast-peer-deaf", format!("{name} cannot listen for mDNS on {}", there.interface))
+        Finding::error("multicast-peer-deaf", format!("{ip} cannot listen for mDNS on {}", there.interface))
             .cause(format!("its system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
             .fix(format!("{THERE}, stop that program; `distchat doctor` there says how to find it"))
             .on_interface(here)
             .in_direction(Direction::Out)
     } else if there.mute.is_none() && !there.echo {
-        Finding::apart("multicast-peer-in-blocked", format!("{name} blocks incoming mDNS"))
+        Finding::error("multicast-peer-in-blocked", format!("{ip} blocks incoming mDNS"))
             .cause(format!(
-                "the firewall of {name} drops incoming UDP to port 5353 on {}: not even its own packets \
+                "the firewall of {ip} drops incoming UDP to port 5353 on {}: not even its own packets \
                  come back to it",
                 there.interface
             ))
@@ -162,38 +162,38 @@ fn outgoing_loss(name: IpAddr, exchange: &MulticastTest) -> Finding {
             .on_interface(here)
             .in_direction(Direction::Out)
     } else {
-        lost_on_the_way(here, Direction::Out, format!("{name} receives no multicast from this machine"))
+        lost_on_the_way(here, Direction::Out, format!("{ip} receives no multicast from this machine"))
     }
 }
 
 /// Explains why this machine does not hear a peer.
-fn incoming_loss(name: IpAddr, exchange: &MulticastTest, seen: &Observed) -> Finding {
-    let MulticastTest { here, there, .. } = exchange;
+fn incoming_loss(ip: IpAddr, test: &MulticastTest, seen: &Observed) -> Finding {
+    let MulticastTest { here, there, .. } = test;
     if let Some(why) = &there.mute {
-        Finding::apart("multicast-peer-out-blocked", format!("{name} blocks outgoing mDNS"))
+        Finding::error("multicast-peer-out-blocked", format!("{ip} blocks outgoing mDNS"))
             .cause(format!(
-                "the firewall of {name} drops outgoing UDP to port 5353 on {}: its system says \"{why}\"",
+                "the firewall of {ip} drops outgoing UDP to port 5353 on {}: its system says \"{why}\"",
                 there.interface
             ))
             .fix(format!("allow outgoing UDP to port 5353 {THERE}"))
             .on_interface(here)
             .in_direction(Direction::In)
-    } else if let Some(on) = exchange.heard_here.first() {
-        Finding::warning("multicast-crossed", format!("{name} is heard on {on}, not on {here}"))
+    } else if let Some(on) = test.heard_here.first() {
+        Finding::warning("multicast-crossed", format!("{ip} is heard on {on}, not on {here}"))
             .cause("this machine has two interfaces on that network, or two of its networks are bridged")
             .fix(format!("use only one of {on} and {here}"))
             .on_interface(on)
             .in_direction(Direction::In)
-    } else if exchange.send_error_here.is_none() && !exchange.echo_here && !heard_on(seen, here) {
+    } else if test.send_error_here.is_none() && !test.echo_here && !heard_on(seen, here) {
         cannot_hear(here)
     } else {
-        lost_on_the_way(here, Direction::In, format!("this machine receives no multicast from {name}"))
+        lost_on_the_way(here, Direction::In, format!("this machine receives no multicast from {ip}"))
     }
 }
 
 /// Reports a loss between two machines that are both well, as far as they can tell.
 fn lost_on_the_way(here: &str, direction: Direction, title: String) -> Finding {
-    Finding::apart("multicast-lost", title)
+    Finding::error("multicast-lost", title)
         .cause(
             "both machines can send, and hear themselves, so the packets are lost in between: by an access point that \
              isolates its clients (\"client isolation\", a guest network), a switch that filters multicast (IGMP \
@@ -213,14 +213,14 @@ mod tests {
     fn healthy_except(change: impl Fn(&mut MulticastTest)) -> Observed {
         let mut seen = healthy();
         seen.multicast_checks[0].others = false;
-        change(seen.peers[0].exchange.as_mut().unwrap());
+        change(seen.peers[0].multicast_test.as_mut().unwrap());
         seen
     }
 
     fn check(seen: &Observed, code: &str, direction: Direction) -> Finding {
         let found = the(judge(seen), code);
         assert_eq!((found.interface.as_deref(), found.direction), (Some("eth0"), Some(direction)), "{found:?}");
-        assert_eq!(found.severity, Severity::Apart);
+        assert_eq!(found.severity, Severity::Error);
         assert!(!found.cause.is_empty() && !found.fix.is_empty());
         found
     }
@@ -233,10 +233,10 @@ mod tests {
 
     #[test]
     fn own_outgoing_firewall_is_diagnosed() {
-        let mut seen = healthy_except(|exchange| {
-            exchange.send_error_here = Some("Operation not permitted".into());
-            exchange.echo_here = false;
-            exchange.there.heard.clear();
+        let mut seen = healthy_except(|test| {
+            test.send_error_here = Some("Operation not permitted".into());
+            test.echo_here = false;
+            test.there.heard.clear();
         });
         seen.multicast_checks[0].mute = Some("Operation not permitted".into());
         seen.multicast_checks[0].echo = false;
@@ -249,9 +249,9 @@ mod tests {
 
     #[test]
     fn own_incoming_firewall_is_diagnosed() {
-        let mut seen = healthy_except(|exchange| {
-            exchange.echo_here = false;
-            exchange.heard_here.clear();
+        let mut seen = healthy_except(|test| {
+            test.echo_here = false;
+            test.heard_here.clear();
         });
         seen.multicast_checks[0].echo = false;
         check(&seen, "multicast-in-blocked", Direction::In);
@@ -265,42 +265,42 @@ mod tests {
 
     #[test]
     fn peers_firewall_is_diagnosed() {
-        let seen = healthy_except(|exchange| {
-            exchange.there.heard.clear();
-            exchange.there.echo = false;
+        let seen = healthy_except(|test| {
+            test.there.heard.clear();
+            test.there.echo = false;
         });
         let found = check(&seen, "multicast-peer-in-blocked", Direction::Out);
         assert!(found.cause.contains("wlan0") && found.cause.contains(PEER), "{}", found.cause);
-        let seen = healthy_except(|exchange| {
-            exchange.heard_here.clear();
-            exchange.there.mute = Some("Operation not permitted".into());
-            exchange.there.echo = false;
+        let seen = healthy_except(|test| {
+            test.heard_here.clear();
+            test.there.mute = Some("Operation not permitted".into());
+            test.there.echo = false;
         });
         check(&seen, "multicast-peer-out-blocked", Direction::In);
-        let seen = healthy_except(|exchange| {
-            exchange.there.heard.clear();
-            exchange.there.deaf = Some("Address in use".into());
+        let seen = healthy_except(|test| {
+            test.there.heard.clear();
+            test.there.deaf = Some("Address in use".into());
         });
         check(&seen, "multicast-peer-deaf", Direction::Out);
     }
 
     #[test]
     fn multicast_lost_between_hosts_is_diagnosed() {
-        check(&healthy_except(|exchange| exchange.there.heard.clear()), "multicast-lost", Direction::Out);
-        check(&healthy_except(|exchange| exchange.heard_here.clear()), "multicast-lost", Direction::In);
-        let both = healthy_except(|exchange| {
-            exchange.there.heard.clear();
-            exchange.heard_here.clear();
+        check(&healthy_except(|test| test.there.heard.clear()), "multicast-lost", Direction::Out);
+        check(&healthy_except(|test| test.heard_here.clear()), "multicast-lost", Direction::In);
+        let both = healthy_except(|test| {
+            test.there.heard.clear();
+            test.heard_here.clear();
         });
         assert_eq!(judge(&both).len(), 2, "once for each direction");
     }
 
     #[test]
     fn multicast_on_another_interface_is_diagnosed() {
-        let seen = healthy_except(|exchange| exchange.heard_here = vec!["wlan1".into()]);
+        let seen = healthy_except(|test| test.heard_here = vec!["wlan1".into()]);
         let found = the(judge(&seen), "multicast-crossed");
         assert_eq!((found.interface.as_deref(), found.direction), (Some("wlan1"), Some(Direction::In)));
-        let seen = healthy_except(|exchange| exchange.there.heard = vec!["eth9".into()]);
+        let seen = healthy_except(|test| test.there.heard = vec!["eth9".into()]);
         assert_eq!(the(judge(&seen), "multicast-crossed").direction, Some(Direction::Out));
     }
 

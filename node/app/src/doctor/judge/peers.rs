@@ -25,7 +25,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     }
     for (address, why) in &seen.unresolved {
         findings.push(
-            Finding::apart("name-unknown", format!("the name in {address} cannot be resolved"))
+            Finding::error("name-unknown", format!("the name in {address} cannot be resolved"))
                 .cause(format!("the system says \"{why}\""))
                 .fix("check its spelling, or give the machine's IP address"),
         );
@@ -46,7 +46,7 @@ fn is_distchat(met: &Met) -> bool {
 fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
     let with_context = |finding: Finding| {
         let finding = if finding.peer.is_none() { finding.with_peer(peer.ip) } else { finding };
-        match (&finding.interface, &peer.here) {
+        match (&finding.interface, &peer.local_interface) {
             (None, Some(here)) => finding.on_interface(here),
             _ => finding,
         }
@@ -57,7 +57,7 @@ fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
         let other = Finding::warning("other-program", format!("another program answers at {}", peer.ip))
             .cause(format!("it calls itself \"{}\" and does not speak {FAMILY}", met.agent))
             .fix("check the address and its port");
-        return if !peer.is_found() { vec![with_context(other)] } else { Vec::new() };
+        return if peer.is_found() { Vec::new() } else { vec![with_context(other)] };
     }
     if !met.speaks {
         return vec![with_context(other_version(peer, met))];
@@ -72,7 +72,7 @@ fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
 
 fn other_version(peer: &ObservedPeer, met: &Met) -> Finding {
     let versions = if met.versions.is_empty() { met.family.clone() } else { met.versions.join(", ") };
-    Finding::apart("other-version", format!("{} speaks another version of the protocol", peer.ip))
+    Finding::error("other-version", format!("{} speaks another version of the protocol", peer.ip))
         .cause(format!(
             "it runs \"{}\", which speaks version {versions}; this one, distchat/{}, speaks version {}",
             met.agent,
@@ -117,8 +117,8 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let ports = ports.join(", ");
     let failures = peer.dials.iter().filter_map(|(_, met)| met.as_ref().err());
     let most_telling = failures.min_by_key(|unmet| rank(unmet))?;
-    let alive = peer.is_found();
-    let finding = Finding::apart("peer-unreachable", format!("cannot connect to {ip}")).in_direction(Direction::Out);
+    let is_announced = peer.is_found();
+    let finding = Finding::error("peer-unreachable", format!("cannot connect to {ip}")).in_direction(Direction::Out);
     if matches!(most_telling, Unmet::NoWay(_) | Unmet::Silence) {
         if let Some((cause, fix)) = vpn::unreachable(peer, seen, &ports) {
             return Some(finding.cause(cause).fix(fix));
@@ -126,7 +126,7 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
         if let Some(reflector) = seen.reflected.get(&ip) {
             return Some(reflectors::unrouted(finding, *reflector, &ports));
         }
-        let shows_life = peer.answers_arp.unwrap_or(alive);
+        let shows_life = peer.answers_arp.unwrap_or(is_announced);
         if peer.on_link && !shows_life {
             return Some(isolated(finding, peer));
         }
@@ -149,7 +149,7 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
                  firewall forbids it"
             ))
             .fix("check the address, and that both machines are on one network"),
-        Unmet::Silence if alive => finding
+        Unmet::Silence if is_announced => finding
             .cause(format!("{ip} is up, but packets to {ports} get no answer: a firewall drops them, or a route is missing"))
             .fix(
                 "allow these ports, or the program, in the firewall of that machine. Until then, the two are connected \
@@ -175,14 +175,14 @@ fn isolated(finding: Finding, peer: &ObservedPeer) -> Finding {
     let ip = peer.ip;
     let condition = if peer.is_found() { "Its announcements arrive, so" } else { "If it is on and has that address," };
     // Without ARP, a firewall looks the same.
-    let (sign, or) = match peer.answers_arp {
+    let (symptom, other_cause) = match peer.answers_arp {
         Some(_) => ("does not even answer ARP, which firewalls let pass", ""),
         None => ("does not answer", ", or a firewall drops the packets"),
     };
     finding
         .cause(format!(
-            "{ip} is on this machine's own subnet, but {sign}. {condition} the network keeps its clients apart (\"client \
-             isolation\", usual in guest, hotel and campus Wi-Fi){or}"
+            "{ip} is on this machine's own subnet, but {symptom}. {condition} the network keeps its clients apart (\"client \
+             isolation\", usual in guest, hotel and campus Wi-Fi){other_cause}"
         ))
         .fix(AVOID_ISOLATION)
 }
@@ -212,7 +212,7 @@ fn no_help(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let Some(Err(why)) = &peer.who else { return None };
     let title = format!("{} could not help to test multicast and this machine's ports", peer.ip);
     Some(match why {
-        NoHelp::Unknown => Finding::ok("peer-no-help", title).cause("it runs an older version, which cannot do that"),
+        NoHelp::TooOld => Finding::ok("peer-no-help", title).cause("it runs an older version, which cannot do that"),
         NoHelp::Refused(Refusal::Often) => Finding::warning("peer-no-help", title)
             .cause("it helps only a few times a minute")
             .fix("run doctor again in a minute"),
@@ -246,10 +246,10 @@ fn other_network(peer: &ObservedPeer) -> Finding {
 
 /// Reports a peer that was given by address and should have been found.
 fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
-    let exchange = peer.exchange.as_ref()?;
-    let passes =
-        exchange.heard_here.contains(&exchange.here) && exchange.there.heard.contains(&exchange.there.interface);
-    if peer.is_found() || !peer.on_link || !passes || !seen.mdns {
+    let test = peer.multicast_test.as_ref()?;
+    let passes = test.gets_in() && test.gets_out();
+    let is_discoverable = seen.mdns && peer.on_link && passes;
+    if peer.is_found() || !is_discoverable {
         return None;
     }
     let has_mdns_off = matches!(&peer.who, Some(Ok(who)) if !who.mdns);
@@ -271,12 +271,13 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
         Via::Tcp => ("TCP connections", "tcp-in-blocked"),
         Via::Udp => ("UDP packets (QUIC)", "udp-in-blocked"),
     };
+    // One failure is reported if there is any, or else one success.
     let (peer, back) = tried.iter().find(|(_, back)| !has_arrived(back)).or(tried.first())?;
     let port = back.port;
     if has_arrived(back) {
         let mut finding =
             Finding::ok("port-open", format!("{name} reach port {port} of this machine")).in_direction(Direction::In);
-        finding.interface = peer.here.clone();
+        finding.interface = peer.local_interface.clone();
         return Some(finding);
     }
     let some_arrive = tried.iter().any(|(_, back)| has_arrived(back));
@@ -302,10 +303,11 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
         .fix(format!("allow incoming {protocol} for the program or its port ({})", HERE.allow_port(protocol, port)))
         .in_direction(Direction::In)
         .with_peer(peer.ip);
-    finding.interface = peer.here.clone();
+    finding.interface = peer.local_interface.clone();
     Some(finding)
 }
 
+/// If this machine could not listen on the port itself, the helper's word counts.
 fn has_arrived(back: &DialBack) -> bool {
     back.came.unwrap_or(back.outcome == Outcome::Done)
 }
@@ -347,7 +349,7 @@ fn deaf_caller(seen: &Observed, ip: &std::net::IpAddr, interface: &str) -> Findi
     if seen.routes.gateways.contains(ip) {
         return reflectors::unanswered(*ip, interface);
     }
-    Finding::apart("peer-deaf", format!("{ip} searches for nodes, but does not hear this machine"))
+    Finding::error("peer-deaf", format!("{ip} searches for nodes, but does not hear this machine"))
         .cause(format!(
             "its queries arrive on {interface}, but it does not answer those of this machine: its firewall drops \
              incoming UDP to port 5353, this machine's drops what goes out, or something in between does"

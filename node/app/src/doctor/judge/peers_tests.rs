@@ -31,7 +31,7 @@ fn peer_of_another_version_is_reported() {
     }
     seen.peers[0].dial_backs.clear();
     let found = only(judge(&seen));
-    assert_eq!((found.code, found.severity), ("other-version", Severity::Apart));
+    assert_eq!((found.code, found.severity), ("other-version", Severity::Error));
     assert!(found.cause.contains("distchat/9.0.0") && found.cause.contains("version 9;"), "{}", found.cause);
     let own = format!("speaks version {}", own_version());
     assert!(found.cause.ends_with(&own), "{}", found.cause);
@@ -56,7 +56,7 @@ fn other_program_is_reported_only_for_a_given_address() {
 fn unreachable_peers_are_diagnosed() {
     let check = |unmet: [Unmet; 2], words: &str| {
         let found = only(judge(&dialled(unmet)));
-        assert_eq!((found.code, found.severity), ("peer-unreachable", Severity::Apart));
+        assert_eq!((found.code, found.severity), ("peer-unreachable", Severity::Error));
         assert_eq!((found.interface.as_deref(), found.direction), (Some("eth0"), Some(Direction::Out)));
         assert!(found.cause.contains(words), "{}", found.cause);
     };
@@ -115,14 +115,14 @@ fn a_port_that_a_node_has_is_open_if_the_peer_says_so() {
 #[test]
 fn peer_that_refuses_probes_is_reported() {
     for (why, severity) in [
-        (NoHelp::Unknown, Severity::Ok),
+        (NoHelp::TooOld, Severity::Ok),
         (NoHelp::Refused(Refusal::Often), Severity::Warning),
         (NoHelp::Refused(Refusal::Foreign), Severity::Warning),
         (NoHelp::Lost("gone".into()), Severity::Warning),
     ] {
         let mut seen = healthy();
         seen.peers[0].who = Some(Err(why));
-        seen.peers[0].exchange = None;
+        seen.peers[0].multicast_test = None;
         assert_eq!(the(judge(&seen), "peer-no-help").severity, severity);
     }
     let mut seen = healthy();
@@ -153,7 +153,7 @@ fn no_peers_found_is_reported() {
     assert!(found.fix.contains("--connect"));
     seen.callers = vec![(PEER.parse().unwrap(), "eth0".into())];
     let found = only(judge(&seen));
-    assert_eq!((found.code, found.severity), ("peer-deaf", Severity::Apart));
+    assert_eq!((found.code, found.severity), ("peer-deaf", Severity::Error));
     assert_eq!((found.interface.as_deref(), found.peer.as_deref()), (Some("eth0"), Some(PEER)));
 }
 

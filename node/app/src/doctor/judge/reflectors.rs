@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use crate::doctor::{finding::Finding, observed::Observed};
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    let public = seen.reflected.iter().filter(|(ip, _)| {
+    let undialled = seen.reflected.iter().filter(|(ip, _)| {
         matches!(ip, IpAddr::V4(ip) if !ip.is_private())
             && !seen.connected.contains(ip)
             && !seen.peers.iter().any(|peer| peer.ip == **ip)
@@ -19,10 +19,10 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
             .fix(format!("if you know that machine, type `/connect {ip}` in the chat, once"))
             .with_peer(ip)
     };
-    public.map(finding).collect()
+    undialled.map(finding).collect()
 }
 
-/// Reports a router whose queries arrive while no answer does. They are not its own.
+/// Reports a router whose queries arrive while no answer does. It is probably passing on the queries of others.
 pub(super) fn unanswered(router: IpAddr, interface: &str) -> Finding {
     Finding::warning("reflector-silent", format!("{router} passes on queries from another network, but no answers"))
         .cause(

@@ -29,7 +29,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 }
 
 /// Marks an empty LAN as harmless if a relay is connected: somebody who works from home expects nobody nearby.
-pub(super) fn excuse_solitude(seen: &Observed, findings: &mut [Finding]) {
+pub(super) fn excuse_empty_lan(seen: &Observed, findings: &mut [Finding]) {
     let is_served = seen.relays.rooms.iter().any(is_connected);
     if !is_served {
         return;
@@ -58,14 +58,15 @@ fn of_relay(relay: &RoomRelay, rooms: &str) -> Finding {
             Finding::ok("relay-ok", format!("{name} answers{time}{nat}"))
         }
         RelayState::WrongKey | RelayState::WrongToken => {
-            Finding::apart("relay-refused", format!("{name} has another address now"))
+            Finding::error("relay-refused", format!("{name} has another address now"))
                 .fix("get the room's invitation again from a member, and give it to `distchat accept`")
         }
-        RelayState::Full => Finding::apart("relay-refused", format!("{name} is at a limit"))
+        RelayState::Full => Finding::error("relay-refused", format!("{name} is at a limit"))
             .fix("ask whoever runs the relay to raise it: `distchat relay --help` lists the limits"),
         _ => {
-            let online = if relay.relay.starts_with('[') { "has IPv6" } else { "is online" };
-            Finding::apart("relay-unreachable", format!("{name} does not answer")).fix(format!(
+            let is_ipv6 = relay.relay.starts_with('[');
+            let online = if is_ipv6 { "has IPv6" } else { "is online" };
+            Finding::error("relay-unreachable", format!("{name} does not answer")).fix(format!(
                 "check that this machine {online}, that the relay runs, and that its port is open for TCP and UDP"
             ))
         }

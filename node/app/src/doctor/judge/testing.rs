@@ -39,12 +39,12 @@ pub(super) fn peer() -> ObservedPeer {
             (format!("/ip4/{PEER}/tcp/4001").parse().unwrap(), Ok(met())),
             (format!("/ip4/{PEER}/udp/4001/quic-v1").parse().unwrap(), Ok(met())),
         ],
-        here: Some("eth0".into()),
+        local_interface: Some("eth0".into()),
         on_link: true,
         answers_arp: Some(true),
         who: Some(Ok(Who { clock_ms: 0, interface: "wlan0".into(), mdns: true })),
         clock_ahead_ms: Some(20),
-        exchange: Some(MulticastTest {
+        multicast_test: Some(MulticastTest {
             here: "eth0".into(),
             send_error_here: None,
             echo_here: true,
@@ -87,7 +87,7 @@ pub(super) fn healthy() -> Observed {
             key: KeyFile::Good,
             history: History::Sound,
             aside: Vec::new(),
-            in_use: None,
+            lock: ProfileLock::Free,
         }),
         neighbours: Some(Ok(0)),
     }

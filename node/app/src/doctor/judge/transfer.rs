@@ -10,7 +10,7 @@ use crate::doctor::{
 pub(super) fn judge(seen: &Observed) -> impl Iterator<Item = Finding> {
     seen.peers.iter().filter_map(|peer| {
         let mut finding = of_transfer(peer, peer.transfer?).with_peer(peer.ip);
-        finding.interface = peer.here.clone();
+        finding.interface = peer.local_interface.clone();
         Some(finding)
     })
 }
@@ -21,11 +21,11 @@ fn of_transfer(peer: &ObservedPeer, transfer: Transfer) -> Finding {
     let seconds = transfer.took.as_secs_f64();
     if transfer.stalled {
         let hint = if kib == 0 { "if only long packets are lost, lower the interface's MTU; otherwise " } else { "" };
-        Finding::apart("transfer-stalled", format!("connections with {ip} make no progress"))
+        Finding::error("transfer-stalled", format!("connections with {ip} make no progress"))
             .cause(format!("a connection was opened, but data stopped coming back after {kib} KiB"))
             .fix(format!("{hint}try without any VPN or filter between the two machines, or over a cable"))
     } else if transfer.dropped {
-        Finding::apart("transfer-dropped", format!("connections with {ip} do not last"))
+        Finding::error("transfer-dropped", format!("connections with {ip} do not last"))
             .cause(format!(
                 "a connection ended after {seconds:.1} s and {kib} KiB, though this machine did not close it"
             ))

@@ -2,15 +2,13 @@
 
 use crate::doctor::{
     finding::Finding,
-    interfaces::is_shared,
+    interfaces::is_in_vpn_range,
     observed::{InterfaceKind, Observed, ObservedPeer},
 };
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    let vpns = seen
-        .interfaces
-        .iter()
-        .filter(|interface| interface.kind == InterfaceKind::Vpn && interface.carrier != Some(false));
+    let vpns =
+        seen.interfaces.iter().filter(|interface| interface.kind == InterfaceKind::Vpn && !interface.is_unplugged());
     vpns.filter_map(|vpn| {
         let name = &vpn.name;
         let own = vpn.links.first()?.address;
@@ -36,7 +34,7 @@ pub(super) fn unreachable(peer: &ObservedPeer, seen: &Observed, ports: &str) -> 
             ),
             "check that the VPN lists that machine as online, and allow the port in the VPN and on that machine",
         )),
-        None if is_shared(peer.ip) && !peer.on_link && !peer.is_found() => Some((
+        None if is_in_vpn_range(peer.ip) && !peer.on_link && !peer.is_found() => Some((
             format!("{} looks like an address in a VPN, but no VPN interface of this machine leads there", peer.ip),
             "connect this machine to the VPN",
         )),
