@@ -33,12 +33,12 @@ async fn main() -> Result<()> {
     println!("two more, which nobody connects: they meet by a directory of this machine");
     let meeting_place = tempfile::tempdir()?;
     let run_dir = Some(meeting_place.path().to_owned());
-    let near = |name: &str| -> Result<Config> {
+    let on_this_machine = |name: &str| -> Result<Config> {
         Ok(Config { memory: true, same_machine: true, run_dir: run_dir.clone(), ..local(name)? })
     };
-    let four = Node::start(near("node4")?).await?;
+    let four = Node::start(on_this_machine("node4")?).await?;
     let mut events = four.subscribe();
-    let five = Node::start(near("node5")?).await?;
+    let five = Node::start(on_this_machine("node5")?).await?;
     let met = wait(&mut events, |event| matches!(event, Event::Peer { connected: true, .. })).await?;
     let Event::Peer { peer_id, .. } = met else { return Err(anyhow::anyhow!("not a peer")) };
     ensure!(peer_id == five.peer_id(), "node4 met somebody else");

@@ -24,6 +24,7 @@ async fn main() -> Result<()> {
     room.post(&Post::text("before the crash")).await?;
     other.post(&Post::text("in another room")).await?;
 
+    // The supervisor restarts a room five times within a minute.
     for crash in 1..=5 {
         room.crash().await?;
         wait(&mut events, |event| is_general_in_state(event, RoomState::Restarted)).await?;

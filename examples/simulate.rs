@@ -18,6 +18,9 @@ use anyhow::{Error, Result, ensure};
 use clap::Parser;
 use distchat_simulator::{Batch, Fault, RunPlan, SimLink, Trace, run, scenario};
 
+/// The width of the progress bar, in characters.
+const BAR_WIDTH: u64 = 40;
+
 /// Runs replicas under every fault at once, and demands that they keep all promises.
 #[derive(Parser)]
 struct Arguments {
@@ -96,7 +99,10 @@ fn links() -> Result<()> {
 }
 
 fn crowd(replicas: usize) -> Result<()> {
-    let run = scenario::crowd(1, replicas, 8, replicas.min(100)).map_err(Error::msg)?;
+    let seed = 1;
+    let dials = 8;
+    let writers = replicas.min(100);
+    let run = scenario::crowd(seed, replicas, dials, writers).map_err(Error::msg)?;
     println!("{replicas} replicas with at most {} connections are equal after {:.1?}", run.connections, run.time);
     println!("  a replica began {:.1} rounds on average, and {} at most", run.rounds, run.most_rounds);
     println!("  it sent {} bytes on average; the transcript has {}", run.bytes, run.transcript_bytes);
@@ -114,7 +120,7 @@ fn many(arguments: &Arguments) -> Result<()> {
         let Ok(mut shown) = shown.try_lock() else { return };
         if terminal && (shown.elapsed().as_millis() > 200 || done == total) {
             *shown = Instant::now();
-            let bar: String = (0..40).map(|n| if n * total < done * 40 { '#' } else { '.' }).collect();
+            let bar: String = (0..BAR_WIDTH).map(|n| if n * total < done * BAR_WIDTH { '#' } else { '.' }).collect();
             let rate = done as f64 / start.elapsed().as_secs_f64();
             eprint!("\r[{bar}] {done}/{total}, {rate:.0} runs/s ");
             // A progress bar that cannot be drawn is no reason to stop.

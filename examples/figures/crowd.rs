@@ -22,6 +22,7 @@ pub(crate) fn run(hosts: usize) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(hosts + 1);
     for host in 0..hosts {
+        // The ports of discovery: mDNS, and broadcasts.
         lan.count(host, "udp dport { 5353, 7651 }");
     }
     let launch = |host| lan.host(host).chat("user");
@@ -90,7 +91,9 @@ fn talk(chats: &[Chat]) -> Result<()> {
     }
     let between = unicast_bytes(chats)?;
     sleep((2 * MEASURE).saturating_sub(began.elapsed()));
-    let bytes = (between - before) as f64 - (unicast_bytes(chats)? - between) as f64;
+    let busy_minute = between - before;
+    let idle_minute = unicast_bytes(chats)? - between;
+    let bytes = busy_minute as f64 - idle_minute as f64;
     times.sort();
     println!(
         "  one message: {:.0} B received by each; everywhere after {:.0?} (median of {times:.0?})",

@@ -32,7 +32,7 @@ const LONGEST: Duration = Duration::from_secs(60);
 /// How long catching up may take.
 const PATIENCE: Duration = Duration::from_secs(120);
 /// How often the program catches up with a history at most, even if there was time for fewer keys.
-const CATCHING_UP: usize = 20;
+const MAX_CATCH_UPS: usize = 20;
 /// How many messages arrive a second, and in how many steps.
 const RATE: usize = 5_000;
 const STEPS: usize = 100;
@@ -41,9 +41,9 @@ const PAGES: usize = 30;
 
 /// Types while the program joins a node that holds a history, then while nothing happens, and then while that node
 /// talks.
-pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
+pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
     // Work on a copy: the messages written below must not stay in a history that is kept.
-    let holder = empty.join("node0");
+    let holder = scratch.join("node0");
     std::fs::create_dir(&holder)?;
     for file in std::fs::read_dir(history.join("node0"))? {
         let file = file?;
@@ -51,7 +51,7 @@ pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
             std::fs::copy(file.path(), holder.join(file.file_name()))?;
         }
     }
-    let node = Node::start(Config { data_dir: Some(empty.to_owned()), ..local("node0")? }).await?;
+    let node = Node::start(Config { data_dir: Some(scratch.to_owned()), ..local("node0")? }).await?;
     let room = node.open_room(&"general".parse()?).await?;
     let address = node.listeners().into_iter().next().context("it does not listen")?.to_string();
 
@@ -61,8 +61,8 @@ pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
     all_catching_up(&room, &address, CorePinning::new()?).await?;
     let typist = all_catching_up(&room, &address, None).await?;
     let typist = idle(typist).await?;
-    let typist = arriving(typist, &room, false).await?;
-    let typist = arriving(typist, &room, true).await?;
+    let typist = arriving(typist, &room, Showing::Newest).await?;
+    let typist = arriving(typist, &room, Showing::Older).await?;
     blocking(move || drop(typist)).await?;
     node.shutdown().await;
     Ok(())
@@ -89,15 +89,15 @@ async fn all_catching_up(room: &Room, address: &str, pinning: Option<CorePinning
         let (typist, keys, took) = catching_up(launch, room.clone(), address.to_owned(), pinning.clone()).await?;
         all.extend(keys);
         times.push(took);
-        if all.keys.len() >= KEYS || times.len() >= CATCHING_UP {
+        if all.keys.len() >= KEYS || times.len() >= MAX_CATCH_UPS {
             let shortest = times.iter().min().copied().context("it has never caught up")?;
             let longest = times.iter().max().copied().context("it has never caught up")?;
-            let times = times.len();
+            let runs = times.len();
             let messages = room.info().messages;
             let cores =
                 if pinning.is_some() { "on a core of its own" } else { "on the cores that the other node is on" };
             let what = format!(
-                "catching up with {messages} messages {cores}, {times} times in {shortest:.2?} to {longest:.2?}"
+                "catching up with {messages} messages {cores}, {runs} times in {shortest:.2?} to {longest:.2?}"
             );
             print(&what, &all);
             return Ok(typist);
@@ -147,8 +147,16 @@ async fn idle(mut typist: Typist) -> Result<Typist> {
     .await?
 }
 
-/// Types while the other node talks. The program shows the newest messages, or, if `scrolled`, older ones.
-async fn arriving(mut typist: Typist, room: &Room, scrolled: bool) -> Result<Typist> {
+/// Which messages are on the screen.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Showing {
+    Newest,
+    Older,
+}
+
+/// Types while the other node talks.
+async fn arriving(mut typist: Typist, room: &Room, showing: Showing) -> Result<Typist> {
+    let scrolled = showing == Showing::Older;
     if scrolled {
         typist = blocking(move || {
             for _ in 0..PAGES {
@@ -178,6 +186,7 @@ async fn arriving(mut typist: Typist, room: &Room, scrolled: bool) -> Result<Typ
     }
     let room = room.clone();
     let last = line(said - 1);
+    // Its start, such as "line 12,", is enough to find it on the screen.
     let last = last.split_inclusive(',').next().unwrap_or_default().to_owned();
     blocking(move || {
         let all = |screen: &Screen| in_sync(screen, &room) && (scrolled || screen.contains(&last));

@@ -1,4 +1,6 @@
 //! The real program passes files between the hosts of a LAN. Baselines are `scp` and raw TCP on the same link.
+//!
+//! A file is *held* once it is in the fetcher's profile, and *saved* once it is in the folder for downloads.
 
 use std::{
     fs::{self, File},
@@ -13,6 +15,7 @@ use std::{
 use anyhow::{Context, Error, Result, ensure};
 use distchat_tests::{Chat, Lan, gauge, is, skip};
 
+use crate::machine::percentile;
 use crate::slow_link::{LinkOptions, raw_tcp};
 
 const PATIENCE: Duration = Duration::from_secs(1800);
@@ -22,12 +25,13 @@ const PAUSE: Duration = Duration::from_millis(50);
 const BUFFER: usize = 1 << 20;
 
 /// One host fetches a file from another. A link of 0 kbit/s has no limit.
-pub(crate) fn pair(empty: &Path, bytes: u64, LinkOptions { kilobits, round_trip_ms, .. }: LinkOptions) -> Result<()> {
+pub(crate) fn pair(scratch: &Path, bytes: u64, LinkOptions { kilobits, round_trip_ms, .. }: LinkOptions) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(2);
-    let _link = if kilobits > 0 { Some(lan.slow_link(0, kilobits, round_trip_ms)) } else { None };
-    let chats = start(&lan, empty, 2);
-    let source = empty.join("source");
+    let is_limited = kilobits > 0;
+    let _link = if is_limited { Some(lan.slow_link(0, kilobits, round_trip_ms)) } else { None };
+    let chats = start(&lan, scratch, 2);
+    let source = scratch.join("source");
     let [sender, fetcher] = &chats[..] else { return Ok(()) };
     let mut quiet = Vec::new();
     for number in 0..20 {
@@ -46,8 +50,9 @@ pub(crate) fn pair(empty: &Path, bytes: u64, LinkOptions { kilobits, round_trip_
     let (held, saved) = thread::scope(|scope| {
         let done = scope.spawn(|| (wait(fetcher, "held", "source", start), wait(fetcher, "saved", "source", start)));
         // On a link without a limit, the messages would only take processor time from the transfer.
-        while kilobits > 0 && !done.is_finished() {
+        while is_limited && !done.is_finished() {
             busy.push(latency(sender, fetcher, &format!("busy {}", busy.len())));
+            // Below 10 Mbit/s the pause grows, so that the messages keep to a small share of the link.
             sleep(PAUSE * (10_000 / kilobits).max(1) as u32);
         }
         done.join().ok().context("the file has not arrived")
@@ -59,9 +64,10 @@ pub(crate) fn pair(empty: &Path, bytes: u64, LinkOptions { kilobits, round_trip_
         bytes / 1_000_000
     );
     println!("  memory above idle: sender {:.0} MB, fetcher {:.0} MB", grown(sender, idle[0]), grown(fetcher, idle[1]));
-    fs::remove_dir_all(empty.join("1"))?;
-    if kilobits == 0 {
-        let (copied, synced) = scp(&lan, empty, &source)?;
+    // The fetcher's copies make room for that of the baseline.
+    fs::remove_dir_all(scratch.join("1"))?;
+    if !is_limited {
+        let (copied, synced) = scp(&lan, scratch, &source)?;
         let ratio = |ours: Duration| 100. * synced.div_duration_f64(ours);
         println!(
             "  scp {copied:.2?}, on disk after {synced:.2?}: held {:.0} %, saved {:.0} %",
@@ -83,16 +89,17 @@ pub(crate) fn pair(empty: &Path, bytes: u64, LinkOptions { kilobits, round_trip_
 }
 
 /// One host fetches a file alone, and then all fetch another at once. Each host has a link of its own.
-pub(crate) fn class(empty: &Path, bytes: u64, LinkOptions { kilobits, joiners, .. }: LinkOptions) -> Result<()> {
+pub(crate) fn class(scratch: &Path, bytes: u64, LinkOptions { kilobits, joiners, .. }: LinkOptions) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(1 + joiners);
     for host in 0..=joiners {
         lan.limit(host, kilobits);
     }
-    let chats = start(&lan, empty, 1 + joiners);
+    let chats = start(&lan, scratch, 1 + joiners);
     let mut times = Vec::new();
     for (name, count) in [("one", 1), ("all", joiners)] {
-        share(&chats, &empty.join(name), bytes + count as u64)?;
+        // The sizes differ, so that nobody has the second file already.
+        share(&chats, &scratch.join(name), bytes + count as u64)?;
         let fetchers = chats.iter().skip(1).take(count);
         let start = Instant::now();
         for chat in fetchers.clone() {
@@ -111,12 +118,12 @@ pub(crate) fn class(empty: &Path, bytes: u64, LinkOptions { kilobits, joiners, .
 }
 
 /// Gets a file through a daemon, and then with a node of the command's own. A plain copy is made before and after each.
-pub(crate) fn get(empty: &Path, bytes: u64) -> Result<()> {
+pub(crate) fn get(scratch: &Path, bytes: u64) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(2);
-    let source = empty.join("source");
-    let saved = empty.join("saved");
-    let launch = |host: usize, name: &str| lan.host(host).chat("user").data_dir(empty.join(name));
+    let source = scratch.join("source");
+    let saved = scratch.join("saved");
+    let launch = |host: usize, name: &str| lan.host(host).chat("user").data_dir(scratch.join(name));
     let sender = launch(0, "sender").room("general").start();
     share(std::slice::from_ref(&sender), &source, bytes)?;
 
@@ -139,7 +146,7 @@ pub(crate) fn get(empty: &Path, bytes: u64) -> Result<()> {
         ensure!(status.success() && saved.metadata()?.len() == bytes, "get: {status}");
         drop(daemon);
         fs::remove_file(&saved)?;
-        fs::remove_dir_all(empty.join(name))?;
+        fs::remove_dir_all(scratch.join(name))?;
         let after = plain_copy(&lan, &source, &saved)?;
         let ratio = took.div_duration_f64((before + after) / 2);
         println!("  {name}: {took:.2?}, {ratio:.1} times a plain copy ({before:.2?} before, {after:.2?} after)");
@@ -148,10 +155,11 @@ pub(crate) fn get(empty: &Path, bytes: u64) -> Result<()> {
     Ok(())
 }
 
-fn start(lan: &Lan, empty: &Path, hosts: usize) -> Vec<Chat> {
+fn start(lan: &Lan, scratch: &Path, hosts: usize) -> Vec<Chat> {
     let start = |host: usize| {
-        let launch = lan.host(host).chat("user").data_dir(empty.join(host.to_string())).options(["--file-quota", "1T"]);
-        launch.options(["--download-dir".as_ref(), empty.join(format!("{host}/saved")).as_os_str()]).start()
+        let launch =
+            lan.host(host).chat("user").data_dir(scratch.join(host.to_string())).options(["--file-quota", "1T"]);
+        launch.options(["--download-dir".as_ref(), scratch.join(format!("{host}/saved")).as_os_str()]).start()
     };
     let chats: Vec<Chat> = (0..hosts).map(start).collect();
     for chat in &chats {
@@ -189,18 +197,13 @@ pub(crate) fn latency(from: &Chat, to: &Chat, text: &str) -> Duration {
     start.elapsed()
 }
 
-pub(crate) fn percentile(times: &mut [Duration], percent: usize) -> Duration {
-    times.sort();
-    times.get(times.len() * percent / 100).copied().unwrap_or_default()
-}
-
 fn cpu_of(chats: &[Chat]) -> Duration {
     chats.iter().map(|chat| gauge::cpu(chat.pid())).sum()
 }
 
 /// Copies a file from the first host to the second. Returns when `scp` had ended, and when the copy was on disk.
-fn scp(lan: &Lan, empty: &Path, source: &Path) -> Result<(Duration, Duration)> {
-    let key = empty.join("key");
+fn scp(lan: &Lan, scratch: &Path, source: &Path) -> Result<(Duration, Duration)> {
+    let key = scratch.join("key");
     let address = lan.address(0);
     ensure!(Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key).status()?.success());
     fs::create_dir_all("/run/sshd")?;
@@ -221,7 +224,7 @@ fn scp(lan: &Lan, empty: &Path, source: &Path) -> Result<(Duration, Duration)> {
         "-oUserKnownHostsFile=/dev/null",
         "-oBatchMode=yes",
     ]);
-    client.args([format!("-i{key}"), format!("{address}:{}", source.display())]).arg(empty.join("copy"));
+    client.args([format!("-i{key}"), format!("{address}:{}", source.display())]).arg(scratch.join("copy"));
     let mut server = lan.on(0, || server.stderr(Stdio::null()).spawn()).context("Debian's openssh-server is needed")?;
     let is_up = wait_for_sshd(lan, &address);
 
@@ -231,7 +234,7 @@ fn scp(lan: &Lan, empty: &Path, source: &Path) -> Result<(Duration, Duration)> {
     server.kill()?;
     server.wait()?;
     ensure!(is_up && status?.success(), "scp has failed");
-    File::open(empty.join("copy"))?.sync_all()?;
+    File::open(scratch.join("copy"))?.sync_all()?;
     Ok((copied, start.elapsed()))
 }
 

@@ -16,16 +16,25 @@ use crate::{
 /// How many messages fill a screen.
 const SCREEN: usize = 200;
 
-/// Lets a node with an empty history in `empty` join `peers` of the nodes in `history`. With `death`, the first of
-/// them, which is the one asked first, shuts down half-way.
-pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool) -> Result<()> {
+/// The nodes from which the joiner fetches.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sources {
+    One,
+    Three,
+    /// The one that is asked first shuts down half-way.
+    ThreeAndOneDies,
+}
+
+/// Lets a node with an empty history in `scratch` join nodes of `history`.
+pub(crate) async fn run(history: &Path, scratch: &Path, sources: Sources) -> Result<()> {
+    let peers = if sources == Sources::One { 1 } else { 3 };
     let mut old: Vec<Member> = Vec::new();
     for n in 0..peers {
         old.push(member(history, &format!("node{n}")).await?);
     }
     machine::at_rest(std::process::id()).await?;
     let expect = old.first().context("no peers")?.room.fingerprint().await?;
-    let Member { node: new, room: joined, mut events } = member(empty, "new").await?;
+    let Member { node: new, room: joined, mut events } = member(scratch, "new").await?;
 
     let cpu = machine::cpu();
     let start = Instant::now();
@@ -35,7 +44,7 @@ pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool)
     let mut connected = None;
     let mut screen = None;
     let mut seen = 0;
-    let full = SCREEN.min(expect.messages as usize / 2);
+    let screenful = SCREEN.min(expect.messages as usize / 2);
     while screen.is_none() {
         let event =
             tokio::time::timeout(Duration::from_secs(20), events.next()).await.context("the joiner is stuck")?;
@@ -43,7 +52,7 @@ pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool)
             Event::Peer { connected: true, .. } if connected.is_none() => connected = Some(start.elapsed()),
             Event::Message { .. } => {
                 seen += 1;
-                if seen == full {
+                if seen == screenful {
                     screen = Some(start.elapsed());
                 }
             }
@@ -55,7 +64,8 @@ pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool)
     let until = Instant::now() + Duration::from_secs(120);
     while joined.info().messages < expect.messages {
         ensure!(Instant::now() < until, "the joiner has {} messages after two minutes", joined.info().messages);
-        if death && old.len() == peers && joined.info().messages > expect.messages / 2 {
+        let is_death_pending = sources == Sources::ThreeAndOneDies && old.len() == peers;
+        if is_death_pending && joined.info().messages > expect.messages / 2 {
             let dying = old.remove(0).node;
             dying.shutdown().await;
         }
@@ -77,7 +87,7 @@ pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool)
         node.shutdown().await;
     }
 
-    let least = least::of_joining(&empty.join("new/history.sqlite3"))?;
+    let least = least::of_joining(&scratch.join("new/history.sqlite3"))?;
     let raw = machine::raw_copy(least.bytes).await?;
     println!(
         "  a bare TCP copy of these {} MB: {raw:.2?}, a ratio of {:.1}; hashing and decoding them {:.2?}, inserting them {:.2?}: a ratio of {:.2}",

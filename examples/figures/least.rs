@@ -26,20 +26,20 @@ pub(crate) struct Joining {
 
 /// Measures hashing and decoding all messages of a history, and inserting them into a table by time and id.
 pub(crate) fn of_joining(history: &Path) -> Result<Joining> {
-    let blobs = bodies(history, usize::MAX)?;
+    let blobs = encoded_messages(history, usize::MAX)?;
     let (decoding, messages) = decode(&blobs)?;
     Ok(Joining { bytes: blobs.iter().map(Vec::len).sum(), decoding, inserting: insert(history, &messages)? })
 }
 
 /// Returns the size of all messages of a history.
 pub(crate) fn bytes(history: &Path) -> Result<u64> {
-    Ok(bodies(history, usize::MAX)?.iter().map(|body| body.len() as u64).sum())
+    Ok(encoded_messages(history, usize::MAX)?.iter().map(|message| message.len() as u64).sum())
 }
 
 /// Computes the least CPU time of one broadcast to `nodes` nodes: one signature, decoding on all other nodes, and
 /// inserting on all.
 pub(crate) fn of_broadcasts(history: &Path, nodes: usize) -> Result<Duration> {
-    let (decoding, messages) = decode(&bodies(history, SAMPLE)?)?;
+    let (decoding, messages) = decode(&encoded_messages(history, SAMPLE)?)?;
     let inserting = insert(history, &messages)?;
     let keypair = Keypair::from_seed([7; 32]);
     let start = Instant::now();
@@ -60,7 +60,7 @@ pub(crate) fn of_broadcasts(history: &Path, nodes: usize) -> Result<Duration> {
     Ok((signing + decoding * (nodes - 1) + inserting * nodes) / u32::try_from(messages.len().max(1))?)
 }
 
-fn bodies(history: &Path, limit: usize) -> Result<Vec<Vec<u8>>> {
+fn encoded_messages(history: &Path, limit: usize) -> Result<Vec<Vec<u8>>> {
     let conn = Connection::open(history)?;
     let mut statement = conn.prepare("SELECT bytes FROM message ORDER BY room, time, id LIMIT ?")?;
     let rows = statement.query_map([i64::try_from(limit).unwrap_or(i64::MAX)], |row| row.get(0))?;

@@ -12,12 +12,12 @@ use tokio::task::block_in_place;
 
 use crate::machine;
 
-pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
-    // Linking changes the profile, and other rows use it, too.
+pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
+    // Work on a copy, made by backup and restore: linking changes the profile, and other rows use it, too.
     let host = Machine::loopback();
-    let old = empty.join("old");
+    let old = scratch.join("old");
     let profile = |name: &str| host.chat(name).data_dir(&old).without_rooms();
-    let backup = empty.join("backup");
+    let backup = scratch.join("backup");
     block_in_place(|| {
         timed(host.chat("node0").data_dir(history).without_rooms().options(["backup"]).options([&backup]))?;
         timed(profile("old").options(["restore"]).options([&backup]))
@@ -31,14 +31,16 @@ pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
         let offer = offering.wait_for("a code", PATIENCE, |event| event["event"] == "link_code");
         let linked = timed(profile("new").options(["link", offer["code"].as_str().context("no code")?]))?;
         drop((offering, daemon));
-        let stored = |name| profile(name).options(["rooms", "--linger", "0"]).run(b"").stdout.concat();
+        let list_rooms = |name| profile(name).options(["rooms", "--linger", "0"]).run(b"").stdout.concat();
         let messages = |name| -> Result<Option<u64>> {
-            let listed: serde_json::Value = serde_json::from_str(&stored(name))?;
+            let listed: serde_json::Value = serde_json::from_str(&list_rooms(name))?;
             let mut rooms = listed["rooms"].as_array().into_iter().flatten();
             Ok(rooms.find(|room| room["room"] == "general").and_then(|room| room["messages"].as_u64()))
         };
         let held = messages("new")?.context("the new device lacks the room")?;
-        ensure!(Some(held + 2) >= messages("plain")?, "the new device has only {held} messages");
+        let tolerance = 2;
+        let expected = messages("plain")?.unwrap_or(0);
+        ensure!(held + tolerance >= expected, "the new device has only {held} messages");
         let ratio = linked.as_secs_f64() / plain.as_secs_f64();
         println!("  {held} messages: linked in {linked:.2?}, a plain catch-up {plain:.2?}, a ratio of {ratio:.2}");
         Ok(())

@@ -31,12 +31,13 @@ pub(crate) fn cpu_of_children() -> Duration {
     times(std::process::id(), CUTIME_FIELD)
 }
 
-/// Adds the user time and the system time, which follow so many fields after the process's name.
-fn times(process: u32, after: usize) -> Duration {
+/// Adds a user time in `/proc/PID/stat` and the system time next to it. Fields are counted from 0, after the process's name.
+fn times(process: u32, user_field: usize) -> Duration {
+    const MILLIS_PER_TICK: u64 = 10;
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
-    let ticks: u64 = fields.skip(after).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
-    Duration::from_millis(ticks * 10)
+    let ticks: u64 = fields.skip(user_field).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
+    Duration::from_millis(ticks * MILLIS_PER_TICK)
 }
 
 /// Waits until a process has nothing left to do. A node builds its search index when it has nothing else to do, and

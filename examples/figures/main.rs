@@ -4,8 +4,8 @@
 //! or all of them. Everything is signed, verified and on disk. The nodes use loopback TCP or a virtual LAN, and
 //! nothing else. The program ends by itself.
 //!
-//! Data is in a temporary directory. With `--keep`, the histories that rows start from are kept in `DIR` for the next
-//! run.
+//! A *row* is one measurement of the table below. Each gets an empty temporary directory, `scratch`. With `--keep`, the
+//! histories that rows start from are kept in `DIR` for the next run.
 //!
 //! | row | what |
 //! | --- | --- |
@@ -89,6 +89,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
+
+use crate::joiner::Sources;
 
 const ROWS: [&str; 27] = [
     "latency",
@@ -194,48 +196,52 @@ async fn main() -> Result<()> {
         return opening::child(Path::new(&dir)).await;
     }
     let options = Options::parse(args)?;
-    let scratch = tempfile::tempdir()?;
-    let kept = options.keep.as_deref().unwrap_or(scratch.path());
+    let temporary = tempfile::tempdir()?;
+    let kept = options.keep.as_deref().unwrap_or(temporary.path());
     for row in &options.rows {
         println!("{row}");
         for n in 0..options.times {
-            let empty = scratch.path().join(format!("{row}{n}"));
-            std::fs::create_dir(&empty)?;
+            let scratch = temporary.path().join(format!("{row}{n}"));
+            std::fs::create_dir(&scratch)?;
             match &**row {
-                "latency" => talk::latency(&empty).await?,
-                "broadcasts" => talk::broadcasts(&empty).await?,
-                "joiner" => joiner::run(&history::of(kept, options.messages).await?, &empty, 1, false).await?,
-                "joiner-three" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, false).await?,
-                "joiner-death" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, true).await?,
-                "fetch" => fetch::run(&history::of(kept, options.messages).await?, &empty).await?,
-                "link" => link::run(&history::of(kept, options.messages).await?, &empty).await?,
+                "latency" => talk::latency(&scratch).await?,
+                "broadcasts" => talk::broadcasts(&scratch).await?,
+                "joiner" => joiner::run(&history::of(kept, options.messages).await?, &scratch, Sources::One).await?,
+                "joiner-three" => {
+                    joiner::run(&history::of(kept, options.messages).await?, &scratch, Sources::Three).await?
+                }
+                "joiner-death" => {
+                    joiner::run(&history::of(kept, options.messages).await?, &scratch, Sources::ThreeAndOneDies).await?
+                }
+                "fetch" => fetch::run(&history::of(kept, options.messages).await?, &scratch).await?,
+                "link" => link::run(&history::of(kept, options.messages).await?, &scratch).await?,
                 "opening" => opening::run(&history::of(kept, options.messages).await?).await?,
                 #[cfg(not(unix))]
                 "echo" => println!("  skipped: needs the pseudo-terminals of Unix"),
                 #[cfg(unix)]
-                "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
-                "search" => search::run(&empty, options.messages).await?,
-                "resume" => resume::run(&empty, options.messages).await?,
-                "private" => private::run(&empty, options.messages).await?,
+                "echo" => echo::run(&history::of(kept, options.messages).await?, &scratch).await?,
+                "search" => search::run(&scratch, options.messages).await?,
+                "resume" => resume::run(&scratch, options.messages).await?,
+                "private" => private::run(&scratch, options.messages).await?,
                 #[cfg(not(target_os = "linux"))]
                 "forgetting" => println!("  skipped: needs libfaketime and /proc of Linux"),
                 #[cfg(target_os = "linux")]
-                "forgetting" => private::forgetting::run(&empty).await?,
+                "forgetting" => private::forgetting::run(&scratch).await?,
                 "page" => {
                     let short = history::of(kept, 1000).await?;
                     let long = history::of(kept, options.messages).await?;
-                    block_in_place(|| web::page(&short, &long, &empty))?;
+                    block_in_place(|| web::page(&short, &long, &scratch))?;
                 }
-                "guests" => block_in_place(|| web::guests(&empty))?,
+                "guests" => block_in_place(|| web::guests(&scratch))?,
                 "delivery" => block_in_place(delivery::run)?,
-                "writer" => block_in_place(|| writer::run(&empty, options.lines))?,
+                "writer" => block_in_place(|| writer::run(&scratch, options.lines))?,
                 "slow-link" => {
                     let history = history::of(kept, options.messages).await?;
-                    block_in_place(|| slow_link::run(&history, &empty, options.link))?;
+                    block_in_place(|| slow_link::run(&history, &scratch, options.link))?;
                 }
-                "file" => block_in_place(|| files::pair(&empty, options.megabytes * 1_000_000, options.link))?,
-                "file-class" => block_in_place(|| files::class(&empty, options.megabytes * 1_000_000, options.link))?,
-                "get" => block_in_place(|| files::get(&empty, options.megabytes * 1_000_000))?,
+                "file" => block_in_place(|| files::pair(&scratch, options.megabytes * 1_000_000, options.link))?,
+                "file-class" => block_in_place(|| files::class(&scratch, options.megabytes * 1_000_000, options.link))?,
+                "get" => block_in_place(|| files::get(&scratch, options.megabytes * 1_000_000))?,
                 #[cfg(not(unix))]
                 "idle" | "inbox" | "hooks" => println!("  skipped: needs the pseudo-terminals or sockets of Unix"),
                 #[cfg(unix)]
@@ -252,10 +258,11 @@ async fn main() -> Result<()> {
                 row if row.starts_with("office") => println!("  skipped: needs /proc and the namespaces of Linux"),
                 #[cfg(target_os = "linux")]
                 row if row.starts_with("office") => block_in_place(|| office::run(row, options.hosts.unwrap_or(20)))?,
-                row if relay::ROWS.contains(&row) => block_in_place(|| relay::run(row, &empty))?,
-                _ => block_in_place(|| crowd::run(options.hosts.unwrap_or(60)))?,
+                row if relay::ROWS.contains(&row) => block_in_place(|| relay::run(row, &scratch))?,
+                "crowd" => block_in_place(|| crowd::run(options.hosts.unwrap_or(60)))?,
+                other => bail!("{other} is no row"),
             }
-            std::fs::remove_dir_all(&empty)?;
+            std::fs::remove_dir_all(&scratch)?;
         }
     }
     Ok(())

@@ -10,7 +10,7 @@ use distchat_node::{Node, Query};
 use distchat_tests::transcript;
 use futures::{StreamExt, TryStreamExt};
 
-/// Every twentieth line is one of these.
+/// Texts without spaces between their words. They replace the first two of every forty lines.
 const UNSPACED: [&str; 2] = ["我们明天在北京开会，请大家准时到", "พรุ่งนี้ไปกินข้าวกันไหม"];
 const QUERIES: [&str; 12] =
     ["the", "t", "ubuntu", "sudo apt", "xylophone", "the z", "\"the to\"", "C++", "北京", "会", "京北", "ข้าว"];
@@ -22,6 +22,7 @@ pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
     let lines = english.zip(0..count).map(|(line, number)| UNSPACED.get(number % 40).unwrap_or(line));
     let posts = futures::stream::iter(lines).map(|line| room.broadcast(line));
     posts.buffered(1024).try_for_each(async |_| Ok(())).await?;
+    // Any search tells whether the index is still being built.
     while node.search("x", 0).await?.indexing.is_some() {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
@@ -38,7 +39,7 @@ pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
         }
         times.sort();
         let filters = if query.has_filter() { ", by room and author" } else { "" };
-        println!("  {}{filters}: {hits} found in {:.1?}", query.words, times[2]);
+        println!("  {}{filters}: {hits} found in {:.1?}", query.words, times[times.len() / 2]);
     }
     let index = node.directory().context("no directory")?.join("search.sqlite3");
     node.shutdown().await;

@@ -17,8 +17,8 @@ use serde_json::Value;
 
 /// How often the joiners are asked how much they hold.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// When the first live message is posted.
-const FIRST: Duration = Duration::from_secs(4);
+/// When the first *live* message is posted: one that is written while the joiners catch up.
+const FIRST_LIVE_AFTER: Duration = Duration::from_secs(4);
 /// The shortest pause between live messages.
 const MIN_PAUSE: Duration = Duration::from_secs(2);
 /// The pause grows with the number of joiners, since each copy of a message takes a share of the link.
@@ -94,8 +94,8 @@ impl Drop for Host {
     }
 }
 
-/// Lets joiners with empty histories in `empty` fetch a copy of `history`.
-pub(crate) fn run(history: &Path, empty: &Path, link: LinkOptions) -> Result<()> {
+/// Lets joiners with empty histories in `scratch` fetch a copy of `history`.
+pub(crate) fn run(history: &Path, scratch: &Path, link: LinkOptions) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     // This may build the program, which must not be timed.
     binary::distchat();
@@ -105,16 +105,16 @@ pub(crate) fn run(history: &Path, empty: &Path, link: LinkOptions) -> Result<()>
     for joiner in 2..=link.joiners {
         lan.split(&[joiner], &(1..joiner).collect::<Vec<_>>());
     }
-    fs::create_dir(empty.join("node0"))?;
+    fs::create_dir(scratch.join("node0"))?;
     for file in ["key", "history.sqlite3"] {
-        fs::copy(history.join("node0").join(file), empty.join("node0").join(file))?;
+        fs::copy(history.join("node0").join(file), scratch.join("node0").join(file))?;
     }
-    let hosts = (0..=link.joiners).map(|host| Host::start(&lan, host, empty)).collect::<Result<Vec<_>>>()?;
+    let hosts = (0..=link.joiners).map(|host| Host::start(&lan, host, scratch)).collect::<Result<Vec<_>>>()?;
     let (took, mut live) = catch_up(&lan, &hosts)?;
     let charges = hosts.iter().map(|host| host.ask("/counters", "/charged")).sum::<Result<u64>>()?;
     drop(hosts);
 
-    let bytes = crate::least::bytes(&empty.join("node1/history.sqlite3"))?;
+    let bytes = crate::least::bytes(&scratch.join("node1/history.sqlite3"))?;
     let raw = raw_tcp(&lan, link.joiners, bytes)?;
     live.sort();
     println!(
@@ -145,7 +145,7 @@ fn catch_up(lan: &Lan, hosts: &[Host]) -> Result<(Duration, Vec<Duration>)> {
         joiner.send(&format!("/connect /ip4/{}/tcp/7650", lan.address(0)))?;
     }
     let mut live = Vec::new();
-    let mut due = start + FIRST;
+    let mut due = start + FIRST_LIVE_AFTER;
     // When the message that is under way was posted, and when joiners showed it.
     let mut posted = None::<Instant>;
     let mut shown = Vec::new();

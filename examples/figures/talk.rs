@@ -65,10 +65,10 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
     let nodes = cluster(disk, NODES).await?;
     let mut readers: Vec<Events> = nodes.iter().skip(1).map(|member| member.node.events()).collect();
     let room = &nodes.first().context("no nodes")?.room;
-    let mut own = Vec::new();
-    let mut all = Vec::new();
-    let mut last = Vec::new();
-    let mut after = Vec::new();
+    let mut to_own_disk = Vec::new();
+    let mut to_each_peer = Vec::new();
+    let mut to_last_peer = Vec::new();
+    let mut from_disk_to_peer = Vec::new();
     for n in 0..WARM + COUNT {
         let text = format!("latency {n}");
         let start = Instant::now();
@@ -77,10 +77,10 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
         let said = said?;
         let arrivals = arrivals.into_iter().collect::<Option<Vec<Instant>>>().context("a node has shut down")?;
         if n >= WARM {
-            own.push(said);
-            all.extend(arrivals.iter().map(|at| *at - start));
-            after.extend(arrivals.iter().map(|at| (*at - start).saturating_sub(said)));
-            last.push(arrivals.iter().map(|at| *at - start).max().unwrap_or_default());
+            to_own_disk.push(said);
+            to_each_peer.extend(arrivals.iter().map(|at| *at - start));
+            from_disk_to_peer.extend(arrivals.iter().map(|at| (*at - start).saturating_sub(said)));
+            to_last_peer.push(arrivals.iter().map(|at| *at - start).max().unwrap_or_default());
         }
     }
     let fsync = machine::fsync(disk, COUNT)?;
@@ -88,10 +88,10 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
     for (what, mut times) in [
         ("a file's fsync, the least that being on disk costs", fsync),
         ("a TCP round trip of 300 bytes", raw),
-        ("on the own disk", own),
-        ("from there to the event on another node", after),
-        ("in all", all),
-        ("in all, to the last of the four", last),
+        ("on the own disk", to_own_disk),
+        ("from there to the event on another node", from_disk_to_peer),
+        ("in all", to_each_peer),
+        ("in all, to the last of the four", to_last_peer),
     ] {
         println!("  {what}: p50 {:.2?}, p99 {:.2?}", percentile(&mut times, 50), percentile(&mut times, 99));
     }
@@ -111,6 +111,7 @@ pub(crate) async fn arrival(events: &mut Events, text: &str) -> Option<Instant> 
 /// Measures the time until every node has every message on disk, while all nodes talk at once.
 pub(crate) async fn broadcasts(disk: &Path) -> Result<()> {
     let nodes = cluster(disk, NODES).await?;
+    // A warm-up, which is not measured.
     talk(&nodes, BROADCASTS / 4).await?;
     let cpu = machine::cpu();
     let start = Instant::now();
@@ -143,6 +144,7 @@ pub(crate) async fn talk(nodes: &[Member], count: usize) -> Result<()> {
             ensure!(Instant::now() < until, "{} has {} of {expect} messages", node.profile(), room.info().messages);
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
+        // This is answered only once the messages are on disk.
         room.fingerprint().await?;
     }
     Ok(())

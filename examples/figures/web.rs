@@ -15,7 +15,7 @@ use distchat_tests::{Browser, Chat, Machine, PATIENCE, gauge, is, skip};
 use serde_json::{Value, json};
 use tungstenite::{WebSocket, client::IntoClientRequest};
 
-use crate::files::percentile;
+use crate::machine::percentile;
 
 const GUESTS: u32 = 100;
 /// How many messages each guest sends, and how far apart: 50 a second in all.
@@ -23,16 +23,16 @@ const POSTS_PER_GUEST: u32 = 10;
 const POST_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Opens the page on copies of a short and a long history, and uses it on the long one.
-pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
+pub(crate) fn page(short: &Path, long: &Path, scratch: &Path) -> Result<()> {
     ensure!(skip::browser_or_skip(), "there is no browser");
     for (name, history) in [("short", short), ("long", long)] {
         let machine = Machine::loopback();
-        let profile = empty.join(name).join("node0");
+        let profile = scratch.join(name).join("node0");
         fs::create_dir_all(&profile)?;
         for file in ["key", "history.sqlite3"] {
             fs::copy(history.join("node0").join(file), profile.join(file))?;
         }
-        let launch = machine.chat("node0").data_dir(empty.join(name)).room("general");
+        let launch = machine.chat("node0").data_dir(scratch.join(name)).room("general");
         let server = Chat::start(launch.clone().options(["web", "--no-open", "--port", "0"]));
         let url = server.wait_for("its URL", PATIENCE, |event| is(event, "web"))["url"].clone();
         // The search index is built first. Otherwise that would take one of the cores.
@@ -55,6 +55,7 @@ pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
     Ok(())
 }
 
+/// Posts a message each millisecond until `meanwhile` returns.
 fn flood(writer: &Chat, meanwhile: impl FnOnce() -> Value + Send) -> Value {
     let start = Instant::now();
     thread::scope(|scope| {
@@ -68,15 +69,15 @@ fn flood(writer: &Chat, meanwhile: impl FnOnce() -> Value + Send) -> Value {
 }
 
 /// Times each message of each guest until every guest has it.
-pub(crate) fn guests(empty: &Path) -> Result<()> {
+pub(crate) fn guests(scratch: &Path) -> Result<()> {
     let options = ["web", "--no-open", "--port", "0", "--guests", "general", "--guest-listen", "127.0.0.1:0"];
-    let server = Chat::start(Machine::loopback().chat("host").data_dir(empty).options(options));
+    let server = Chat::start(Machine::loopback().chat("host").data_dir(scratch).options(options));
     let event = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
     let url = event["guest_url"].as_str().and_then(|url| url.strip_prefix("http://")?.split_once("/?"));
     let (address, code) = url.context("no URL")?;
     let idle = gauge::rss(server.pid());
     let joined = (0..GUESTS).map(|number| join(address, code, number)).collect::<Result<Vec<_>>>()?;
-    let (sockets, _idle): (Vec<_>, Vec<_>) = joined.into_iter().unzip();
+    let (sockets, _idle_connections): (Vec<_>, Vec<_>) = joined.into_iter().unzip();
     let start = Instant::now() + Duration::from_secs(1);
     let mut talking = Vec::new();
     for (number, socket) in (0..).zip(sockets) {
@@ -98,6 +99,7 @@ fn keep_open(address: &str, target: &str) -> Result<(String, TcpStream)> {
     let mut http = BufReader::new(TcpStream::connect(address)?);
     let mut head = String::new();
     http.get_mut().write_all(format!("{target} HTTP/1.1\r\nHost: {address}\r\n\r\n").as_bytes())?;
+    // An empty line ends the head.
     while http.read_line(&mut head)? > "\r\n".len() {}
     Ok((head, http.into_inner()))
 }

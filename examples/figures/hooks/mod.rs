@@ -10,31 +10,38 @@ use anyhow::{Context, Result, ensure};
 use distchat_tests::Machine;
 use serde_json::json;
 
-use crate::{files::percentile, inbox::Socket};
+use crate::{inbox::Socket, machine::percentile};
 
 /// The posts are spread over this many hooks, so that none reaches its rate limit.
 const HOOKS: usize = 10;
 const ROUNDS: usize = 100;
+
+/// How a post reaches the daemon.
+enum Way {
+    Socket,
+    OpenConnection,
+    NewConnection,
+}
 
 pub(crate) fn run() -> Result<()> {
     let daemon = Machine::loopback().chat("ann").room("general").options(["daemon"]).start();
     let mut socket = Socket::of(&daemon)?;
     let mut times = [const { Vec::new() }; 3];
     let payload = json!({"text": "build 1234 of main has passed in 5 minutes"});
-    for hook in 0..HOOKS {
-        let hook = socket.ask("hook-add", json!({"name": format!("ci{hook}")}))?;
+    for number in 0..HOOKS {
+        let hook = socket.ask("hook-add", json!({"name": format!("ci{number}")}))?;
         let url = hook["hook"]["url"].as_str().and_then(|url| url.strip_prefix("http://")?.split_once('/'));
         let (address, path) = url.context("no URL")?;
         let length = payload.to_string().len();
         let request = format!("POST /{path} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {length}\r\n\r\n{payload}");
         let kept = TcpStream::connect(address)?;
         for _ in 0..ROUNDS {
-            for (way, times) in times.iter_mut().enumerate() {
+            for (way, times) in [Way::Socket, Way::OpenConnection, Way::NewConnection].into_iter().zip(&mut times) {
                 let start = Instant::now();
                 match way {
-                    0 => drop(socket.ask("say", payload.clone())?),
-                    1 => post(&kept, &request)?,
-                    _ => post(&TcpStream::connect(address)?, &request)?,
+                    Way::Socket => drop(socket.ask("say", payload.clone())?),
+                    Way::OpenConnection => post(&kept, &request)?,
+                    Way::NewConnection => post(&TcpStream::connect(address)?, &request)?,
                 }
                 times.push(start.elapsed());
             }

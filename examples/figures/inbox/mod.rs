@@ -52,7 +52,7 @@ pub(crate) fn run(count: usize) -> Result<()> {
         std::thread::sleep(Duration::from_secs(1));
     }
     drop(writer);
-    // The daemon's scan is at most this far behind.
+    // The daemon scans new lines for its inbox, and is at most this far behind.
     std::thread::sleep(Duration::from_secs(5));
     reader.stop();
     reader.restart();
@@ -68,7 +68,10 @@ pub(crate) fn run(count: usize) -> Result<()> {
         }
         let first = times[0];
         times.sort();
-        println!("  {verb}: {found} lines in {first:.1?} right after a start, and a median of {:.1?}", times[4]);
+        println!(
+            "  {verb}: {found} lines in {first:.1?} right after a start, and a median of {:.1?}",
+            times[times.len() / 2]
+        );
     }
     Ok(())
 }

@@ -19,7 +19,7 @@ use crate::{
 const SETTLE: Duration = Duration::from_secs(100);
 /// As long as discovery and pings take to repeat themselves.
 const IDLE: Duration = Duration::from_secs(90);
-/// Writes that are put off count, too. So a sample is the mean of a round of lines.
+/// Some writes come only after several lines. To include them, a sample is the mean of a round of lines.
 const ROUNDS: usize = 5;
 const LINES: u64 = 6;
 /// So long that lines share no commit.
@@ -69,9 +69,10 @@ pub(super) fn disk(groups: &[(&str, Group)]) -> Result<()> {
     }
     for (at, (kind, group)) in groups.iter().enumerate() {
         for (role, hosts) in [("sender", 0..1), ("receiver", 1..group.chats.len())] {
-            let rounds =
-                |host: usize| samples.windows(2).map(move |pair| (pair[1][at][host] - pair[0][at][host]) / LINES);
-            let bytes: Vec<_> = hosts.flat_map(rounds).collect();
+            let mut bytes: Vec<u64> = Vec::new();
+            for (before, after) in samples.iter().zip(&samples[1..]) {
+                bytes.extend(hosts.clone().map(|host| (after[at][host] - before[at][host]) / LINES));
+            }
             let mean = bytes.iter().sum::<u64>() as f64 / bytes.len() as f64;
             println!("    {kind}, {role}: {:.1} KB (mean {:.1} KB)", median(bytes) as f64 / 1e3, mean / 1e3);
         }

@@ -17,6 +17,12 @@ const TIMES: usize = 5;
 const SETTLE: Duration = Duration::from_secs(15);
 const LINE: &str = "a short line";
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RoomKind {
+    Private,
+    Team,
+}
+
 /// A profile that is alone on its machine, and has a line in each room.
 struct Profile {
     title: String,
@@ -25,7 +31,8 @@ struct Profile {
 }
 
 impl Profile {
-    fn new(is_team: bool, rooms: usize, options: &str) -> Self {
+    fn new(room_kind: RoomKind, rooms: usize, options: &str) -> Self {
+        let is_team = room_kind == RoomKind::Team;
         let launch = Machine::loopback().chat("user");
         let mut chat = launch.clone().start();
         let kind = if is_team { "team" } else { "private" };
@@ -56,8 +63,13 @@ pub(super) fn start() -> Result<()> {
         "  a daemon's start, median of {TIMES}; threads and descriptors when ready, and {SETTLE:?} after the last"
     );
     let mut resting = Vec::new();
-    for (is_team, options) in [(false, ""), (false, " --keep 30d"), (true, ""), (true, " --keep 30d")] {
-        let profile = Profile::new(is_team, ROOMS, options);
+    for (kind, options) in [
+        (RoomKind::Private, ""),
+        (RoomKind::Private, " --keep 30d"),
+        (RoomKind::Team, ""),
+        (RoomKind::Team, " --keep 30d"),
+    ] {
+        let profile = Profile::new(kind, ROOMS, options);
         let mut runs = Vec::new();
         let mut last = None::<Chat>;
         for _ in 0..TIMES {
@@ -94,8 +106,10 @@ pub(super) fn start() -> Result<()> {
 
 pub(super) fn history() -> Result<()> {
     println!("  `history -n 1` without a running node, median of {TIMES}");
-    for (is_team, rooms) in [(false, 1), (false, ROOMS), (true, 1), (true, ROOMS)] {
-        let profile = Profile::new(is_team, rooms, " --keep 30d");
+    for (kind, rooms) in
+        [(RoomKind::Private, 1), (RoomKind::Private, ROOMS), (RoomKind::Team, 1), (RoomKind::Team, ROOMS)]
+    {
+        let profile = Profile::new(kind, rooms, " --keep 30d");
         let mut times = Vec::new();
         for _ in 0..TIMES {
             let begun = Instant::now();

@@ -20,6 +20,8 @@ const PINGS: usize = 2000;
 const PERIOD_SECONDS: u64 = 42 * 60 * 60;
 /// The periods of two years. During the first year, the cache of gossip ids, which holds two minutes, is still filling.
 const PERIODS: u64 = 418;
+/// After a month, and after each half year.
+const REPORTED_PERIODS: [u64; 5] = [17, 104, 209, 313, PERIODS];
 /// How many lines each of two members posts in a period.
 const LINES: usize = 100;
 /// What the period holds whose erasing is timed.
@@ -29,7 +31,7 @@ const LARGE_FILE: usize = 200_000_000;
 pub(crate) async fn run(disk: &Path) -> Result<()> {
     latency(disk).await?;
     block_in_place(|| {
-        year(disk)?;
+        two_years(disk)?;
         erasing(disk)
     })
 }
@@ -73,7 +75,7 @@ fn pair(machine: &Machine, disk: &Path) -> Result<([Chat; 2], Clock)> {
     Ok((chats, clock))
 }
 
-fn year(disk: &Path) -> Result<()> {
+fn two_years(disk: &Path) -> Result<()> {
     let machine = Machine::loopback();
     let (chats, clock) = pair(&machine, &disk.join("year"))?;
     for period in 1..=PERIODS {
@@ -91,7 +93,7 @@ fn year(disk: &Path) -> Result<()> {
             }
             to.wait_from(mark, "the last line", PATIENCE, |event| is_message(event, &text(LINES - 1)));
         }
-        if [17, 104, 209, 313, PERIODS].contains(&period) {
+        if REPORTED_PERIODS.contains(&period) {
             let disk = size(&chats[0].launch().profile_dir()) as f64 / 1e6;
             let memory = gauge::rss(chats[0].pid()) as f64 / 1e6;
             println!("  day {}: {disk:.1} MB on disk, {memory:.1} MB in memory", period * 7 / 4);
@@ -126,7 +128,7 @@ fn erasing(disk: &Path) -> Result<()> {
     ensure!(command(&["send", "p/team", "--lines"], lines.as_bytes()) == Some(0));
     ensure!(command(&["share", "p/team", "--as", "large"], &vec![7; LARGE_FILE]) == Some(0));
     ann.send("/join general");
-    let longest = |phase: &str| {
+    let slowest_post = |phase: &str| {
         let begun = Instant::now();
         let mut longest = Duration::ZERO;
         for ping in (0..).take_while(|_| begun.elapsed() < Duration::from_secs(6)) {
@@ -141,12 +143,13 @@ fn erasing(disk: &Path) -> Result<()> {
     };
     // The disk must have taken all that first.
     ensure!(std::process::Command::new("sync").status()?.success());
-    longest("settling");
-    let before = longest("before");
+    slowest_post("settling");
+    let before = slowest_post("before");
     let profile = ann.launch().profile_dir();
     let full = size(&profile);
+    // By then the period has ended, and a lifetime of four more has passed.
     clock.set(&format!("+{}", 5 * PERIOD_SECONDS));
-    let meanwhile = longest("meanwhile");
+    let meanwhile = slowest_post("meanwhile");
     ensure!(size(&profile) + LARGE_FILE as u64 / 2 < full, "nothing was erased");
     println!("  the slowest post in another room: {meanwhile:.0?} while a large period is erased, {before:.0?} before");
     Ok(())

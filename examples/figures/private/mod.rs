@@ -33,8 +33,8 @@ const PINGS: usize = 100;
 /// How many authors have written the envelopes.
 const AUTHORS: u8 = 100;
 
-async fn start(disk: &Path, name: &str, conversations: bool) -> Result<Node> {
-    Ok(Builder::from(local(name)?).data_dir(disk).conversations(conversations).start().await?)
+async fn start(disk: &Path, name: &str) -> Result<Node> {
+    Ok(Builder::from(local(name)?).data_dir(disk).conversations(true).start().await?)
 }
 
 pub(crate) async fn run(disk: &Path, envelopes: usize) -> Result<()> {
@@ -43,8 +43,8 @@ pub(crate) async fn run(disk: &Path, envelopes: usize) -> Result<()> {
 }
 
 async fn rooms(disk: &Path) -> Result<()> {
-    let ann = start(disk, "ann", true).await?;
-    let bob = start(disk, "bob", true).await?;
+    let ann = start(disk, "ann").await?;
+    let bob = start(disk, "bob").await?;
     connect(&ann, &bob).await?;
     let public: RoomName = "team".parse()?;
     let private = ann.create_private(&public).await?;
@@ -57,6 +57,7 @@ async fn rooms(disk: &Path) -> Result<()> {
     let mut latencies = [const { Vec::new() }; 3];
     let mut bursts = [const { Vec::new() }; 3];
     for round in 0..ROUNDS {
+        // Each round begins with another room.
         for at in (0..3).map(|turn| (round + turn) % 3) {
             let (here, there) = &pairs[at];
             let mut events = bob.events();
@@ -95,6 +96,7 @@ async fn burst(here: &Room, there: &Room) -> Result<Duration> {
         ensure!(begun.elapsed() < Duration::from_secs(60), "the lines do not arrive");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
+    // This is answered only once the messages are on disk.
     there.fingerprint().await?;
     let took = begun.elapsed();
     // What follows a burst, such as receipts, must not slow the next room.
@@ -104,7 +106,8 @@ async fn burst(here: &Room, there: &Room) -> Result<Duration> {
 
 /// Measures the time from a node's start until it has tried all envelopes of a room.
 async fn scan(disk: &Path, envelopes: usize) -> Result<()> {
-    let node = start(disk, "carrier", false).await?;
+    // Without conversations, the node stores the envelopes and does not try to open them yet.
+    let node = Builder::from(local("carrier")?).data_dir(disk).conversations(false).start().await?;
     let room = node.open_room(&"general".parse()?).await?;
     let wall_ms = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis().try_into()?;
     let clock = Clocks::default().read(Now { wall_ms, ..Now::default() });
@@ -123,7 +126,7 @@ async fn scan(disk: &Path, envelopes: usize) -> Result<()> {
     let history = rusqlite::Connection::open(disk.join("carrier/history.sqlite3"))?;
     let waiting: i64 = history.query_row("SELECT count(*) FROM unopened", [], |row| row.get(0))?;
     let begun = Instant::now();
-    let node = start(disk, "carrier", true).await?;
+    let node = start(disk, "carrier").await?;
     while history.prepare_cached("SELECT 1 FROM unopened")?.exists([])? {
         ensure!(begun.elapsed() < Duration::from_secs(60), "the envelopes are not tried");
         tokio::time::sleep(Duration::from_millis(5)).await;

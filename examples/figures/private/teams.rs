@@ -106,6 +106,7 @@ impl Group {
     pub(crate) fn team(hosts: usize) -> Result<Self> {
         let group = Self::start(hosts);
         group.chats[0].ask("/team create acme", "joined");
+        // A new team has the last one, `general`, already.
         for label in labels().take(ROOMS - 1) {
             group.chats[0].ask(&format!("/team room acme/{label}"), "joined");
         }
@@ -156,7 +157,7 @@ impl Group {
         start.elapsed()
     }
 
-    /// A node reports a removal only after it enforces it.
+    /// Removes a member, and measures the time until the others report that. By then they enforce it, too.
     fn remove_last(&mut self) -> Result<Duration> {
         sleep(20 * PAUSE);
         let removed = self.chats.pop().context("no hosts")?;
@@ -179,9 +180,9 @@ impl Group {
 
         for host in 0..self.chats.len() {
             self.chats[host].restart_as(|launch| launch.options(["daemon"]));
-            let is_full = |room: &Value| room["messages"].as_u64() > Some(lines as u64);
+            let has_history = |room: &Value| room["messages"].as_u64() > Some(lines as u64);
             let start = Instant::now();
-            while !self.command(host, &["rooms"])?["rooms"].as_array().context("no rooms")?.iter().any(is_full) {
+            while !self.command(host, &["rooms"])?["rooms"].as_array().context("no rooms")?.iter().any(has_history) {
                 ensure!(start.elapsed() < PATIENCE, "the history does not arrive");
                 sleep(PAUSE);
             }
@@ -190,6 +191,7 @@ impl Group {
         Ok(())
     }
 
+    /// Measures the time from a newcomer's `/accept` until the newest line is on the screen.
     fn welcome(&self, host: usize) -> Result<Duration> {
         let accept = self.invite(&["team", "invite", "acme"])?;
         let newcomer = Terminal::start(self.lan.host(host).chat("new").nick("new").room("lobby"), (120, 40));

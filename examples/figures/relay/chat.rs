@@ -41,8 +41,8 @@ pub(super) fn accept() -> Result<()> {
     ann.wait_text(&format!("line {}", LINES - 1));
     for (name, source) in [("bob", "a member is online"), ("cem", "from the mailbox alone")] {
         let start = Instant::now();
-        let (near, far) = raw::connect(&net, 1)?;
-        raw::copy(&far, &near, LINES * MESSAGE)?;
+        let (at_host, at_server) = raw::connect(&net, 1)?;
+        raw::copy(&at_server, &at_host, LINES * MESSAGE)?;
         let raw = start.elapsed();
 
         let newcomer = net.host(1).chat(name).start();
@@ -53,7 +53,7 @@ pub(super) fn accept() -> Result<()> {
         }
         let took = start.elapsed();
         println!("  {source}: the newest {SCREEN} of {LINES} lines after {took:.0?}; raw TCP fetches all in {raw:.0?}");
-        // `send` ends only when the mailbox has everything.
+        // The next newcomer is to find only the mailbox. `send` ends once that has everything.
         ann.kill9();
         ann.launch().clone().options(["send", "p/team", "bye"]).run(b"");
     }

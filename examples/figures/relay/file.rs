@@ -12,7 +12,7 @@ use crate::files::{share, wait};
 /// Enough that the slow start of a connection matters little.
 const BYTES: u64 = 100_000_000;
 
-pub(super) fn run(empty: &Path) -> Result<()> {
+pub(super) fn run(scratch: &Path) -> Result<()> {
     for (nat, route) in [(Nat::Preserving, "direct"), (Nat::Symmetric, "relayed")] {
         let net = Internet::with_slow_link(&[(nat, 1), (nat, 1)], Uplink::Site(0), KILOBITS, ROUND_TRIP_MS);
         let relay = net.relay(&[]);
@@ -20,7 +20,7 @@ pub(super) fn run(empty: &Path) -> Result<()> {
         let (from, to) = raw::connect(&net, 0)?;
         let raw_time = raw::copy(&from, &to, BYTES)?;
 
-        share(&chats, &empty.join(route), BYTES)?;
+        share(&chats, &scratch.join(route), BYTES)?;
         let [_, fetcher] = &chats;
         let start = Instant::now();
         fetcher.send("/get");

@@ -1,4 +1,6 @@
 //! What many nodes cost the relay. They are nodes of the library in this process.
+//!
+//! A *team* is here just the members of one private room.
 
 use std::{
     thread::sleep,
@@ -13,15 +15,15 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 const TEAMS: usize = 20;
 const SITES: usize = 10;
-/// So 24 of each team's 45 pairs cannot punch.
-const SYMMETRIC: usize = 3;
+/// How many sites have a symmetric NAT. So 24 of each team's 45 pairs cannot punch.
+const SYMMETRIC_SITES: usize = 3;
 /// Longer than the first two rounds of punches take.
 const SETTLE: Duration = Duration::from_secs(50);
 const MEASURE: Duration = Duration::from_secs(30);
 
 /// Each team has a node at every site.
 pub(super) fn run() -> Result<()> {
-    let nat = |site| if site < SYMMETRIC { Nat::Symmetric } else { Nat::Preserving };
+    let nat = |site| if site < SYMMETRIC_SITES { Nat::Symmetric } else { Nat::Preserving };
     let net = Internet::new(&(0..SITES).map(|site| (nat(site), 1)).collect::<Vec<_>>());
     let relay = net.relay(&[]);
     println!("  without nodes: {}", cost(&net, &relay, MEASURE / 6));
@@ -65,7 +67,7 @@ pub(super) fn team() -> Result<()> {
     Ok(())
 }
 
-/// Starts a member of each of these teams at every site.
+/// Starts one node at every site for each number in `teams`. Nodes with the same number share a private room.
 fn start(net: &Internet, relay: &Relay, teams: &[usize]) -> Result<(Vec<Runtime>, Vec<Node>)> {
     let mut runtimes = Vec::new();
     let mut nodes = Vec::new();

@@ -1,4 +1,6 @@
 //! Private rooms across a virtual internet, with the real relay. Baselines are plain sockets on the same path.
+//!
+//! A *site* is a LAN behind a NAT. A *punch* replaces a circuit with a direct connection through both NATs.
 
 mod chat;
 mod file;
@@ -7,7 +9,7 @@ mod raw;
 
 use std::path::Path;
 
-use anyhow::{Error, Result};
+use anyhow::{Error, Result, bail};
 use distchat_tests::{Chat, Internet, Relay, binary, skip};
 
 /// The rows that `relay` stands for.
@@ -18,17 +20,18 @@ pub(crate) const ROWS: [&str; 6] =
 const KILOBITS: u64 = 100_000;
 const ROUND_TRIP_MS: u64 = 50;
 
-pub(crate) fn run(row: &str, empty: &Path) -> Result<()> {
+pub(crate) fn run(row: &str, scratch: &Path) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     // This may build the program, which must not be timed.
     binary::distchat();
     match row {
         "relay-accept" => chat::accept(),
         "relay-message" => chat::message(),
-        "relay-file" => file::run(empty),
+        "relay-file" => file::run(scratch),
         "relay-idle" => idle::run(),
         "relay-team" => idle::team(),
-        _ => chat::roam(),
+        "relay-roam" => chat::roam(),
+        other => bail!("{other} is no row"),
     }
 }
 

@@ -14,11 +14,11 @@ use distchat_tests::Internet;
 pub(super) fn connect(net: &Internet, host: usize) -> Result<(TcpStream, TcpStream)> {
     let listener = net.lan().on(net.server(), || TcpListener::bind((net.server_address(), 0)))?;
     let address = listener.local_addr()?;
-    let near = net.lan().on(host, || TcpStream::connect(address))?;
-    let far = listener.accept()?.0;
-    near.set_nodelay(true)?;
-    far.set_nodelay(true)?;
-    Ok((near, far))
+    let at_host = net.lan().on(host, || TcpStream::connect(address))?;
+    let at_server = listener.accept()?.0;
+    at_host.set_nodelay(true)?;
+    at_server.set_nodelay(true)?;
+    Ok((at_host, at_server))
 }
 
 /// Returns the ends of a stream from the first host to the second, which the server passes on until it is closed.

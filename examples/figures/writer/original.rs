@@ -23,6 +23,7 @@ pub(super) fn run(lines: &Path) -> Result<Option<Duration>> {
     let name = |host| format!("room@{}", lan.address(host));
     let mut programs = Vec::new();
     let mut answer = String::new();
+    // Host 0 writes, and starts last. So the last answer is its time.
     for host in (0..HOSTS).rev() {
         let mut command = Command::new("elixir");
         command.args(["--erl", ERLANG_FLAGS, "--cookie", "figures", "--name", &name(host)]).arg(&script);
