@@ -1,5 +1,7 @@
 //! Saves the files that a user has asked for, one after the other. A file that fails or has no holder does not hold up
 //! the others.
+//!
+//! Each attempt to save a file is a *turn*. A file without a holder is *put off*: it goes to the end of the queue.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
@@ -10,7 +12,7 @@ use tokio::time::Instant;
 
 use super::find::RequestedFiles;
 use super::get::{self, Mode, SaveTarget, SavedFile};
-use super::pieces::NO_HOLDER;
+use super::pieces::NO_HOLDER_TIMEOUT;
 use super::report::FileReport;
 use super::{TransferProgress, blocking, extract, join_first, part};
 use crate::report::Report;
@@ -32,12 +34,13 @@ const SINGLE_FILE_CODES: [&str; 9] = [
 const PUT_OFF_CODE: &str = "later";
 /// How long a file waits for a holder once another has had none. The node goes on looking for one.
 const TURN_LENGTH: Duration = Duration::from_millis(250);
-/// How many entries that were left out are named.
+/// How many of the entries that were left out of an archive are named.
 const MAX_NAMED: usize = 10;
 
 pub struct Batch {
     files: VecDeque<SharedFile>,
     total: usize,
+    /// See [`RequestedFiles::is_several`].
     is_several: bool,
     target: SaveTarget,
     extracts: bool,
@@ -67,13 +70,14 @@ impl Batch {
             }
             target => target,
         };
-        // The sort is stable, so of files with one name the newest gets it.
-        let waiting: BTreeSet<String> = files
+        // Names whose files are all held come first. The sort is stable, so of several files with one name the newest is
+        // saved first, and gets that name without a number.
+        let names_to_fetch: BTreeSet<String> = files
             .iter()
             .filter(|status| status.state != FileState::Held)
             .map(|status| status.file.name.clone())
             .collect();
-        files.sort_by_cached_key(|status| (waiting.contains(&status.file.name), status.file.name.clone()));
+        files.sort_by_cached_key(|status| (names_to_fetch.contains(&status.file.name), status.file.name.clone()));
         let total = files.len();
         let files = files.into_iter().map(|status| status.file).collect();
         Ok(Self {
@@ -88,6 +92,7 @@ impl Batch {
         })
     }
 
+    /// Takes the next file from the queue. Prefers one whose sender is not known to be absent.
     pub fn next_file(&mut self) -> Option<SharedFile> {
         let at = self.files.iter().position(|file| !self.absent_senders.contains(&file.author));
         self.files.remove(at.unwrap_or(0))
@@ -105,23 +110,25 @@ impl Batch {
         file: &SharedFile,
         progress: impl FnMut(TransferProgress) -> Result<(), Problem>,
     ) -> Result<Vec<Report>, Problem> {
-        let name = room.name().clone();
-        let extracts = self.extracts && extract::stem(&file.name).is_some();
-        let mode = match (extracts, self.is_several) {
+        let room_name = room.name().clone();
+        let is_archive = extract::stem(&file.name).is_some();
+        let mode = match (self.extracts && is_archive, self.is_several) {
             (true, _) => Mode::Extract,
-            (false, true) => Mode::Once,
+            (false, true) => Mode::CopyIfMissing,
             (false, false) => Mode::Copy,
         };
-        if let (SaveTarget::Folder(folder), Mode::Once) = (&self.target, mode) {
+        if let (SaveTarget::Folder(folder), Mode::CopyIfMissing) = (&self.target, mode) {
             let folder = folder.clone();
             let copy = file.clone();
             if let Some(path) = blocking(move || Ok(existing_copy(&folder, &copy))).await? {
-                return Ok(vec![Report::File(FileReport::Present { room: name, file: file.clone(), path }.into())]);
+                return Ok(vec![Report::File(
+                    FileReport::Present { room: room_name, file: file.clone(), path }.into(),
+                )]);
             }
         }
         let SavedFile { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
             Err(problem) if problem.code == PUT_OFF_CODE => return Ok(Vec::new()),
-            Err(Problem { code, message }) if self.total > 1 && self.is_of_one_file(&code).await => {
+            Err(Problem { code, message }) if self.total > 1 && self.concerns_only_one_file(&code).await => {
                 self.failures.push(code.clone());
                 let message =
                     if message.starts_with(&file.name) { message } else { format!("{}: {message}", file.name) };
@@ -139,15 +146,15 @@ impl Batch {
                 join_first(left_out, MAX_NAMED)
             )));
         }
-        if self.extracts && !extracts && !self.is_several {
+        if self.extracts && !is_archive && !self.is_several {
             reports.push(Report::Notice(format!("{} is no .tar archive, so it is saved as it is", file.name)));
         }
         if let Some(path) = path {
             let file = file.clone();
             let report = if existed {
-                FileReport::Present { room: name, file, path }
+                FileReport::Present { room: room_name, file, path }
             } else {
-                FileReport::Saved { room: name, file, path }
+                FileReport::Saved { room: room_name, file, path }
             };
             reports.push(Report::File(report.into()));
         }
@@ -164,23 +171,24 @@ impl Batch {
     ) -> Result<SavedFile, Problem> {
         let now = Instant::now();
         let first_asked_at = self.put_off.get(&file.key).map(|put_off| put_off.first_asked_at);
+        let was_put_off = first_asked_at.is_some();
         // The user may have cancelled it between its turns.
-        if first_asked_at.is_some()
+        if was_put_off
             && let Some(status) = room.files_among(vec![file.key]).await?.pop()
             && matches!(status.state, FileState::Failed { code, .. } if code == FileError::Cancelled.code())
         {
             return Err(FileError::Cancelled.into());
         }
         let patient_until = match first_asked_at {
-            Some(first_asked_at) => (first_asked_at + NO_HOLDER).max(now + TURN_LENGTH),
-            None if self.put_off.is_empty() => now + NO_HOLDER,
+            Some(first_asked_at) => (first_asked_at + NO_HOLDER_TIMEOUT).max(now + TURN_LENGTH),
+            None if self.put_off.is_empty() => now + NO_HOLDER_TIMEOUT,
             None => now + TURN_LENGTH,
         };
         let others_wait = !self.files.is_empty();
         let progress = |step| match step {
             // The user is told once every file has had a turn.
             TransferProgress::NoHolder if others_wait => {
-                if first_asked_at.is_some() {
+                if was_put_off {
                     progress(step)?;
                 }
                 Err(Problem::new(PUT_OFF_CODE, ""))
@@ -189,19 +197,17 @@ impl Batch {
         };
         let saved = get::get(room, file, &self.target, mode, patient_until, progress).await;
         if saved.as_ref().is_err_and(|problem| problem.code == PUT_OFF_CODE) {
-            self.put_off.insert(
-                file.key,
-                PutOff { first_asked_at: first_asked_at.unwrap_or(now), is_told: first_asked_at.is_some() },
-            );
+            self.put_off
+                .insert(file.key, PutOff { first_asked_at: first_asked_at.unwrap_or(now), is_told: was_put_off });
             self.absent_senders.insert(file.author);
             self.files.push_back(file.clone());
         }
         saved
     }
 
-    async fn is_of_one_file(&self, code: &str) -> bool {
-        // A volume may refuse one name, or one size.
-        SINGLE_FILE_CODES.contains(&code) || code == "unwritable" && self.target.check().await.is_ok()
+    async fn concerns_only_one_file(&self, code: &str) -> bool {
+        // If the target can still be written to, its volume has refused only this name or this size.
+        SINGLE_FILE_CODES.contains(&code) || (code == "unwritable" && self.target.check().await.is_ok())
     }
 
     /// Fails with the code of the first failure, if there was one.

@@ -40,6 +40,7 @@ impl Exclusion {
         Ok(Self { typed: typed.to_owned(), ends: readings(text, text), real })
     }
 
+    /// Excludes every name that begins with a dot.
     pub(super) fn hidden() -> Self {
         Self { typed: ".*".to_owned(), ends: readings(".*", ".*"), real: Vec::new() }
     }
@@ -49,8 +50,9 @@ impl Exclusion {
         let real = with_slashes(names.real);
         // As for rsync and git, `/sub` is at the top of the folder.
         let from_top = format!("/{}", with_slashes(names.within));
-        let mut ends = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1).chain([&*path, &*from_top]);
-        ends.any(|end| self.ends.iter().any(|pattern| pattern.matches(end)))
+        let after_each_slash = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1);
+        let mut path_ends = after_each_slash.chain([&*path, &*from_top]);
+        path_ends.any(|end| self.ends.iter().any(|pattern| pattern.matches(end)))
             || self.real.iter().any(|pattern| pattern.matches(&real))
     }
 }

@@ -52,6 +52,7 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) ->
             return Ok(());
         }
         let path = plain_path(&raw).ok_or_else(|| invalid(format!("its entry {} leads out of it", raw.display())))?;
+        // The entry `./` has an empty path, and needs nothing.
         let Some(top) = path.iter().next() else { return Ok(()) };
         // Only whether there is more than one top-level name matters.
         if top_names.len() < 2 {
@@ -84,7 +85,7 @@ fn make_links(
     has_one_top: bool,
     part: &FolderWriter,
 ) -> io::Result<Vec<String>> {
-    // A hard link must not reach its file through a symbolic one.
+    // Symbolic links come last, so that no hard link reaches its file through one.
     let mut entries: Vec<_> = entries.into_iter().collect();
     entries.sort_by_key(|(_, entry)| entry.kind.is_symlink());
 
@@ -167,9 +168,10 @@ impl Entries {
     }
 }
 
-/// Writes a file. Returns whether it has its own name: it gets a number if the volume takes two names for the same.
+/// Writes a file, and returns whether it got its own name. It gets a numbered name if the volume cannot tell its name
+/// from an earlier one, such as `a` from `A`.
 fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &FolderWriter) -> io::Result<bool> {
-    let mode = entry.header().mode().unwrap_or(0o666);
+    let mode = entry.header().mode().unwrap_or(part::READ_WRITE_FOR_ALL);
     let time = entry.header().mtime();
     let path = Path::new(ROOT).join(path);
     let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -195,6 +197,7 @@ fn plain_path(path: &Path) -> Option<PathBuf> {
         // On Windows, `a:b` is a stream of `a`, and `CON` a device.
         Component::Normal(name) if cfg!(windows) => {
             let name = name.to_string_lossy();
+            // `safe_name` would also change a name such as `.git`, which is harmless within the folder.
             let bare = name.trim_start_matches(['.', '-', '~']);
             Some(PathBuf::from(if safe_name(bare) == bare { name.to_string() } else { safe_name(&name) }))
         }
@@ -204,7 +207,9 @@ fn plain_path(path: &Path) -> Option<PathBuf> {
     path.components().filter(|component| *component != Component::CurDir).map(plain).collect()
 }
 
-/// Whether a link, `depth` folders deep, leads to something inside. After a name, `..` might follow another link.
+/// Whether a link, `depth` folders deep, leads to something inside.
+///
+/// `..` is allowed only at the start. In `a/..`, `a` might be another link, whose parent is anywhere.
 fn stays_inside(to: &Path, depth: usize) -> bool {
     let ups = to.components().take_while(|component| *component == Component::ParentDir).count();
     ups <= depth

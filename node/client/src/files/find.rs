@@ -25,7 +25,7 @@ const FORMS: [fn(&str) -> String; 3] = [|name| name.nfc().collect(), fold, witho
 /// The files of a room, the newest first.
 pub struct Listing {
     room: RoomName,
-    own: AuthorId,
+    own_author: AuthorId,
     files: Vec<ListedFile>,
 }
 
@@ -57,22 +57,26 @@ pub async fn among<T: Send + 'static>(
     find: impl FnOnce(&Listing) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
     let files = room.files(MAX_SEARCHED).await?;
-    let own = room.own_author();
+    let own_author = room.own_author();
     let room = room.name().clone();
     let with_forms = |status: FileStatus| {
         let forms = FORMS.map(|form| form(&status.file.name));
         ListedFile { status, forms }
     };
-    super::blocking(move || find(&Listing { room, own, files: files.into_iter().map(with_forms).collect() })).await
+    super::blocking(move || find(&Listing { room, own_author, files: files.into_iter().map(with_forms).collect() }))
+        .await
 }
 
 impl Listing {
-    /// Finds what these words mean. Without any: the newest file, by others if there is one.
+    /// Finds the files that these words mean.
+    ///
+    /// Without words, `all` means every file. With neither, the newest file by somebody else is meant, or else the newest own.
     pub fn wanted(&self, words: &[String], all: bool) -> Result<RequestedFiles, Problem> {
         let mut wanted = RequestedFiles { files: Vec::new(), is_several: all || words.len() > 1 };
         if words.is_empty() {
-            let files = since_move(self.all().collect());
-            let newest = files.iter().copied().min_by_key(|status| status.file.author == self.own);
+            let files = prefer_current_room(self.all().collect());
+            let newest_by_others = files.iter().find(|status| status.file.author != self.own_author);
+            let newest = newest_by_others.or(files.first()).copied();
             let newest = newest.ok_or_else(|| Problem::new("no-such-file", format!("{} has no files", self.room)))?;
             wanted.files = if all { files.into_iter().cloned().collect() } else { vec![newest.clone()] };
         }
@@ -112,12 +116,13 @@ impl Listing {
         let is_lone_folder = |text: &str, folder: &PathBuf| paths::is_place(text) && folder.is_dir();
         while !rest.is_empty() {
             let (word, mut after) = paths::raw_word(rest);
+            let has_chosen_files = all || !words.is_empty();
             if word == "--all" {
                 all = true;
             } else if word == "--extract" {
                 typed.extracts = true;
-            } else if let Some(folder) =
-                folder(rest).filter(|folder| all || !words.is_empty() || is_lone_folder(rest, folder))
+            } else if let Some(folder) = target_folder(rest)
+                && (has_chosen_files || is_lone_folder(rest, &folder))
             {
                 typed.folder = Some(folder);
                 after = "";
@@ -144,12 +149,12 @@ impl Listing {
     fn matching(&self, word: &str) -> Vec<FileStatus> {
         let Some(pattern) = Pattern::in_word(word) else { return Vec::new() };
         let matching = self.all().filter(|status| pattern.matches(&status.file.name));
-        since_move(matching.collect()).into_iter().cloned().collect()
+        prefer_current_room(matching.collect()).into_iter().cloned().collect()
     }
 
     /// Finds the newest file with this name, or with an id that begins with these digits.
     fn named(&self, word: &str) -> Result<Option<&FileStatus>, Problem> {
-        let found = since_move(self.candidates(word));
+        let found = prefer_current_room(self.candidates(word));
         let Some((newest, older)) = found.split_first() else { return Ok(None) };
         // Anybody can share something else under the same name.
         if older.iter().any(|other| other.file.author != newest.file.author && other.file.root != newest.file.root) {
@@ -160,6 +165,7 @@ impl Listing {
         Ok(Some(newest))
     }
 
+    /// Returns the files that a word names: by their id, or else by the strictest of the [`FORMS`] that finds any.
     fn candidates(&self, word: &str) -> Vec<&FileStatus> {
         let digits = word.to_lowercase();
         if digits.len() >= MIN_ID_DIGITS && digits.chars().all(|c| c.is_ascii_hexdigit()) {
@@ -219,15 +225,16 @@ fn remove_duplicates(files: &mut Vec<FileStatus>) {
 
 /// Leaves out the files of earlier rooms, unless there are no others. Scripts written for releases that did not list
 /// those files then get the same result.
-fn since_move(mut files: Vec<&FileStatus>) -> Vec<&FileStatus> {
+fn prefer_current_room(mut files: Vec<&FileStatus>) -> Vec<&FileStatus> {
     if files.iter().any(|status| status.earlier.is_none()) {
         files.retain(|status| status.earlier.is_none());
     }
     files
 }
 
-/// Returns the folder that the end of `/get` is: one that exists, or a path. A mistyped name must not become one. Blocks.
-fn folder(text: &str) -> Option<PathBuf> {
+/// Reads the end of `/get` as the folder to save into. It must exist or have a separator, so that a mistyped name of a
+/// file does not become a new folder. Blocks.
+fn target_folder(text: &str) -> Option<PathBuf> {
     let (word, after) = paths::word(text);
     let whole = if after.is_empty() { word.clone() } else { paths::expand(text) };
     let is_path = word.to_string_lossy().contains(is_separator);
@@ -235,5 +242,6 @@ fn folder(text: &str) -> Option<PathBuf> {
 }
 
 fn without_accents(name: &str) -> String {
-    fold(name).nfd().filter(|c| !('\u{300}'..='\u{36f}').contains(c)).collect()
+    let combining_accents = '\u{300}'..='\u{36f}';
+    fold(name).nfd().filter(|c| !combining_accents.contains(c)).collect()
 }

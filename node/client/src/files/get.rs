@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::part::{self, PartFolder};
-use super::pieces::{FilePiece, Pieces, SendFailure};
+use super::pieces::{FilePiece, PieceOrder, Pieces, SendFailure};
 use super::{TransferProgress, blocking, extract, secrets};
 use crate::rpc::{Problem, Room};
 
@@ -28,9 +28,10 @@ pub enum SaveTarget {
 /// How a file is saved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
+    /// Save the file, even if the folder has it already.
     Copy,
     /// Save the file, unless the folder has it already.
-    Once,
+    CopyIfMissing,
     Extract,
 }
 
@@ -88,7 +89,7 @@ impl SaveTarget {
         }
     }
 
-    /// Writes the content into the part, and then gives it its name. Blocks.
+    /// Writes the content into the hidden folder, and then moves it out under its name. Blocks.
     fn write(
         &self,
         part: &part::FolderWriter,
@@ -101,21 +102,22 @@ impl SaveTarget {
             let unpacked = extract::unpack(content, name, part)?;
             (unpacked.folder, unpacked.name, unpacked.left_out)
         } else {
-            let (path, mut file) = part.file(Path::new("content"), 0o666)?;
-            content.save_to(&mut file)?;
+            let (path, mut output) = part.file(Path::new("content"), part::READ_WRITE_FOR_ALL)?;
+            content.save_to(&mut output)?;
             (path, name.clone(), Vec::new())
         };
         let move_to = |path: PathBuf| {
             let existed = match part.move_out(&finished_path, &path) {
-                Err(_) if mode == Mode::Once && is_copy(&path, file) => true,
-                moved => moved.map(|()| false)?,
+                Ok(()) => false,
+                Err(_) if mode == Mode::CopyIfMissing && is_copy(&path, file) => true,
+                Err(error) => return Err(error),
             };
             Ok((std::path::absolute(path)?, existed))
         };
         let (path, existed) = match self {
-            Self::Folder(folder) => part::with_free_name(&name, |name| move_to(folder.join(name))),
-            _ => move_to(self.path().to_owned()),
-        }?;
+            Self::Folder(folder) => part::with_free_name(&name, |name| move_to(folder.join(name)))?,
+            _ => move_to(self.path().to_owned())?,
+        };
         // The file is there by now, and not every folder can be opened or synced.
         #[cfg(unix)]
         if let Some(folder) = path.parent()
@@ -127,7 +129,7 @@ impl SaveTarget {
     }
 }
 
-/// Whether a path has the content of a file. Blocks.
+/// Whether a path has the content of a file. A path in a profile never counts, since [`secrets`] forbids opening it. Blocks.
 pub(super) fn is_copy(path: &Path, file: &SharedFile) -> bool {
     let hash = || Some(Hasher::new().update_reader(File::open(path).ok()?).ok()?.finalize());
     path.metadata().is_ok_and(|there| there.is_file() && there.len() == file.size)
@@ -165,8 +167,8 @@ impl PieceReader {
         while let Some((offset, piece)) = self.next()? {
             file.seek(SeekFrom::Start(offset))?;
             file.write_all(&piece)?;
-            // This has Linux begin to write the piece, so the sync finds little to do, and reuse the memory of the pieces that
-            // are written. It is only advice.
+            // This advises Linux to start writing the piece now, so that the final sync has little to do. Linux also frees
+            // the memory of the pieces that it has written.
             #[cfg(target_os = "linux")]
             let _ = rustix::fs::fadvise(&*file, 0, None, rustix::fs::Advice::DontNeed);
         }
@@ -197,13 +199,15 @@ pub(super) async fn get(
     // A folder that cannot be written to is an error before the fetch, which may take hours.
     target.check().await?;
     let mut pieces = Pieces::new(room, file, patient_until, progress);
-    let mut in_any_order = mode != Mode::Extract && !matches!(target, SaveTarget::Stdout);
+    let is_stream = mode == Mode::Extract || matches!(target, SaveTarget::Stdout);
+    let mut order = if is_stream { PieceOrder::Ascending } else { PieceOrder::Any };
     loop {
-        pieces.fetch(in_any_order).await?;
+        pieces.fetch(order).await?;
         match save(&mut pieces, file, target, mode).await {
             Ok(saved) => return Ok(saved),
             Err(SendFailure::Failed(problem)) => return Err(problem),
-            Err(SendFailure::Stalled) => in_any_order = false,
+            // Saving began too early. The next attempt waits for the whole file.
+            Err(SendFailure::Stalled) => order = PieceOrder::Ascending,
         }
     }
 }
@@ -219,24 +223,25 @@ async fn save(
     let part = in_target(target, SaveTarget::begin).await?;
     let (sender, receiver) = mpsc::channel(2);
     let writer = part.as_ref().map(PartFolder::writer);
-    let copy = file.clone();
+    let file = file.clone();
     let to = target.clone();
     let mut content = PieceReader { pieces: receiver, piece: Cursor::default(), left: file.size };
     let writing = blocking(move || {
         let written = match writer {
-            Some(writer) => to.write(&writer, content, &copy, mode),
+            Some(writer) => to.write(&writer, content, &file, mode),
             None => content.copy_to(&mut io::stdout()).map(|()| SavedFile::default()),
         };
-        written.map_err(|error| write_problem(error, &copy.name, &to, mode))
+        written.map_err(|error| write_problem(error, &file.name, &to, mode))
     });
     let saved = tokio::try_join!(writing.map_err(SendFailure::Failed), Box::pin(pieces.send(sender)));
     blocking(move || {
         if let Some(part) = &part {
             part.remove();
         }
-        Ok(saved.map(|(saved, ())| saved))
+        Ok(())
     })
-    .await?
+    .await?;
+    saved.map(|(saved, ())| saved)
 }
 
 fn write_problem(error: io::Error, name: &str, to: &SaveTarget, mode: Mode) -> Problem {

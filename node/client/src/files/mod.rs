@@ -24,6 +24,8 @@ pub mod transfers;
 pub mod untar;
 
 use std::collections::BTreeMap;
+use std::fs::{self, DirEntry};
+use std::path::Path;
 
 use distchat_node::FileState;
 
@@ -58,9 +60,9 @@ pub enum TransferProgress {
     Saving(u64),
 }
 
-/// Lists the newest files of a room, the oldest of them first.
-pub async fn list(room: &Room, newest: usize) -> Result<FileReport, Problem> {
-    let mut files = room.files(newest).await?;
+/// Lists the newest `limit` files of a room, the oldest of them first.
+pub async fn list(room: &Room, limit: usize) -> Result<FileReport, Problem> {
+    let mut files = room.files(limit).await?;
     files.reverse();
     let nicks: BTreeMap<_, _> =
         room.members(MEMBERS).await?.into_iter().map(|member| (member.author, member.nick)).collect();
@@ -77,6 +79,12 @@ pub fn join_first(mut names: Vec<String>, most: usize) -> String {
     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 
+/// Returns the entries of a folder, without those that cannot be read. An unreadable folder has none. Blocks.
+pub(crate) fn readable_entries(folder: &Path) -> impl Iterator<Item = DirEntry> + use<> {
+    fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok)
+}
+
+/// Runs `work` on a thread that may block.
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {

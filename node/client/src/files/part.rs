@@ -1,4 +1,4 @@
-//! The hidden folder in which a file, or an unpacked archive, grows. Everything here blocks.
+//! A *part* is the hidden folder in which a file, or an unpacked archive, grows. Everything here blocks.
 //!
 //! The invariant: a download gets its name only when it is whole, and replaces nothing. Once the [`PartFolder`] is dropped, the folder is
 //! removed, even if another thread still writes. Dropping does not block. What a killed program has left is removed by
@@ -12,6 +12,12 @@ use std::thread::{self, JoinHandle};
 
 use tempfile::TempDir;
 
+use super::readable_entries;
+
+/// The most permissions that a saved file gets on Unix.
+pub(super) const READ_WRITE_FOR_ALL: u32 = 0o666;
+#[cfg(unix)]
+const READ_WRITE_FOR_OWNER: u32 = 0o600;
 /// How many numbered names are tried if a name is taken.
 const MAX_NUMBERED_NAMES: usize = 10_000;
 const PREFIX: &str = ".distchat-";
@@ -70,7 +76,8 @@ impl PartFolder {
 
 impl Drop for PartFolder {
     fn drop(&mut self) {
-        if self.writer.folder.try_lock().is_ok_and(|folder| folder.is_none()) {
+        let is_removed = self.writer.folder.try_lock().is_ok_and(|folder| folder.is_none());
+        if is_removed {
             return;
         }
         // The folder may have a million files, and this may be the thread that draws the screen.
@@ -82,14 +89,15 @@ impl Drop for PartFolder {
     }
 }
 
-/// Removes the parts whose program has ended. Without a lock, as from an earlier release, that cannot be known.
+/// Removes the parts whose program has ended. A part that was never locked, as in earlier releases, may be in use, and stays.
 fn remove_abandoned(target: &Path) {
-    for entry in fs::read_dir(target).into_iter().flatten().flatten() {
+    for entry in readable_entries(target) {
         let is_part = entry.file_name().to_str().is_some_and(|name| name.starts_with(PREFIX) && name.ends_with(SUFFIX));
         let part = entry.path();
         let lock = entry.path().join(LOCK);
         let was_locked = is_part && lock.symlink_metadata().is_ok_and(|lock| lock.is_file() && lock.len() > 0);
-        if !was_locked || !can_lock(&lock) {
+        let is_abandoned = was_locked && can_lock(&lock);
+        if !is_abandoned {
             continue;
         }
         if let Err(error) = fs::remove_dir_all(&part) {
@@ -128,7 +136,7 @@ impl FolderWriter {
     pub(super) fn file(&self, within: &Path, mode: u32) -> io::Result<(PathBuf, File)> {
         let mut options = File::options();
         #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, (mode & 0o666) | 0o600);
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, (mode & READ_WRITE_FOR_ALL) | READ_WRITE_FOR_OWNER);
         #[cfg(not(unix))]
         let _ = mode;
         self.with_folder(|folder| {
@@ -164,7 +172,7 @@ impl FolderWriter {
     }
 }
 
-/// Tells the system that this came from another machine, so that it warns before it runs it. Not every volume can record that.
+/// Tells the system that a file came from another machine, so that running it gives a warning. Not every volume can record that.
 fn mark_as_download(path: &Path) {
     #[cfg(windows)]
     let marked = {

@@ -5,6 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use super::exclusion::Exclusion;
 use super::pattern::{self, fold};
+use super::readable_entries;
 use super::selection::{self, ShareFilter};
 use crate::rpc::Problem;
 
@@ -17,26 +18,40 @@ pub(super) struct ShareArguments {
     pub(super) paths: Vec<PathBuf>,
     pub(super) caption: String,
     pub(super) filter: ShareFilter,
-    /// Whether a path came from a pattern.
+    /// Whether the first path was a pattern.
     pub(super) has_pattern: bool,
-    /// The other reading, if the caption begins with names of files: those, and what follows them.
-    pub(super) doubt: Option<(Vec<PathBuf>, String)>,
+    pub(super) other_reading: Option<OtherReading>,
+}
+
+/// What the user may have meant instead, if the caption begins with names of files.
+#[derive(Debug)]
+pub(super) struct OtherReading {
+    pub(super) more_paths: Vec<PathBuf>,
+    pub(super) caption: String,
 }
 
 /// Splits the argument of `/share` into paths, options and a caption. Blocks.
 ///
-/// A path with spaces needs no quotes if it exists. A folder is never guessed: it is the only path and has no caption, or
-/// it stands in quotes. Relative paths and patterns after the first path count if `--` follows them, or if the first
-/// is a pattern and there is no caption: otherwise they may be the first words of the caption.
+/// A path with spaces needs no quotes if it exists. In these examples, `a`, `b` and `/x/c` are files:
+///
+/// | Text | Paths | Caption | Why |
+/// | --- | --- | --- | --- |
+/// | `a /x/c look` | `a`, `/x/c` | `look` | an absolute path is certainly meant as a file |
+/// | `a b look` | `a` | `b look` | `b` may be just a word, so it is a path only in the [`OtherReading`] |
+/// | `a b -- look` | `a`, `b` | `look` | `--` ends the paths |
+/// | `*.png b` | the pictures, `b` | | a list begins with a pattern, and has only files |
+/// | `folder` | `folder` | | |
+/// | `'folder' look` | `folder` | `look` | |
+/// | `folder look` | an error | | this may be the mistyped name of a file |
 pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
-    let mut split = ShareArguments::default();
-    let text = read_options(text, &mut split.filter)?;
+    let mut arguments = ShareArguments::default();
+    let text = read_options(text, &mut arguments.filter)?;
     if text.is_empty() {
         return Err(Problem::new("usage", "/share needs a path"));
     }
 
     let (first, rest) = first_path(text);
-    let mut rest = read_options(rest, &mut split.filter)?;
+    let rest = read_options(rest, &mut arguments.filter)?;
     if first.is_dir() && !rest.is_empty() && !is_quoted(text) {
         let why = format!(
             "there is no file {text}, so nothing was shared; to share the folder {} with a caption, put it in quotes",
@@ -44,46 +59,75 @@ pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
         );
         return Err(Problem::new("unreadable", why));
     }
-    split.paths = selection::expand(first.clone())?;
-    split.has_pattern = split.paths != [first];
+    arguments.paths = selection::expand(first.clone())?;
+    // Anything but a pattern expands to itself.
+    arguments.has_pattern = arguments.paths != [first];
 
-    let mut guessed = Vec::new();
-    let mut caption = rest;
-    let is_list = split.has_pattern;
-    while let Some((paths, after)) = next_paths(rest) {
-        let (typed, _) = word(rest);
-        let is_named = is_list || paths == [typed];
-        let is_certain = is_named && guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
-        rest = read_options(after, &mut split.filter)?;
-        guessed.extend(paths);
-        if is_certain {
-            split.paths.append(&mut guessed);
-            caption = rest;
+    let rest = arguments.read_certain_paths(rest)?;
+    arguments.caption = arguments.decide_caption(rest)?.trim().to_owned();
+    Ok(arguments)
+}
+
+impl ShareArguments {
+    /// Adds the absolute paths with which a text begins, and returns the rest. A pattern counts only if the first path was one.
+    fn read_certain_paths<'a>(&mut self, mut text: &'a str) -> Result<&'a str, Problem> {
+        while let Some((paths, after)) = next_paths(text) {
+            let (typed, _) = word(text);
+            let is_literal = paths == [typed];
+            let is_certain = (is_literal || self.has_pattern) && paths.iter().all(|path| path.is_absolute());
+            if !is_certain {
+                break;
+            }
+            self.paths.extend(paths);
+            text = read_options(after, &mut self.filter)?;
         }
+        Ok(text)
     }
 
-    if !rest.starts_with("-- ")
-        && let Some(option) = stray_option(rest)
-    {
-        let hint =
-            "--exclude and --skip-unreadable stand before the caption, and -- before a caption that has an option";
-        return Err(Problem::new("usage", format!("{option} is not understood here, so nothing was shared: {hint}")));
+    /// Returns the files that the first words of a text may stand for, and the rest. Options among them take effect.
+    fn read_possible_paths<'a>(&mut self, mut text: &'a str) -> Result<(Vec<PathBuf>, &'a str), Problem> {
+        let mut possible = Vec::new();
+        while let Some((paths, after)) = next_paths(text) {
+            possible.extend(paths);
+            text = read_options(after, &mut self.filter)?;
+        }
+        Ok((possible, text))
     }
-    let is_several = is_list || !guessed.is_empty();
-    let has_no_caption = rest == "--" || (rest.is_empty() && is_list);
-    let after_separator = if has_no_caption { Some("") } else { rest.strip_prefix("-- ") };
-    let (next_word, _) = word(rest);
-    if let Some(after) = after_separator
-        && (is_several || next_paths(after).is_some() || stray_option(after).is_some())
-    {
-        split.paths.append(&mut guessed);
-        caption = after;
-    } else if split.has_pattern && next_word.to_string_lossy().contains("*.") {
-        return Err(selection::no_match(&next_word));
-    } else if !guessed.is_empty() {
-        split.doubt = Some((guessed, rest.to_owned()));
+
+    /// Returns the caption within the text that follows the certain paths, and adds the paths that stand before it.
+    fn decide_caption<'a>(&mut self, text: &'a str) -> Result<&'a str, Problem> {
+        let (possible, rest) = self.read_possible_paths(text)?;
+        if self.has_pattern && rest.is_empty() {
+            self.paths.extend(possible);
+            return Ok("");
+        }
+
+        let after_dashes = if rest == "--" { Some("") } else { rest.strip_prefix("-- ") };
+        if let Some(caption) = after_dashes {
+            let ends_list = self.has_pattern || !possible.is_empty();
+            // In `a -- look`, no separator is needed. So the dashes are punctuation, and stay in the caption.
+            let is_separator = ends_list || next_paths(caption).is_some() || stray_option(caption).is_some();
+            self.paths.extend(possible);
+            return Ok(if is_separator { caption } else { text });
+        }
+
+        refuse_stray_option(rest)?;
+        // In `*.png *.jgp`, the second word is a pattern that matches nothing. It must not become the caption.
+        let (next_word, _) = word(rest);
+        if self.has_pattern && next_word.to_string_lossy().contains("*.") {
+            return Err(selection::no_match(&next_word));
+        }
+        if !possible.is_empty() {
+            self.other_reading = Some(OtherReading { more_paths: possible, caption: rest.to_owned() });
+        }
+        Ok(text)
     }
-    Ok(ShareArguments { caption: caption.trim().to_owned(), ..split })
+}
+
+fn refuse_stray_option(caption: &str) -> Result<(), Problem> {
+    let Some(option) = stray_option(caption) else { return Ok(()) };
+    let hint = "--exclude and --skip-unreadable stand before the caption, and -- before a caption that has an option";
+    Err(Problem::new("usage", format!("{option} is not understood here, so nothing was shared: {hint}")))
 }
 
 /// Reads the path with which a text begins, and returns the rest. Prefers a path that exists, then a pattern that
@@ -118,6 +162,7 @@ fn stray_option(caption: &str) -> Option<&str> {
 fn next_paths(text: &str) -> Option<(Vec<PathBuf>, &str)> {
     let (path, after) = word(text);
     if path.exists() {
+        // A caption may mention a folder, so one counts only as an absolute path in quotes.
         let is_meant = !path.is_dir() || (path.is_absolute() && is_quoted(text));
         return if is_meant { Some((vec![path], after)) } else { None };
     }
@@ -160,7 +205,7 @@ pub(super) fn prefixes(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.match_indices(' ').map(|(at, _)| at).chain([text.len()]).rev().map(|at| text.split_at(at))
 }
 
-/// Whether the first word says where it ends.
+/// Whether the first word has a clear end: it is in quotes, or is a URL, which has no spaces.
 fn is_quoted(text: &str) -> bool {
     ["'", "\"", "file://"].iter().any(|start| text.trim_start().starts_with(start))
 }
@@ -174,15 +219,17 @@ pub fn is_place(text: &str) -> bool {
 /// Whether a text looks like the path of a dropped file.
 pub fn is_dropped(text: &str) -> bool {
     let (path, _) = word(text);
-    !text.contains('\n') && !text.starts_with("//") && path.is_absolute() && path.components().count() > 2
+    // The root is a component, too. With only one name after it, the text is a slash command.
+    let is_in_folder = path.is_absolute() && path.components().count() > 2;
+    is_in_folder && !text.contains('\n') && !text.starts_with("//")
 }
 
 /// Returns the paths that begin with the typed one. Blocks.
 pub fn complete(typed: &str) -> Vec<String> {
     let (folder, start) = typed.split_at(typed.rfind(std::path::is_separator).map_or(0, |at| at + 1));
-    let entries = std::fs::read_dir(if folder.is_empty() { ".".into() } else { expand(folder) });
+    let searched = if folder.is_empty() { PathBuf::from(".") } else { expand(folder) };
     let mut paths = Vec::new();
-    for entry in entries.into_iter().flatten().flatten() {
+    for entry in readable_entries(&searched) {
         let Ok(name) = entry.file_name().into_string() else { continue };
         let is_hidden = name.starts_with('.') && start.is_empty();
         let fits = fold(&name).starts_with(&fold(start)) && !name.contains(char::is_control);
@@ -207,6 +254,7 @@ pub(super) fn word(text: &str) -> (PathBuf, &str) {
     (expand(&word), rest)
 }
 
+/// Reads one word without its quotes and backslashes, and returns the rest.
 pub(super) fn raw_word(text: &str) -> (String, &str) {
     let mut chars = text.trim_start().chars();
     let mut word = String::new();
@@ -223,8 +271,10 @@ pub(super) fn raw_word(text: &str) -> (String, &str) {
     (word, chars.as_str())
 }
 
+/// Returns the path that a word stands for, which may begin with `~` or `file://`.
 pub(super) fn expand(word: &str) -> PathBuf {
     let Some(url) = word.strip_prefix("file://") else { return in_home(word.as_ref()).unwrap_or(word.into()) };
+    // As in `file:///C:/a` and `file://localhost/a`.
     let before_path = if cfg!(windows) { "/" } else { "localhost" };
     percent_decoded(url.strip_prefix(before_path).unwrap_or(url))
 }

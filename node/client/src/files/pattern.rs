@@ -1,10 +1,11 @@
 //! Names and patterns as people type them. It does not matter whether an accent is a character of its own, or which kind
-//! of space a name has. Case matters only where it keeps the user's files from being shared.
+//! of space a name has. Case is ignored, too, except in a pattern that chooses files to share: see `Pattern::for_disk`.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use unicode_normalization::UnicodeNormalization;
+
+use super::readable_entries;
 
 /// A name with `*`, `?` or `[a-z]`. None of these stands for a `/`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +25,7 @@ impl Pattern {
         if has_wildcard { Self::new(word) } else { None }
     }
 
-    /// The same for the user's own files, where case matters as it does to the system.
+    /// Like [`Self::in_word`], for the user's own files. Case is ignored only on Windows and macOS, as their file systems do.
     fn for_disk(word: &str) -> Option<Self> {
         let pattern = Self::in_word(word)?;
         if cfg!(any(windows, target_os = "macos")) {
@@ -48,8 +49,11 @@ pub fn fold(name: &str) -> String {
 /// Returns what somebody types who reads a name. macOS has a narrow space in the name of every screenshot.
 fn as_typed(name: &str) -> String {
     let on_keyboard = |c: char| match c {
+        // The soft hyphen, and characters without width.
         '\u{ad}' | '\u{200b}' | '\u{2060}' | '\u{feff}' => None,
+        // Hyphens, dashes and the minus sign.
         '\u{2010}'..='\u{2014}' | '\u{2212}' => Some('-'),
+        // Curly apostrophes.
         '\u{2018}' | '\u{2019}' => Some('\''),
         _ if c.is_whitespace() => Some(' '),
         _ => Some(c),
@@ -60,15 +64,15 @@ fn as_typed(name: &str) -> String {
 /// For a path that does not exist, returns the only file whose name looks the same. Blocks.
 pub(super) fn lookalike(path: &Path) -> Option<PathBuf> {
     let typed = as_typed(path.file_name()?.to_str()?);
-    let names = fs::read_dir(Path::new(".").join(path.parent()?)).ok()?.flatten().map(|entry| entry.file_name());
+    let names = readable_entries(&Path::new(".").join(path.parent()?)).map(|entry| entry.file_name());
     let mut alike = names.filter(|name| name.to_str().is_some_and(|name| as_typed(name) == typed));
     let found = path.with_file_name(alike.next()?);
     let is_unique = alike.next().is_none();
     if is_unique && found.is_file() { Some(found) } else { None }
 }
 
-/// Returns the files that a path with wildcards stands for, by name. As in a shell, a hidden name needs its dot. Folders
-/// are left out, because they are never guessed. Blocks.
+/// Returns the files that a path with wildcards stands for, sorted by name. As in a shell, a hidden name needs its dot.
+/// Folders are left out, because a folder is shared only if the user names it. Blocks.
 pub fn files(path: &Path) -> Vec<PathBuf> {
     let mut found = vec![PathBuf::new()];
     for part in path.components() {
@@ -76,7 +80,7 @@ pub fn files(path: &Path) -> Vec<PathBuf> {
         let pattern = Pattern::for_disk(&word);
         let below = |folder: &PathBuf| match &pattern {
             Some(pattern) if !folder.join(part).exists() => {
-                let entries = fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten();
+                let entries = readable_entries(&Path::new(".").join(folder));
                 let fits = |name: &str| pattern.matches(name) && (word.starts_with('.') || !name.starts_with('.'));
                 let names = entries.map(|entry| entry.file_name()).filter(|name| fits(&name.to_string_lossy()));
                 names.map(|name| folder.join(name)).collect()

@@ -1,7 +1,7 @@
 //! Gets the verified content of a file from the node, piece by piece.
 //!
 //! Pieces are read from the node's copy on disk. If that fails, or the node is of an earlier release or has no disk, the node
-//! passes them on itself. That takes several times as long, but has a damaged copy repaired.
+//! passes them on itself. That takes several times as long, but makes the node repair a damaged copy.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,10 +17,12 @@ use crate::rpc::{Problem, Room};
 /// How often the fetch is looked at.
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 /// After how long without a holder the user is told. A node that has just started has not met its peers yet.
-pub(super) const NO_HOLDER: Duration = Duration::from_secs(3);
-/// How many seconds before the expected end of a fetch saving begins. A kill leaves behind what is being saved, so that
-/// must not take the hours that a fetch may.
+pub(super) const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
+/// How many seconds before the expected end of a fetch saving begins. If the program is killed while it saves, a hidden
+/// folder stays behind. So saving does not run during the whole fetch, which may take hours.
 const HEAD_START_SECONDS: u64 = 10;
+/// Saving is given up if it has run for this long, and the end of the fetch is not near.
+const LONGEST_HEAD_START: Duration = Duration::from_secs(6 * HEAD_START_SECONDS);
 /// A smaller file is saved in no time, and only after its fetch.
 const MIN_SIZE_TO_SAVE_EARLY: u64 = 32 << 20;
 /// The length of all pieces but the last.
@@ -30,6 +32,17 @@ const PIECES_PER_ROUND: usize = 64;
 
 /// An offset, and the bytes that stand there.
 pub(super) type FilePiece = (u64, Vec<u8>);
+
+fn is_last_piece(file: &SharedFile, offset: u64) -> bool {
+    offset + PIECE_LENGTH >= file.size
+}
+
+/// In which order the receiver can take the pieces.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PieceOrder {
+    Any,
+    Ascending,
+}
 
 /// Why not all pieces were sent.
 pub(super) enum SendFailure {
@@ -58,22 +71,23 @@ pub(super) struct Pieces<'a, P> {
     /// Before this, the file is not reported to have no holder.
     patient_until: Instant,
     progress: P,
-    fetch: FetchStage,
+    stage: FetchStage,
     copy: Option<Arc<CopyReader>>,
 }
 
 impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     pub(super) fn new(room: &'a Room, file: &'a SharedFile, patient_until: Instant, progress: P) -> Self {
-        Self { room, file, patient_until, progress, fetch: FetchStage::Stalled, copy: None }
+        Self { room, file, patient_until, progress, stage: FetchStage::Stalled, copy: None }
     }
 
-    /// Waits until the node holds the file. If the pieces may come `in_any_order`, waits only until it soon will.
-    pub(super) async fn fetch(&mut self, in_any_order: bool) -> Result<(), Problem> {
+    /// Waits until the node holds the file. For a large file with [`PieceOrder::Any`], waits only until it soon will.
+    pub(super) async fn fetch(&mut self, order: PieceOrder) -> Result<(), Problem> {
+        let saves_early = order == PieceOrder::Any && self.file.size >= MIN_SIZE_TO_SAVE_EARLY;
         self.room.fetch_file(self.file.key).await?;
         loop {
             match self.follow_fetch().await? {
                 FetchStage::Held => return Ok(()),
-                FetchStage::EndsSoon if in_any_order && self.file.size >= MIN_SIZE_TO_SAVE_EARLY => return Ok(()),
+                FetchStage::EndsSoon if saves_early => return Ok(()),
                 _ => sleep(POLL_INTERVAL).await,
             }
         }
@@ -83,8 +97,8 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     /// receiver has failed, or has reached the end of an archive.
     pub(super) async fn send(&mut self, to: mpsc::Sender<FilePiece>) -> Result<(), SendFailure> {
         let mut sent = BTreeSet::new();
-        let until = Instant::now() + Duration::from_secs(6 * HEAD_START_SECONDS);
-        while self.fetch != FetchStage::Held && !to.is_closed() {
+        let until = Instant::now() + LONGEST_HEAD_START;
+        while self.stage != FetchStage::Held && !to.is_closed() {
             if self.send_arrived(&to, &mut sent).await < PIECES_PER_ROUND {
                 sleep(POLL_INTERVAL).await;
             }
@@ -94,6 +108,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
                 _ => {}
             }
         }
+        // A single piece takes one request to the node, and so would opening the copy.
         if self.copy.is_none() && self.file.size > PIECE_LENGTH {
             self.open_copy().await;
         }
@@ -103,8 +118,8 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
                 continue;
             }
             let Ok(permit) = to.reserve().await else { break };
-            if offset + PIECE_LENGTH >= self.file.size {
-                // An open copy can still be read when its file is deleted.
+            if is_last_piece(self.file, offset) {
+                // This fails if the file has been deleted in the room. The open copy would still be readable.
                 self.state().await?;
             }
             let bytes = self.read(offset).await?;
@@ -125,7 +140,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     async fn follow_fetch(&mut self) -> Result<FetchStage, Problem> {
         let state = self.state().await?;
         let left = |done| self.file.size.saturating_sub(done);
-        self.fetch = match state {
+        self.stage = match state {
             FileState::Held => FetchStage::Held,
             FileState::Fetching { done, rate } if left(done) < rate.saturating_mul(HEAD_START_SECONDS) => {
                 FetchStage::EndsSoon
@@ -136,25 +151,25 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         match state {
             FileState::Held => {}
             FileState::Failed { code, message } => return Err(Problem { code: code.into(), message }),
-            // The node may be another one by now.
+            // Another process may have taken over the profile, and not know of this fetch.
             FileState::Remote => self.room.fetch_file(self.file.key).await?,
             FileState::Waiting { .. } if Instant::now() > self.patient_until => {
                 (self.progress)(TransferProgress::NoHolder)?
             }
             FileState::Waiting { .. } => {}
             state => {
-                self.patient_until = Instant::now() + NO_HOLDER;
+                self.patient_until = Instant::now() + NO_HOLDER_TIMEOUT;
                 (self.progress)(TransferProgress::Fetching(state))?;
             }
         }
-        Ok(self.fetch)
+        Ok(self.stage)
     }
 
     /// Sends pieces that have arrived in the copy. Adds their offsets to `sent`, and returns how many they are.
     async fn send_arrived(&mut self, to: &mpsc::Sender<FilePiece>, sent: &mut BTreeSet<u64>) -> usize {
         let held = self.open_copy().await.map(|copy| copy.held).unwrap_or_default();
         let whole = held.iter().flat_map(|range| range.start.div_ceil(PIECE_LENGTH)..range.end / PIECE_LENGTH);
-        let is_due = |offset: &u64| offset + PIECE_LENGTH < self.file.size && !sent.contains(offset);
+        let is_due = |offset: &u64| !is_last_piece(self.file, *offset) && !sent.contains(offset);
         let due: Vec<u64> = whole.map(|number| number * PIECE_LENGTH).filter(is_due).take(PIECES_PER_ROUND).collect();
         let before = sent.len();
         for offset in due {
@@ -194,7 +209,8 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     /// After a failure the copy is closed, because the node may have begun another one.
     async fn read_copy(&mut self, offset: u64) -> Option<Vec<u8>> {
         let copy = self.copy.take()?;
-        let (copy, bytes) = blocking(move || Ok(copy.read(offset).ok().map(|bytes| (copy, bytes)))).await.ok()??;
+        let reader = Arc::clone(&copy);
+        let Ok(Ok(bytes)) = blocking(move || Ok(reader.read(offset))).await else { return None };
         self.copy = Some(copy);
         Some(bytes)
     }
@@ -206,9 +222,8 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
             }
             match self.room.read_file(self.file.key, offset).await {
                 Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
-                    self.patient_until = Instant::now() + NO_HOLDER;
-                    let in_any_order = false;
-                    self.fetch(in_any_order).await?;
+                    self.patient_until = Instant::now() + NO_HOLDER_TIMEOUT;
+                    self.fetch(PieceOrder::Ascending).await?;
                     self.open_copy().await;
                 }
                 read => return Ok(read?.0),

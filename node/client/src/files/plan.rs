@@ -17,9 +17,9 @@ use crate::rpc::{Problem, Room};
 use crate::text::plural::count;
 
 /// How many files of a folder, and how many members, are named.
-const NAMED: usize = 5;
-/// How many of several files are named.
-const LISTED: usize = 20;
+const MAX_NAMED: usize = 5;
+/// How many of the paths to share are named.
+const MAX_NAMED_PATHS: usize = 20;
 /// How many members of the room are read at most.
 const MEMBERS: usize = 1_000;
 
@@ -37,23 +37,29 @@ pub struct SharePlan {
 pub(super) struct Warnings {
     pub(super) lines: Vec<String>,
     has_position: bool,
+    /// Whether a file may have a GPS position that cannot be removed.
     is_unchecked: bool,
     has_hidden: bool,
 }
 
 impl SharePlan {
-    /// Reads the argument of `/share`. If the user is asked first, the plan may go further than what they have clearly
-    /// said. A person who cannot be asked is stopped instead, and a script is told. Blocks.
+    /// Reads the argument of `/share`. Blocks.
+    ///
+    /// If the first words of the caption also name files, the result depends on the front end:
+    /// - If it `asks` before it shares, the plan includes those files.
+    /// - If it cannot ask, and the text `is_typed` by a person, this fails.
+    /// - For a script, the words stay in the caption, with a warning.
     pub(super) fn read(text: &str, asks: bool, is_typed: bool) -> Result<(Self, Warnings), Problem> {
-        let ShareArguments { mut paths, mut caption, mut filter, has_pattern, doubt } = paths::split(text)?;
+        let ShareArguments { mut paths, mut caption, mut filter, has_pattern, other_reading } = paths::split(text)?;
         let mut warnings = Warnings::default();
-        match doubt {
-            Some((more, rest)) if asks => {
-                paths.extend(more);
-                caption = rest;
+        match other_reading {
+            Some(reading) if asks => {
+                paths.extend(reading.more_paths);
+                caption = reading.caption;
             }
-            Some((more, _)) if is_typed => {
-                let more = join_first(more.iter().map(|path| path.display().to_string()).collect(), LISTED);
+            Some(reading) if is_typed => {
+                let names = reading.more_paths.iter().map(|path| path.display().to_string());
+                let more = join_first(names.collect(), MAX_NAMED_PATHS);
                 let why = format!(
                     "nothing was shared, since this may be a file or a caption: {more}; put -- after the last file to share"
                 );
@@ -71,10 +77,11 @@ impl SharePlan {
         let skips_unreadable = filter.skips_unreadable || asks;
         let (sources, notes) = ShareFilter { skips_unreadable, ..filter.clone() }.select(&paths)?;
         filter.check_used(&notes)?;
+        // The plan itself skips files only on request, or if the question names some.
         filter.skips_unreadable |= !notes.unreadable.is_empty();
         if paths.len() > 1 || has_pattern {
             let size = ByteSize(sources.iter().map(|source| source.content_size).sum());
-            let names = join_first(sources.iter().map(|source| source.name.clone()).collect(), LISTED);
+            let names = join_first(sources.iter().map(|source| source.name.clone()).collect(), MAX_NAMED_PATHS);
             warnings.lines.push(format!("{}, {size}: {names}", count(sources.len() as u64, "file")));
             if !caption.is_empty() {
                 warnings.lines.push(format!("the caption: {caption}"));
@@ -95,7 +102,7 @@ impl SharePlan {
     pub(super) async fn question(self, warnings: Warnings, room: &Room) -> Result<Question, Problem> {
         let others = room.members(MEMBERS).await?.into_iter().filter(|member| !member.own);
         let readers = audience(room.name());
-        let member_names = join_first(others.map(|member| member.nick).collect(), NAMED);
+        let member_names = join_first(others.map(|member| member.nick).collect(), MAX_NAMED);
         let text =
             format!("{}\n\nIt goes to {readers}.\nOthers there so far: {member_names}", warnings.lines.join("\n"));
         let verb = if self.filter.skips_unreadable { "share the rest" } else { "share" };
@@ -151,7 +158,7 @@ impl Warnings {
                     .map(|file| file.strip_prefix(source_path).unwrap_or(file).display().to_string());
                 let count = count(source.files.len() as u64, "file");
                 let size = ByteSize(source.content_size);
-                let files = join_first(files.collect(), NAMED);
+                let files = join_first(files.collect(), MAX_NAMED);
                 self.lines.push(format!("the folder {} has {count}, {size}: {files}", source_path.display()));
                 if removable > 0 {
                     self.lines.push(format!("photos in it with a GPS position: {removable}"));
@@ -166,12 +173,12 @@ impl Warnings {
             [photo] => Some(format!("{photo} has a GPS position, which tells where it was taken")),
             _ => Some(format!(
                 "these have a GPS position, which tells where they were taken: {}",
-                join_first(photos, NAMED)
+                join_first(photos, MAX_NAMED)
             )),
         });
         self.is_unchecked = !unchecked.is_empty();
         if self.is_unchecked {
-            self.lines.push(unchecked_warning(&join_first(unchecked, NAMED)));
+            self.lines.push(unchecked_warning(&join_first(unchecked, MAX_NAMED)));
         }
         Ok(())
     }

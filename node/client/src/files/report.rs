@@ -31,10 +31,10 @@ pub enum FileReport {
 }
 
 impl FileReport {
-    /// Returns the lines of data, escaped, and a notice, which is not.
+    /// Returns the lines of data, and a notice. The lines are escaped, but the notice is not.
     pub fn text(&self, clock: &Clock) -> (Vec<String>, Option<String>) {
         let notice = match self {
-            // The file's line is shown, and whoever has asked for it is told the rest.
+            // The transcript shows the new file, and the command that fetches it reports the progress.
             Self::Arrived { .. } | Self::Transfer { .. } => return (vec![], None),
             Self::Shared { room, file } => {
                 format!("shared {} ({}) in {room}; its id is {}", file.name, ByteSize(file.size), file.key.id.short())

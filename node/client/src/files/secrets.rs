@@ -10,6 +10,7 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, Read};
 use std::path::Path;
 
+use super::readable_entries;
 use super::source::unreadable;
 use crate::rpc::Problem;
 
@@ -30,7 +31,7 @@ pub(super) fn check_outside(path: &Path) -> Result<(), Problem> {
 
 /// Refuses an upload that has the name and size of a key, or of a file of this profile. A browser does not tell the path.
 pub fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Result<(), Problem> {
-    let mut files = profile.and_then(|profile| fs::read_dir(profile).ok()).into_iter().flatten().flatten();
+    let mut files = profile.into_iter().flat_map(readable_entries);
     let is_same_file =
         |file: fs::DirEntry| file.file_name() == name && file.metadata().is_ok_and(|file| file.len() == size);
     if (name == "key" && KEY_SIZES.contains(&size)) || files.any(is_same_file) {
@@ -74,7 +75,7 @@ pub fn check_start(name: impl std::fmt::Display, start: &[u8]) -> Result<(), Pro
     Err(Problem::new("in-profile", why))
 }
 
-/// Refuses a file that is a backup. It must be outside of all profiles.
+/// Refuses a file that is a backup. This opens the file, so the caller must have checked that it is in no profile.
 pub(super) fn check_no_backup(file: &Path) -> Result<(), Problem> {
     check_start(file.display(), &File::open(file).and_then(read_start).map_err(unreadable(file))?)
 }

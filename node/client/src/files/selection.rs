@@ -60,13 +60,14 @@ impl ShareFilter {
         let mut notes = Notes::default();
         for path in paths {
             // If only one folder is shared, the exclusions apply to its content, and not to the folder itself.
-            let may_be_excluded = path.is_file() || paths.len() > 1 && path.is_dir() && path.file_name().is_some();
+            let is_named_folder = path.is_dir() && path.file_name().is_some();
+            let may_be_excluded = path.is_file() || (is_named_folder && paths.len() > 1);
             let plain = path.components().as_path();
             let names = PathNames { path: plain, within: plain, real: &exclusion::real(path) };
             if let Some(excluded) = self.exclusion(&names)
                 && may_be_excluded
             {
-                notes.record("".as_ref(), path, &excluded);
+                notes.record_given(path, &excluded);
                 continue;
             }
             secrets::check_outside(path)?;
@@ -76,7 +77,7 @@ impl ShareFilter {
                 if paths.len() == 1 {
                     return Err(unreadable(path)(error));
                 }
-                notes.record(path, path, &WalkItem::Unreadable(error));
+                notes.record_given(path, &WalkItem::Unreadable(error));
             } else {
                 sources.push(ShareSource::at(path.clone(), self, &mut notes)?);
             }
@@ -146,6 +147,11 @@ impl ShareFilter {
     }
 }
 
+fn only_last_name_is_hidden(path: &Path) -> bool {
+    let first_hidden = path.iter().position(|name| name.as_encoded_bytes().starts_with(b"."));
+    first_hidden.is_some_and(|at| at + 1 == path.iter().count())
+}
+
 fn metadata_if_readable(path: &Path) -> io::Result<Metadata> {
     let metadata = fs::symlink_metadata(path)?;
     if metadata.is_dir() {
@@ -157,10 +163,14 @@ fn metadata_if_readable(path: &Path) -> io::Result<Metadata> {
 }
 
 impl Notes {
+    /// Records a path that the user has given. It is named in full, as it is below no shared folder.
+    fn record_given(&mut self, path: &Path, found: &WalkItem) {
+        self.record(Path::new(""), path, found);
+    }
+
     /// Records an entry of a folder, if the user should be told of it.
     pub(super) fn record(&mut self, folder: &Path, path: &Path, found: &WalkItem) {
         let within = path.strip_prefix(folder).unwrap_or(path);
-        let is_hidden = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(b".");
         match found {
             WalkItem::Excluded(by) => {
                 self.excluded.push(within.display().to_string());
@@ -168,9 +178,7 @@ impl Notes {
             }
             WalkItem::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
             // A hidden folder stands for all that is in it.
-            WalkItem::Entry(_)
-                if within.iter().position(is_hidden).is_some_and(|at| at + 1 == within.iter().count()) =>
-            {
+            WalkItem::Entry(_) if only_last_name_is_hidden(within) => {
                 self.hidden.push(within.display().to_string());
             }
             WalkItem::Entry(_) => {}
@@ -194,7 +202,7 @@ impl Notes {
     }
 }
 
-/// Returns a path that exists or has no wildcard, or else the files that it matches.
+/// Returns the files that a pattern matches. A path that exists, or has no wildcard, is returned as it is.
 pub fn expand(path: PathBuf) -> Result<Vec<PathBuf>, Problem> {
     if path.exists() || Pattern::in_word(&path.to_string_lossy()).is_none() {
         return Ok(vec![path]);

@@ -25,7 +25,7 @@ pub struct Upload {
     pub may_have_position: bool,
 }
 
-/// `progress` is told how many bytes were read.
+/// Passes a source to the node, without sharing it yet. `progress` is told how many bytes were read.
 pub async fn upload(
     room: &Room,
     source: ShareSource,
@@ -64,7 +64,7 @@ pub async fn upload(
 pub async fn publish(room: &Room, upload: Upload, stop: &CancellationToken) -> Result<SharedFile, Problem> {
     let file = room.client().share_upload(upload.id, None).await?;
     if stop.is_cancelled() {
-        // The node cannot be stopped while it hashes.
+        // The node cannot be stopped while it hashes, so the file has been posted. Take it back.
         room.post(Post::Retraction { to: file.key }).await?;
         return Err(FileError::Cancelled.into());
     }

@@ -122,7 +122,8 @@ impl ShareSource {
         Ok(positions)
     }
 
-    /// Returns whether a pipe, which [`Self::positions`] cannot look into, may have kept a position that was to be removed.
+    /// Writes the content. Returns whether it came through a pipe, and may have kept a position that was to be removed.
+    /// For files and folders, [`Self::positions`] tells that beforehand.
     pub(super) fn write_to(&self, to: &mut impl Write) -> Result<bool, Problem> {
         let Some(path) = &self.path else { return self.write_file("stdin".as_ref(), io::stdin().lock(), to) };
         let before = fs::metadata(path).map_err(unreadable(path))?;
@@ -135,6 +136,7 @@ impl ShareSource {
         Ok(is_unchecked && !before.is_file())
     }
 
+    /// Returns whether the content may have kept a position that was to be removed.
     fn write_file(&self, name: &Path, file: impl Read, to: &mut impl Write) -> Result<bool, Problem> {
         if !self.without_position {
             copy_unless_backup(name, file, to)?;
@@ -206,7 +208,7 @@ impl<R: Read> Read for WithoutPosition<R> {
     }
 }
 
-/// Copies all but a backup. What comes through a pipe cannot be looked at earlier.
+/// Copies the content, or fails if it is a profile's backup. What comes through a pipe cannot be looked at earlier.
 fn copy_unless_backup(name: &Path, mut from: impl Read, to: &mut impl Write) -> Result<(), Problem> {
     let start = secrets::read_start(&mut from).map_err(unreadable(name))?;
     secrets::check_start(name.display(), &start)?;

@@ -43,7 +43,7 @@ pub struct Transfers {
     pub download_dir: Option<PathBuf>,
     /// Whether the user confirms a doubtful share. Otherwise they are only told.
     pub asks: bool,
-    /// Whether a person types, or a script.
+    /// Whether a person types the commands, rather than a script.
     pub is_typed: bool,
     /// Whether a user without a name gets their login name with a share.
     pub(crate) takes_name: bool,
@@ -115,7 +115,8 @@ impl Transfers {
     /// Waits until somebody else holds each small file that was shared, if the node ends with this program.
     pub(crate) fn handed_over(&self, node: &Client) -> impl Future<Output = ()> + use<> {
         let mut shared = Vec::new();
-        if node.attached_to().is_none() {
+        let runs_own_node = node.attached_to().is_none();
+        if runs_own_node {
             for (name, file) in &self.shared {
                 if let Some(room) = node.room(name) {
                     shared.push((room, file.clone()));
@@ -157,9 +158,8 @@ impl Transfers {
             let why = format!("{MAX_TRANSFERS} transfers run, which is the limit: /cancel stops them");
             return Err(Problem::new("too-many-transfers", why));
         }
-        if *action == FileAction::Cancel(None)
-            && let Some(stop) = self.stops.remove(&room)
-        {
+        let cancels_all = *action == FileAction::Cancel(None);
+        if cancels_all && let Some(stop) = self.stops.remove(&room) {
             stop.cancel();
         }
         let stop = self.stops.entry(room.clone()).or_default().child_token();
@@ -216,10 +216,15 @@ impl TransferJob {
             return Ok(());
         }
         for text in warnings.lines {
-            // The receiver lives as long as this job.
-            let _ = self.news.send(Report::Notice(text)).await;
+            self.tell(Report::Notice(text)).await;
         }
         self.send(plan, reports).await
+    }
+
+    /// Reports something before the job ends.
+    async fn tell(&self, report: Report) {
+        // The receiver lives as long as this job.
+        let _ = self.news.send(report).await;
     }
 
     /// Looks at the user's files, which takes long in a large folder.
@@ -240,8 +245,7 @@ impl TransferJob {
         for source in self.read_disk(move || plan.sources()).await? {
             if let Some(size) = source.size.filter(|size| *size >= MIN_SIZE_TO_ANNOUNCE) {
                 let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
-                // The receiver lives as long as this job.
-                let _ = self.news.send(Report::Notice(text)).await;
+                self.tell(Report::Notice(text)).await;
             }
             let upload = share::upload(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
             if self.takes_name {
@@ -265,8 +269,7 @@ impl TransferJob {
         let mut batch = Batch::new(typed.wanted, target, typed.extracts)?;
         while let Some(file) = batch.next_file() {
             for report in self.save(&mut batch, file).await? {
-                // The receiver lives as long as this job.
-                let _ = self.news.send(report).await;
+                self.tell(report).await;
             }
         }
         batch.finish()
@@ -282,6 +285,7 @@ impl TransferJob {
                 Err(Problem::new("no-holder", why))
             }
             TransferProgress::NoHolder => {
+                // The notice is sent once. If the queue is full, the next call tries again.
                 if let Some(report) = pending_notice.take()
                     && let Err(full) = self.news.try_send(report)
                 {

@@ -39,7 +39,8 @@ pub fn for_each<E>(
         let mut entry = entry.map_err(unreadable)?;
         check_path(&entry.path_bytes()).map_err(unreadable)?;
         check_path(&entry.link_name_bytes().unwrap_or_default()).map_err(unreadable)?;
-        // The size of a sparse entry includes its holes.
+        // The new budget covers this entry's content and the next one's headers. For a sparse entry, `size` would also
+        // count the holes, which are not in the stream.
         let header = entry.header();
         let stored = if header.entry_type().is_gnu_sparse() { header.entry_size() } else { Ok(entry.size()) };
         budget.set(stored.map_err(unreadable)?.saturating_add(MAX_HEADERS));
@@ -56,7 +57,8 @@ pub(super) fn sparse_path(entry: &mut Entry<'_, impl Read>) -> io::Result<Option
     }
     let mut path = entry.path_bytes().into_owned();
     let mut is_sparse = false;
-    for record in entry.pax_extensions()?.into_iter().flatten().flatten() {
+    let records = entry.pax_extensions()?.into_iter().flatten();
+    for record in records.filter_map(Result::ok) {
         is_sparse |= record.key_bytes().starts_with(b"GNU.sparse.");
         if record.key_bytes() == b"GNU.sparse.name" {
             path = record.value_bytes().to_vec();

@@ -13,9 +13,9 @@ pub(super) fn scan(bytes: &mut [u8], end: usize, findings: &mut Findings) -> usi
             rest @ ([b'I', b'I', b'*', 0, _, _, 0..16, 0, ..] | [b'M', b'M', 0, b'*', 0, 0..16, ..]) => {
                 let is_admitted = findings.admit_block();
                 if is_admitted {
-                    findings.has_position |= exif::clear(in_view(rest)).is_some();
+                    findings.has_position |= exif::clear(in_view(rest));
                 }
-                // Its thumbnail may have Exif, too.
+                // Go on at the next byte, since a thumbnail within this Exif may have Exif, too.
                 1
             }
             rest @ [b'<', b'r', b'd', b'f', b':', b'R', b'D', b'F', ..] => clear_xmp(rest, findings),
@@ -41,7 +41,8 @@ fn clear_xmp(bytes: &mut [u8], findings: &mut Findings) -> usize {
     length
 }
 
-/// More may be in memory, but the result must not depend on how the file was cut into parts.
+/// Returns the first [`WINDOW`] bytes. More may be in memory, but the result must not depend on how the file was cut
+/// into parts.
 fn in_view(bytes: &mut [u8]) -> &mut [u8] {
     let length = bytes.len().min(WINDOW);
     &mut bytes[..length]

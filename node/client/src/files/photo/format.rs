@@ -3,7 +3,7 @@
 use super::{Findings, WINDOW, embedded, jpeg, png, video};
 
 /// How many bytes tell a format.
-pub(super) const SIGNATURE: usize = 512;
+pub(super) const SNIFF_LENGTH: usize = 512;
 /// Stands for the rest of a file.
 pub(super) const REST: u64 = u64::MAX;
 
@@ -27,9 +27,11 @@ const UNCHECKED: [(usize, &[u8]); 14] = [
     (0, b"\0\0\x01\xba"),
     (28, b"\x80theora"),
 ];
-/// The same for archives, and the office documents that are one.
+/// The same for archives: zip (and with it office documents), gzip, 7z, RAR and tar.
 const ARCHIVES: [(usize, &[u8]); 5] =
     [(0, b"PK\x03\x04"), (0, b"\x1f\x8b\x08"), (0, b"7z\xbc\xaf"), (0, b"Rar!\x1a"), (257, b"ustar")];
+
+const MATROSKA_SIGNATURE: &[u8] = b"\x1a\x45\xdf\xa3";
 
 pub(super) enum Format {
     Jpeg,
@@ -51,7 +53,10 @@ impl Format {
         let has = |at: usize, signature: &[u8]| start.get(at..).is_some_and(|rest| rest.starts_with(signature));
         // Camcorders write packets of 192 bytes, and dashcams those of 188. Look for the sync byte of the first three.
         let is_transport_stream = [[4, 196, 388], [0, 188, 376]].iter().any(|all| all.iter().all(|at| has(*at, b"G")));
-        let is_box = |kind: &&[u8; 4]| has(4, *kind) && start.contains(&0);
+        // A text may have a signature of letters by chance, but it has no zero byte.
+        let is_binary = start.contains(&0);
+        let is_box = |kind: &&[u8; 4]| is_binary && has(4, *kind);
+        let is_webp = has(0, b"RIFF") && has(8, b"WEBP");
         if has(0, jpeg::SIGNATURE) {
             (Self::Jpeg, 0)
         } else if has(0, png::SIGNATURE) {
@@ -59,20 +64,14 @@ impl Format {
         } else if has(0, b"II*\0") || has(0, b"MM\0*") {
             findings.is_unchecked = true;
             (Self::Tiff, 0)
-        } else if UNCHECKED.iter().any(|(at, signature)| has(*at, signature))
-            || is_transport_stream && start.contains(&0)
-        {
+        } else if UNCHECKED.iter().any(|(at, signature)| has(*at, signature)) || (is_transport_stream && is_binary) {
             findings.is_unchecked = true;
             (Self::Other, REST)
         } else if [b"ftyp", b"moov", b"mdat", b"wide"].iter().any(is_box) {
             (Self::Boxes(video::Boxes::default()), 0)
-        } else if has(0, b"\x1a\x45\xdf\xa3") {
+        } else if has(0, MATROSKA_SIGNATURE) {
             (Self::Matroska, 0)
-        } else if has(0, b"RIFF") && has(8, b"WEBP")
-            || has(0, b"GIF89a")
-            || has(0, b"<?xpacket")
-            || has(0, b"<x:xmpmeta")
-        {
+        } else if is_webp || has(0, b"GIF89a") || has(0, b"<?xpacket") || has(0, b"<x:xmpmeta") {
             (Self::Embedding, 0)
         } else {
             findings.is_archive = ARCHIVES.iter().any(|(at, signature)| has(*at, signature));
@@ -83,7 +82,7 @@ impl Format {
     /// Clears some of the metadata that begins before `end`. Returns where the next step begins, which may be far beyond.
     pub(super) fn step(&mut self, bytes: &mut [u8], end: usize, findings: &mut Findings) -> u64 {
         match self {
-            Self::Jpeg => jpeg::scan(bytes, end, true, findings) as u64,
+            Self::Jpeg => jpeg::scan(bytes, end, jpeg::ScanLevel::File, findings) as u64,
             Self::Png => match png::chunk(bytes, findings) {
                 Some(length) => length,
                 None => {

@@ -4,11 +4,21 @@
 use super::{Findings, exif, video, xmp};
 
 pub(super) const SIGNATURE: &[u8] = &[0xff, 0xd8, 0xff];
+/// The marker and the length take two bytes each.
+const SEGMENT_HEADER: usize = 4;
 /// One byte of padding follows.
 const EXIF: &[u8] = b"Exif\0";
 
+/// What is searched.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ScanLevel {
+    File,
+    /// The body of a segment, which may hold a thumbnail with segments of its own. The search goes no deeper than those.
+    Segment,
+}
+
 /// Clears the metadata that begins before `end`. Returns where the search goes on.
-pub(super) fn scan(bytes: &mut [u8], end: usize, with_thumbnails: bool, findings: &mut Findings) -> usize {
+pub(super) fn scan(bytes: &mut [u8], end: usize, level: ScanLevel, findings: &mut Findings) -> usize {
     let mut at = 0;
     while at < end {
         at += match &mut bytes[at..] {
@@ -17,13 +27,13 @@ pub(super) fn scan(bytes: &mut [u8], end: usize, with_thumbnails: bool, findings
                 let length = usize::from(u16::from_be_bytes([*high, *low])).saturating_sub(2).min(rest.len());
                 let body = &mut rest[..length];
                 findings.has_position |= match body.starts_with(EXIF) {
-                    true => body.get_mut(EXIF.len() + 1..).and_then(exif::clear).is_some(),
+                    true => body.get_mut(EXIF.len() + 1..).is_some_and(exif::clear),
                     false => xmp::clear(body),
                 };
-                if with_thumbnails {
-                    scan(body, length, false, findings);
+                if level == ScanLevel::File {
+                    scan(body, length, ScanLevel::Segment, findings);
                 }
-                4 + length
+                SEGMENT_HEADER + length
             }
             // Perhaps a box of a video: a length below 16 MiB, and the first letter of a type.
             rest @ [0, _, _, _, b'A'..=u8::MAX, ..] => video::clear_box(rest, findings),

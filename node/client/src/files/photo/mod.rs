@@ -3,7 +3,7 @@
 //! A position is overwritten where it stands. The length and every offset stay, and with them the pixels, the
 //! orientation, and whatever a phone has appended. What cannot be checked or overwritten is reported.
 //!
-//! Exif libraries load the whole file, and move its parts when they write it.
+//! No Exif library is used, because those load the whole file, and move its parts when they write it.
 
 mod embedded;
 mod exif;
@@ -61,7 +61,8 @@ pub fn inspect(path: &Path) -> io::Result<Findings> {
     }
     let mut file = File::open(path)?;
     let mut part = Vec::new();
-    let mut length = format::SIGNATURE;
+    let mut length = format::SNIFF_LENGTH;
+    // Seek over the bytes that the filter would skip. A skip that is as long as the file ends the search.
     while filter.skip < metadata.len() {
         file.seek(SeekFrom::Current(filter.skip.cast_signed()))?;
         filter.skip = 0;
@@ -93,7 +94,8 @@ impl PositionFilter {
     pub fn push(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.held.extend_from_slice(bytes);
         match self.held.len() {
-            ..format::SIGNATURE => Vec::new(),
+            ..format::SNIFF_LENGTH => Vec::new(),
+            // Too little to search yet. Only bytes that need no look pass.
             length if length < 2 * WINDOW => self.release(0),
             length => self.release(length - WINDOW),
         }

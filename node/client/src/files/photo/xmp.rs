@@ -58,5 +58,6 @@ fn property(xml: &[u8], name: Range<usize>) -> Option<Range<usize>> {
     }
     let value = xml[name.end..].trim_ascii_start().strip_prefix(b"=")?.trim_ascii_start();
     let quote = value.first().filter(|quote| b"\"'".contains(quote))?;
-    Some(name.start..after(xml.len() - value.len() + 1, &[*quote]))
+    let opening_quote_at = xml.len() - value.len();
+    Some(name.start..after(opening_quote_at + 1, &[*quote]))
 }
