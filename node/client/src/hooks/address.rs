@@ -10,8 +10,8 @@ use crate::http::listener::Listener;
 const RANDOM_PORTS: Range<u16> = 20_000..30_000;
 const BIND_ATTEMPTS: usize = 20;
 
-/// Listens on loopback unless an address is given. A missing port is drawn at random: the first free one may be that of another
-/// profile, whose node is not running now.
+/// Listens on loopback unless an address is given. A missing port, or port 0, is drawn at random: the first free one may
+/// be that of another profile, whose node is not running now.
 pub(super) fn bind(address: Option<SocketAddr>) -> Result<Listener, HookError> {
     let bind = |address| Listener::bind(address).map_err(|error| HookError::Listen(address, error));
     let address = address.unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
@@ -27,13 +27,16 @@ pub(super) fn bind(address: Option<SocketAddr>) -> Result<Listener, HookError> {
     bind_random_port()
 }
 
-/// Returns the address for a URL. For all interfaces, that is the first one on a network.
+/// Returns the address for a URL. `0.0.0.0` and `::` become the address of the first interface, preferably not loopback.
 pub(super) async fn reachable(address: SocketAddr) -> SocketAddr {
     if !address.ip().is_unspecified() {
         return address;
     }
-    let interfaces = tokio::task::spawn_blocking(if_addrs::get_if_addrs).await.into_iter().flatten().flatten();
+    let Ok(Ok(interfaces)) = tokio::task::spawn_blocking(if_addrs::get_if_addrs).await else {
+        return SocketAddr::new(address.ip(), address.port());
+    };
     let ips = interfaces
+        .into_iter()
         .filter(|interface| !interface.is_link_local())
         .map(|interface| interface.ip())
         .filter(|ip| ip.is_ipv4() == address.is_ipv4());

@@ -18,7 +18,8 @@ use super::error::HookError;
 use super::payload;
 use super::saved::SavedHook;
 
-/// With the names of its parts, a text of this size is still one batch, which is stored whole or not at all.
+/// A long text is split into messages, each of which repeats the bot's name. Up to this size, they fit into one batch,
+/// which is stored whole or not at all.
 const MAX_PAYLOAD: usize = 200 << 10;
 /// How much of a refused body is read. Most clients see no answer until they have sent everything.
 const MAX_DRAINED: usize = 64 << 20;
@@ -90,7 +91,7 @@ impl Endpoint {
             error => error.into(),
         })?;
         self.rooms.keep_open(room.name());
-        // If the members have moved on, `send` only warns. Nobody would read a hook's warning, so it refuses.
+        // If the members have moved on, `distchat send` only warns. Nobody would read a hook's warning, so a hook refuses.
         let is_of_room = |moved: &Move| moved.room == *room.name() && !moved.is_rival;
         if room.name().is_private() && node.moves().await?.iter().any(is_of_room) {
             return Err(HookError::Moved(room.name().clone()));
@@ -111,9 +112,10 @@ impl Endpoint {
 
     async fn post(&self, node: &Node, token: &str, request: Request) -> Result<(), HookRefusal> {
         let (head, body) = request.into_parts();
-        let body = tokio::time::timeout(BODY_TIMEOUT, receive(body)).await;
-        let body =
-            body.map_err(|_| HookRefusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))??;
+        let body = match tokio::time::timeout(BODY_TIMEOUT, receive(body)).await {
+            Ok(received) => received?,
+            Err(_) => return Err(HookRefusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
+        };
         let hook = self.admit(token, body.len())?;
         let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let text = payload::read(&body, content_type).map_err(|why| HookRefusal::new(StatusCode::BAD_REQUEST, why))?;
@@ -154,7 +156,8 @@ impl ServedHook {
         let now = Instant::now();
         let posts = u32::try_from(1 + bytes / POST_BYTES).unwrap_or(BURST);
         let refilled_at = self.refilled_at.max(now) + INTERVAL * posts;
-        if let Some(wait) = refilled_at.checked_duration_since(now + INTERVAL * BURST) {
+        let refilled_at_if_used_up = now + INTERVAL * BURST;
+        if let Some(wait) = refilled_at.checked_duration_since(refilled_at_if_used_up) {
             let refusal = HookRefusal::new(StatusCode::TOO_MANY_REQUESTS, "too many posts in a short time");
             return Err(HookRefusal { retry_after: Some(wait.as_secs() + 1), ..refusal });
         }

@@ -31,7 +31,7 @@ use crate::http::listener::Listener;
 
 const MAX_HOOKS: usize = 256;
 const MAX_CONNECTIONS: usize = 64;
-/// How often an address is tried that is taken, or that the computer does not have yet.
+/// The pause between attempts to listen. The address may be taken, or the computer may not have it yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The hooks of a running node.
@@ -76,7 +76,11 @@ impl Hooks {
         let start = async || self.resume(node, &mut *self.state(node).await?);
         if let Err(error) = start().await {
             tracing::warn!("{error}");
-            while tokio::time::timeout(RETRY_INTERVAL, stop.cancelled()).await.is_err() {
+            loop {
+                let is_stopped = tokio::time::timeout(RETRY_INTERVAL, stop.cancelled()).await.is_ok();
+                if is_stopped {
+                    break;
+                }
                 let started = start().await;
                 if started.is_ok() {
                     break;
@@ -89,7 +93,7 @@ impl Hooks {
         state.close().await;
     }
 
-    /// Also opens the hooks' rooms.
+    /// Lists the hooks. To find their problems, this tries to listen, and opens their rooms.
     pub(crate) async fn list(&self, node: &Node) -> Result<Vec<Hook>, HookError> {
         let mut state = self.state(node).await?;
         let listen_error = self.resume(node, &mut state).err().map(|error| error.to_string());
@@ -116,8 +120,9 @@ impl Hooks {
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
         let is_namesake = |hook: &SavedHook| hook.name == name && hook.target.display_name(node) == *room;
-        // The URL of a forgotten room must not lead into another one that has got its alias.
-        saved.hooks.retain(|hook| !is_namesake(hook) || hook.target.current(node).is_ok());
+        // A forgotten room may have had the same alias. Its hook is replaced, so that the old URL does not lead into this room.
+        let is_of_forgotten_room = |hook: &SavedHook| is_namesake(hook) && hook.target.current(node).is_err();
+        saved.hooks.retain(|hook| !is_of_forgotten_room(hook));
         if !saved.hooks.iter().any(is_namesake) {
             if saved.hooks.len() >= MAX_HOOKS {
                 return Err(HookError::TooMany(MAX_HOOKS));
@@ -131,7 +136,7 @@ impl Hooks {
         hooks.into_iter().find(|hook| hook.room == *room && hook.name == name.as_str()).ok_or(HookError::Unknown)
     }
 
-    /// Returns the room in which the hook was.
+    /// Removes a hook, and returns its room. `name` may also be its URL.
     pub(crate) async fn remove(&self, node: &Node, room: Option<&RoomName>, name: &str) -> Result<RoomName, HookError> {
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
@@ -164,7 +169,7 @@ impl Hooks {
         moved.and(resumed)
     }
 
-    /// Saves which successors the hooks post to. Once an earlier room is forgotten, the node cannot tell any more.
+    /// Saves which successors the hooks post to. Once an earlier room is forgotten, the node cannot name its successor.
     pub(crate) async fn follow(&self, node: &Node) -> Result<(), HookError> {
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
@@ -175,6 +180,7 @@ impl Hooks {
         if has_changed { self.commit(node, &mut state, saved, None).await } else { Ok(()) }
     }
 
+    /// Locks the state, and loads it at the first use.
     async fn state(&self, node: &Node) -> Result<MutexGuard<'_, HooksState>, HookError> {
         let mut state = self.state.lock().await;
         if let Some(profile) = node.directory()
@@ -187,6 +193,7 @@ impl Hooks {
         Ok(state)
     }
 
+    /// Stores `saved`, and serves its hooks. Without a new `listener`, the address stays as it is.
     async fn commit(
         &self,
         node: &Node,
@@ -208,7 +215,7 @@ impl Hooks {
         Ok(())
     }
 
-    /// Listens on the saved address, if that is due. Another port would break every URL.
+    /// Listens on the saved address, if there are hooks and nothing listens yet. Another port would break every URL.
     fn resume(&self, node: &Node, state: &mut HooksState) -> Result<(), HookError> {
         if state.serving.is_none() && !state.saved.hooks.is_empty() {
             self.start(node, state, address::bind(state.saved.address)?);

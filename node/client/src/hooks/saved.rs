@@ -31,17 +31,19 @@ pub(super) struct SavedHook {
 /// Where a hook posts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Target {
-    /// What the room was called last. An alias may come to mean another room, so it is only shown.
+    /// What the room was called last. A private room is never looked up by it, since an alias may come to mean another room.
     room: RoomName,
-    /// `None` for a public room that the user has chosen although it had a successor.
+    /// Finds the room and its successors. `None` if the hook stays in a public room, which the user has chosen although
+    /// it had a successor.
     topic: Option<Topic>,
 }
 
 impl Target {
     pub(super) fn of(node: &Node, room: &Room) -> Self {
         let topic = RoomId::of(room.full_name()).topic();
-        let follows = room.name().is_alias() || node.current_room(topic).is_none();
-        Self { room: room.name().clone(), topic: follows.then_some(topic) }
+        let is_public_with_successor = !room.name().is_alias() && node.current_room(topic).is_some();
+        let topic = if is_public_with_successor { None } else { Some(topic) };
+        Self { room: room.name().clone(), topic }
     }
 
     /// Returns the room, or its last successor.
@@ -53,7 +55,7 @@ impl Target {
         }
     }
 
-    /// Becomes its last successor. Returns whether that is a change.
+    /// Points this target at its room's last successor. Returns whether that is a change.
     pub(super) fn follow(&mut self, node: &Node) -> bool {
         let Some((room, topic)) = self.topic.and_then(|topic| node.current_room(topic)) else { return false };
         let successor = Self { room, topic: Some(topic) };

@@ -1,4 +1,4 @@
-//! An HTTP listener with a limit on its connections.
+//! An HTTP listener with a limit on its connections. Each connection holds a *place*: a permit of a semaphore.
 //!
 //! A browser keeps six idle connections for minutes, beside its WebSocket. So idle connections end after a while, and at once when another
 //! connection waits for a place. The browser opens a new one when it needs it.
@@ -38,7 +38,7 @@ pub struct Listener {
 
 impl Listener {
     pub fn bind(address: SocketAddr) -> io::Result<Self> {
-        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
         // Otherwise the connections of the last run keep the port. On Windows, this would share it with another program.
         socket.set_reuseaddr(cfg!(unix))?;
         socket.bind(address)?;
@@ -47,22 +47,28 @@ impl Listener {
     }
 
     /// Serves for ever. Dropping this ends all connections but the WebSockets.
-    pub async fn serve(self, router: Router, places: usize) {
-        self.serve_until(router, places, CancellationToken::new()).await;
+    pub async fn serve(self, router: Router, max_connections: usize) {
+        self.serve_until(router, max_connections, CancellationToken::new()).await;
     }
 
-    /// Serves `places` connections at a time. After `stop`, frees the port and answers the requests that are under way.
-    pub(crate) async fn serve_until(self, router: Router, places: usize, stop: CancellationToken) {
+    /// Serves `max_connections` connections at a time. After `stop`, frees the port and answers the requests that are under way.
+    pub(crate) async fn serve_until(self, router: Router, max_connections: usize, stop: CancellationToken) {
         let mut connections = JoinSet::new();
-        stop.run_until_cancelled(self.accept(router, places, &mut connections, &stop)).await;
+        stop.run_until_cancelled(self.accept(router, max_connections, &mut connections, &stop)).await;
         let all_closed = async { while connections.join_next().await.is_some() {} };
         if tokio::time::timeout(SHUTDOWN_TIMEOUT, all_closed).await.is_err() {
             tracing::debug!("an unfinished HTTP request gets no answer");
         }
     }
 
-    async fn accept(mut self, router: Router, places: usize, connections: &mut JoinSet<()>, stop: &CancellationToken) {
-        let places = Arc::new(Semaphore::new(places));
+    async fn accept(
+        mut self,
+        router: Router,
+        max_connections: usize,
+        connections: &mut JoinSet<()>,
+        stop: &CancellationToken,
+    ) {
+        let places = Arc::new(Semaphore::new(max_connections));
         let place_wanted = Arc::new(Notify::new());
         loop {
             let (stream, _) = axum::serve::Listener::accept(&mut self.tcp).await;
@@ -71,7 +77,8 @@ impl Listener {
                     break place;
                 }
                 place_wanted.notify_waiters();
-                // A connection that was used within `GRACE` stays open, so the notification is repeated.
+                // Wait for a free place, which the next round takes. The wait is short, because a connection that was used
+                // within `GRACE` ignores the notification, and needs another one.
                 drop(tokio::time::timeout(GRACE / 4, places.acquire()).await);
             };
             connections.spawn(answer(

@@ -1,7 +1,7 @@
 //! The styles within one line.
 //!
 //! A marker counts only at the edge of a word, and only with a partner on the same line. That keeps names, sums, paths, patterns
-//! and faces as they are.
+//! and emoticons as they are. A *run* is one sign, repeated any number of times: `*`, `~~`.
 
 use distchat_node::{is_unspaced, links};
 
@@ -55,25 +55,26 @@ pub(super) fn push_line(block: &mut Block, line: &str) {
 fn all_links(line: &str) -> Vec<std::ops::Range<usize>> {
     const SCHEME: &str = "https://";
     let lower = line.to_ascii_lowercase();
-    let is_free = |before: &str| !before.ends_with(|c| is_in_word(c) || "/.@-=\\".contains(c));
+    let may_precede_link = |before: &str| !before.ends_with(|c| is_in_word(c) || "/.@-=\\".contains(c));
     let has_domain = |rest: &str| {
         let host = rest.split(|c: char| !c.is_alphanumeric() && !".-".contains(c)).next().unwrap_or_default();
         host.split('.').take_while(|label| !label.is_empty()).count() > 2
     };
-    let is_start =
-        |at: &usize| line.split_at_checked(*at).is_some_and(|(before, rest)| is_free(before) && has_domain(rest));
-    // Each gets a scheme, so that it ends where any link would.
+    let is_start = |at: &usize| {
+        line.split_at_checked(*at).is_some_and(|(before, rest)| may_precede_link(before) && has_domain(rest))
+    };
+    // Insert a scheme before each `www.`, find the links of that text, and map their offsets back to the line.
     let mut completed = String::new();
-    let mut inserted = Vec::new();
+    let mut scheme_ends = Vec::new();
     let mut from = 0;
     for at in lower.match_indices("www.").map(|(at, _)| at).filter(is_start) {
         completed.extend(line.get(from..at));
         completed.push_str(SCHEME);
         from = at;
-        inserted.push(completed.len());
+        scheme_ends.push(completed.len());
     }
     completed.extend(line.get(from..));
-    let original = |at: usize| at - SCHEME.len() * inserted.partition_point(|end| *end <= at);
+    let original = |at: usize| at - SCHEME.len() * scheme_ends.partition_point(|end| *end <= at);
     links(&completed).into_iter().map(|link| original(link.start)..original(link.end)).collect()
 }
 
@@ -86,6 +87,7 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
     while let Some((before, rest)) = line.split_at_checked(at)
         && let Some(first) = rest.chars().next()
     {
+        // Skip the links that began within code.
         while links.next_if(|link| link.start < at).is_some() {}
         let prefix = |length: usize| rest.get(..length).unwrap_or(rest);
         let run = || prefix(rest.len() - rest.trim_start_matches(first).len());
@@ -96,9 +98,9 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
         } else if first == '`' {
             let ticks = run();
             // Some type a backtick for an apostrophe.
-            let is_free = !before.ends_with(is_in_word);
+            let is_apostrophe = before.ends_with(is_in_word);
             let mut enclosed = None;
-            if is_free
+            if !is_apostrophe
                 && let Some(known_unclosed) = is_unclosed.get_mut(ticks.len() - 1)
                 && !*known_unclosed
             {
@@ -158,6 +160,7 @@ fn pair(tokens: &mut [Token<'_>]) {
         };
         let styles = MARKERS.iter().find(|(marker, _)| *marker == run).map(|(_, styles)| *styles);
         let around = Neighbours::new(tokens, at);
+        // A pair must enclose a word.
         let partner = open.iter().position(|(start, marker)| *marker == run && *start < last_word_at);
         // `_ana_: hi` addresses somebody called `_ana_`. The second underscore is then the line's third token.
         let is_address = run == "_" && at == 2 && last_blank_at == 0 && ":,".contains(around.after);
@@ -172,8 +175,12 @@ fn pair(tokens: &mut [Token<'_>]) {
                 open.retain(|(_, marker)| *marker != run);
                 open.push((at, run));
             }
-            // The same sign again within the word, as in `_private_name_`.
-            _ => open.retain(|(start, marker)| *start < last_blank_at || marker.get(..1) != run.get(..1)),
+            // If the same sign comes again within a word, as in `_private_name_`, the first one opens nothing.
+            _ => open.retain(|(start, marker)| {
+                let is_in_earlier_word = *start < last_blank_at;
+                let is_other_sign = marker.get(..1) != run.get(..1);
+                is_in_earlier_word || is_other_sign
+            }),
         }
     }
 }
@@ -212,22 +219,24 @@ impl Neighbours {
 
     fn opens(&self, run: &str) -> bool {
         let Self { before, after, .. } = *self;
-        // A pattern for a shell stands in ASCII quotes. Between Chinese letters, one star multiplies and one tilde is a tone.
-        let is_free = before.is_whitespace()
-            || "([".contains(before)
-            || !before.is_ascii() && !before.is_alphanumeric()
-            || is_unspaced(before) && run.len() > 1;
-        is_free && !self.follows_option && (is_content(after) || "\"'([@#$".contains(after))
+        // ASCII quotes do not count, because a pattern for a shell stands in them.
+        let follows_punctuation = "([".contains(before) || (!before.is_ascii() && !before.is_alphanumeric());
+        // Chinese has no spaces before words. But between its letters, a single star multiplies and a single tilde is a tone.
+        let starts_word = before.is_whitespace() || follows_punctuation || (is_unspaced(before) && run.len() > 1);
+        starts_word && !self.follows_option && (is_content(after) || "\"'([@#$".contains(after))
     }
 
     fn closes(&self) -> bool {
         let Self { before, after, second_after, .. } = *self;
         // The dot of `*name*.txt` ends no sentence.
-        let is_free = after.is_whitespace()
-            || ".,:;!?)]\"".contains(after) && !is_in_word(second_after)
-            || "'-".contains(after) && second_after.is_alphabetic()
-            || !after.is_ascii() && !is_in_word(after);
-        is_free && (is_content(before) || ".,:;!?)]\"'%+#$".contains(before))
+        let precedes_punctuation = ".,:;!?)]\"".contains(after) && !is_in_word(second_after);
+        // As in `*Ana*'s` and `*well*-known`.
+        let precedes_suffix = "'-".contains(after) && second_after.is_alphabetic();
+        let ends_word = after.is_whitespace()
+            || precedes_punctuation
+            || precedes_suffix
+            || (!after.is_ascii() && !is_in_word(after));
+        ends_word && (is_content(before) || ".,:;!?)]\"'%+#$".contains(before))
     }
 }
 

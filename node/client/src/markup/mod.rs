@@ -111,7 +111,7 @@ fn code_block(code: &str) -> Block {
     };
     // The first line names a language only if the closing fence has a line of its own. Otherwise it is code.
     let (label, code) = match code.split_once('\n') {
-        Some((first, rest)) if first.is_empty() || is_language(first) && rest.ends_with('\n') => (first, rest),
+        Some((first, rest)) if first.is_empty() || (is_language(first) && rest.ends_with('\n')) => (first, rest),
         _ => ("", code),
     };
     Block { kind: BlockKind::Code, label: label.to_owned(), ..Block::plain(code.strip_suffix('\n').unwrap_or(code)) }
@@ -136,7 +136,7 @@ fn push_lines(blocks: &mut Vec<Block>, text: &str, has_list: bool) {
             _ => (Block::plain(""), line),
         };
         match blocks.last_mut() {
-            Some(last) if [last.kind, block.kind] == [BlockKind::Text; 2] && last.quoted == quoted => {
+            Some(last) if last.kind == BlockKind::Text && block.kind == BlockKind::Text && last.quoted == quoted => {
                 last.push("\n", Vec::new());
                 inline::push_line(last, line);
             }

@@ -12,6 +12,7 @@ pub(super) const MARK: &str = "Written by `distchat service install`";
 /// Windows skips a longer command at login, without a word.
 const LONGEST_RUN_VALUE: usize = 260;
 
+/// What makes the system start the program at login: a unit of systemd, an agent of launchd, or a value in the registry.
 pub(super) struct LoginEntry {
     pub(super) name: String,
     pub(super) program: String,
@@ -55,7 +56,7 @@ impl LoginEntry {
     fn unit(&self) -> String {
         let escape = |word: &str| word.replace('\\', r"\\").replace('"', "\\\"").replace('%', "%%").replace('$', "$$");
         let words = self.words().map(|word| format!("\"{}\"", escape(word))).collect::<Vec<_>>().join(" ");
-        // systemd refuses a program whose path has a quote or a backslash, but passes such arguments on.
+        // systemd refuses a program whose path has a quote or a backslash, but not such an argument. So a shell starts it.
         format!(
             r#"# {MARK}, which replaces this file. `systemctl --user edit` keeps your changes.
 

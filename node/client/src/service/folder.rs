@@ -25,7 +25,7 @@ const TURN_LOCK: &str = "turn.lock";
 const PID_FILE: &str = "process";
 const OUTCOME_FILE: &str = "outcome.json";
 const INSTALLED_FILE: &str = "installed.json";
-/// How often a lock is tried, which others take for a moment to look at it.
+/// How often [`RUNNING_LOCK`] is tried. One failure proves nothing, since [`is_held`] takes the lock for a moment.
 const LOCK_ATTEMPTS: usize = 25;
 
 /// A program and its options.
@@ -65,6 +65,7 @@ impl Launch {
         !Path::new(&self.program).is_file()
     }
 
+    /// Whether the program's file has changed or gone since this was recorded.
     pub(super) fn is_replaced(&self) -> bool {
         modified(&self.program) != self.modified
     }
@@ -97,7 +98,8 @@ impl Folder {
     pub(super) fn beside(profile: &Path, name: &str) -> Result<Self, Problem> {
         // No profile's name begins with a dot.
         let path = profile.with_file_name(format!(".{name}.background"));
-        // The options can name a command to run. And `sudo` must leave no files here that lock the user out.
+        // Another user's folder is not trusted, because the options in it can name a command to run.
+        // And `sudo` must leave no files here that lock the user out.
         #[cfg(unix)]
         for path in [&path, profile] {
             use std::os::unix::fs::MetadataExt;
@@ -123,6 +125,7 @@ impl Folder {
         Ok(file)
     }
 
+    /// Whether a command has its [`Self::turn`], and so is waiting for the program.
     pub(super) fn is_awaited(&self) -> bool {
         is_held(&self.path.join(TURN_LOCK))
     }
@@ -149,7 +152,7 @@ impl Folder {
     pub(super) fn state(&self) -> RunState {
         match (is_held(&self.path.join(RUNNING_LOCK)), self.outcome()) {
             (false, _) => RunState::Stopped,
-            (true, Some(RunOutcome::Serving(launch))) if !self.is_to_quit() => RunState::Serving(launch),
+            (true, Some(RunOutcome::Serving(launch))) if !self.is_asked_to_quit() => RunState::Serving(launch),
             (true, _) => RunState::Changing,
         }
     }
@@ -166,7 +169,7 @@ impl Folder {
         delete(&self.path.join(PID_FILE))
     }
 
-    pub(super) fn is_to_quit(&self) -> bool {
+    pub(super) fn is_asked_to_quit(&self) -> bool {
         matches!(self.path.join(PID_FILE).try_exists(), Ok(false))
     }
 

@@ -37,6 +37,7 @@ pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
 
 pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
     unix::check_own(&path(entry)?)?;
+    // Only to see that there is a desktop session.
     switches().map(drop)
 }
 

@@ -22,6 +22,7 @@ mod unix;
 pub mod upgrade;
 mod version;
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -46,7 +47,7 @@ const POLL: Duration = Duration::from_millis(40);
 /// How often the program looks whether it is to end.
 const QUIT_POLL: Duration = Duration::from_millis(500);
 /// How long a process may take to appear, or to end.
-const PATIENCE: Duration = Duration::from_secs(30);
+const PROCESS_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a chat or `tail` that has used the program's node may take to start its own.
 const HANDOVER_TIMEOUT: Duration = Duration::from_millis(500);
 /// A start may have to migrate or repair a large history.
@@ -121,8 +122,13 @@ impl Service {
 
     /// Returns the process that keeps the profile online, unless that may be the background program.
     pub fn other_holder(&self) -> Option<Holder> {
-        let is_other = |process| self.folder.process().is_some_and(|background| background != process);
-        Holder::of(&self.profile()).filter(|holder| !self.is_running() || holder.process.is_some_and(is_other))
+        let holder = Holder::of(&self.profile())?;
+        if !self.is_running() {
+            return Some(holder);
+        }
+        // If either process id is unknown, the two may be the same.
+        let background = self.folder.process()?;
+        (holder.process? != background).then_some(holder)
     }
 
     pub fn other_profiles(&self) -> Vec<Profile> {
@@ -139,7 +145,7 @@ impl Service {
         Ok(self.folder.installed()?.map(|launch| launch.options))
     }
 
-    /// Returns the options of this process which the one that serves the page is not known to have.
+    /// Returns this process's options that the background program lacks. If that does not serve the page, these are all.
     pub fn idle_options(&self) -> Vec<String> {
         let theirs = self.folder.serving().map(|launch| launch.options).unwrap_or_default();
         self.own.options.iter().filter(|option| !theirs.contains(option)).cloned().collect()
@@ -162,10 +168,11 @@ impl Service {
     fn read_status(&self) -> Result<Status, Problem> {
         let entry = self.entry(&self.own);
         let state = self.folder.state();
-        let place = login::find(&entry)?;
+        let entry_location = login::find(&entry)?;
+        let is_registered = entry_location.is_some();
         let installed = self.folder.installed().unwrap_or_default();
         let login_problem = match &installed {
-            _ if place.is_none() => None,
+            _ if !is_registered => None,
             None => Some("its options are lost".to_owned()),
             Some(launch) if launch.is_missing() => Some(format!("the program is no longer at {}", launch.program)),
             Some(_) => login::check(&entry).err().map(|problem| problem.message),
@@ -182,8 +189,8 @@ impl Service {
             _ => None,
         };
         Ok(Status {
-            starts_at_login: place.is_some() && login_problem.is_none(),
-            entry: place,
+            starts_at_login: is_registered && login_problem.is_none(),
+            entry: entry_location,
             options: installed.map(|launch| launch.options).unwrap_or_default(),
             process: if matches!(state, RunState::Stopped) { None } else { self.folder.process() },
             url: page.map(|page| page.url()),
@@ -198,7 +205,7 @@ impl Service {
         let service = self.clone();
         blocking(move || {
             let _turn = service.folder.turn()?;
-            if on { service.register().map(drop) } else { service.store(None) }
+            if on { service.register().map(drop) } else { service.unregister() }
         })
         .await
     }
@@ -215,23 +222,27 @@ impl Service {
         login::prepare(&self.entry(&self.own))?;
         // Installing again is how damaged options are repaired.
         let before = self.folder.installed().unwrap_or_default();
-        if let Err(problem) = self.store(Some(&self.own)) {
-            warn_unless_undone(self.store(before.as_ref()));
+        if let Err(problem) = self.write_registration(&self.own) {
+            warn_unless_undone(self.restore_registration(before.as_ref()));
             return Err(problem);
         }
         Ok(before)
     }
 
-    fn store(&self, launch: Option<&Launch>) -> Result<(), Problem> {
-        match launch {
-            Some(launch) => {
-                self.folder.install(launch)?;
-                login::add(&self.entry(launch))
-            }
-            None => {
-                login::remove(&self.entry(&self.own))?;
-                self.folder.uninstall()
-            }
+    fn write_registration(&self, launch: &Launch) -> Result<(), Problem> {
+        self.folder.install(launch)?;
+        login::add(&self.entry(launch))
+    }
+
+    fn unregister(&self) -> Result<(), Problem> {
+        login::remove(&self.entry(&self.own))?;
+        self.folder.uninstall()
+    }
+
+    fn restore_registration(&self, before: Option<&Launch>) -> Result<(), Problem> {
+        match before {
+            Some(launch) => self.write_registration(launch),
+            None => self.unregister(),
         }
     }
 
@@ -253,7 +264,7 @@ impl Service {
     /// Restores the previous installation, and restarts the program that was running.
     fn undo_install(&self, before: Option<Launch>, running: Option<Launch>) {
         let ended = self.end();
-        let restored = self.store(before.as_ref());
+        let restored = self.restore_registration(before.as_ref());
         warn_unless_undone(ended.and(restored));
 
         if let Some(running) = running {
@@ -265,10 +276,15 @@ impl Service {
         }
     }
 
+    /// Taking the turn would create the folder, which stopping or removing must not do.
+    fn turn_if_folder_exists(&self) -> Result<Option<File>, Problem> {
+        if self.folder.exists() { self.folder.turn().map(Some) } else { Ok(None) }
+    }
+
     pub fn remove(&self) -> Result<(), Problem> {
-        let _turn = if self.folder.exists() { Some(self.folder.turn()?) } else { None };
+        let _turn = self.turn_if_folder_exists()?;
         let stopped = self.hand_over();
-        let removed = self.store(None);
+        let removed = self.unregister();
         stopped.and(removed)
     }
 
@@ -280,7 +296,7 @@ impl Service {
 
     /// Returns once the program has let go of the profile.
     pub fn stop(&self) -> Result<(), Problem> {
-        let _turn = if self.folder.exists() { Some(self.folder.turn()?) } else { None };
+        let _turn = self.turn_if_folder_exists()?;
         self.hand_over()
     }
 
@@ -295,6 +311,7 @@ impl Service {
         Ok(())
     }
 
+    /// Starts the program as a login would. Windows cannot be asked for that, so there the program is spawned.
     fn start_entry(&self, launch: &Launch) -> Result<(), Problem> {
         login::start(&self.entry(launch)).unwrap_or_else(|| self.spawn(&[]))
     }
@@ -303,11 +320,12 @@ impl Service {
         program::spawn(&self.own.program, &self.arguments(&["service", "run"], options), &self.folder.log())
     }
 
+    /// Waits until any process serves the page. Calls `start` at most once, if there is no page and the program is stopped.
     fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<ServedPage, Failure> {
         let began = Instant::now();
         let mut last_progress = Instant::now();
         let mut is_started = false;
-        while began.elapsed() < LONGEST_START && last_progress.elapsed() < PATIENCE {
+        while began.elapsed() < LONGEST_START && last_progress.elapsed() < PROCESS_TIMEOUT {
             let state = self.folder.state();
             if matches!(state, RunState::Changing) {
                 last_progress = Instant::now();
@@ -335,7 +353,7 @@ impl Service {
         let process = self.folder.process();
         login::halt(&self.entry(&self.own));
         while self.is_running() {
-            if began.elapsed() > PATIENCE {
+            if began.elapsed() > PROCESS_TIMEOUT {
                 let remedy = profiles::how_to_end(process, "kill -9");
                 return Err(failed(format!("the program in the background does not stop: {remedy}")));
             }
@@ -351,13 +369,15 @@ impl Service {
         blocking(move || folder.ask_to_quit()).await
     }
 
-    /// Runs `serve` as the background program, unless there is one. A failure loses its message if a command waits to show it.
+    /// Runs `serve` as the background program, unless there is one.
+    ///
+    /// If a waiting command will show a failure, the returned failure has an empty message.
     pub fn run(&self, serve: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
         let Some(_running) = self.folder.occupy()? else { return Ok(()) };
         program::leave_terminal();
         let Err(Failure { mut message, code }) = serve() else { return Ok(()) };
-        let is_told = self.folder.report(&RunOutcome::Failed { code, message: message.clone() }).is_ok();
-        if is_told && self.folder.is_awaited() {
+        let is_recorded = self.folder.report(&RunOutcome::Failed { code, message: message.clone() }).is_ok();
+        if is_recorded && self.folder.is_awaited() {
             message.clear();
         }
         Err(Failure { message, code })
@@ -370,10 +390,10 @@ impl Service {
         blocking(move || folder.report(&outcome)).await?;
         loop {
             let folder = self.folder.clone();
-            let is_to_quit = blocking(move || Ok(folder.is_to_quit())).await?;
+            let is_asked_to_quit = blocking(move || Ok(folder.is_asked_to_quit())).await?;
             // The pause comes before the return, so that a page that has asked to quit still gets its answer.
             tokio::time::sleep(QUIT_POLL).await;
-            if is_to_quit {
+            if is_asked_to_quit {
                 return Ok(());
             }
         }

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use serde::Deserialize;
 
-use super::{PATIENCE, POLL, failed, folder};
+use super::{POLL, PROCESS_TIMEOUT, failed, folder};
 use crate::http::credential::Credential;
 use crate::rpc::Problem;
 
@@ -33,8 +33,8 @@ impl ServedPage {
             return None;
         }
         let json = std::fs::read(profile.join("web.json")).ok()?;
-        let WebFile { token, ports } = serde_json::from_slice(&json).ok()?;
-        Some(Self { profile: profile.to_owned(), address: (Ipv4Addr::LOCALHOST, ports[0]?).into(), token })
+        let WebFile { token, ports: [owner_port, _guest_port] } = serde_json::from_slice(&json).ok()?;
+        Some(Self { profile: profile.to_owned(), address: (Ipv4Addr::LOCALHOST, owner_port?).into(), token })
     }
 
     /// Returns the URL for a browser that is signed in.
@@ -42,7 +42,8 @@ impl ServedPage {
         format!("http://{}/", self.address)
     }
 
-    /// Returns a URL that signs in once, since other users can read a browser's command line. An older release has none.
+    /// Returns a URL that signs in once, since other users can read a browser's command line.
+    /// Returns `None` if an older release serves the page, which has no such URLs.
     pub fn ticket_url(&mut self) -> Result<Option<String>, Problem> {
         let began = Instant::now();
         loop {
@@ -55,7 +56,7 @@ impl ServedPage {
             let remedy = "end `distchat web` or run `distchat service stop`, and try again";
             let silent = failed(format!("the page at {} does not answer ({error}): {remedy}", self.url()));
             match Self::find(&self.profile) {
-                Some(page) if began.elapsed() < PATIENCE => *self = page,
+                Some(page) if began.elapsed() < PROCESS_TIMEOUT => *self = page,
                 _ => return Err(silent),
             }
         }
@@ -65,8 +66,8 @@ impl ServedPage {
         let host = self.address;
         let token = self.token.expose();
         let mut response = String::new();
-        let mut stream = TcpStream::connect_timeout(&host, PATIENCE)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        let mut stream = TcpStream::connect_timeout(&host, PROCESS_TIMEOUT)?;
+        stream.set_read_timeout(Some(PROCESS_TIMEOUT))?;
         write!(stream, "POST /ticket HTTP/1.0\r\nHost: {host}\r\nAuthorization: Bearer {token}\r\n\r\n")?;
         stream.take(LONGEST_RESPONSE).read_to_string(&mut response)?;
         let status = response.split(' ').nth(1);

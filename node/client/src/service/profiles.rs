@@ -6,6 +6,7 @@ use std::{fmt, fs};
 use serde::Serialize;
 
 use super::folder;
+use crate::files::readable_entries;
 
 /// A process that holds a profile.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -40,7 +41,7 @@ impl fmt::Display for Holder {
     }
 }
 
-/// `kill` is the command for Unix.
+/// Tells the user how to end a process. `kill` is the command to suggest on Unix.
 pub(super) fn how_to_end(process: Option<u32>, kill: &str) -> String {
     match process {
         Some(process) if cfg!(windows) => format!("run `taskkill /F /PID {process}`"),
@@ -58,7 +59,7 @@ pub struct Profile {
 
 /// Returns the profiles of a data directory, by name.
 pub(super) fn list(data_dir: &Path) -> Vec<Profile> {
-    let entries = fs::read_dir(data_dir).into_iter().flatten().flatten();
+    let entries = readable_entries(data_dir);
     let has_data =
         |entry: &fs::DirEntry| ["key", "history.sqlite3"].iter().any(|file| entry.path().join(file).exists());
     let mut profiles = Vec::new();

@@ -70,7 +70,9 @@ pub(super) fn spawn(program: &str, arguments: &[String], _log: &Path) -> Result<
     let folder = working_folder();
     let flags = CREATE::NO_WINDOW | CREATE::NEW_PROCESS_GROUP;
     let mut info = STARTUPINFO::default();
-    let created = CreateProcess(Some(program), Some(&line), None, None, false, flags, &[], folder.to_str(), &mut info);
+    let inherits_handles = false;
+    let created =
+        CreateProcess(Some(program), Some(&line), None, None, inherits_handles, flags, &[], folder.to_str(), &mut info);
     created.map(drop).map_err(|error| failed(format!("{program} cannot be started: {error}")))
 }
 

@@ -61,13 +61,14 @@ pub(super) fn add(entry: &LoginEntry) -> Result<(), Problem> {
 pub(super) fn remove(entry: &LoginEntry) -> Result<(), Problem> {
     let path = path(entry)?;
     unix::check_own(&path)?;
-    let is_known = path.exists() && check_session().is_ok();
-    if is_known {
+    let must_tell_systemd = path.exists() && check_session().is_ok();
+    if must_tell_systemd {
         systemctl(&["disable", &unit(entry)])?;
     }
+    // `disable` removes this link, but cannot run without a session.
     folder::delete(&path.with_file_name("default.target.wants").join(unit(entry)))?;
     folder::delete(&path)?;
-    if is_known { systemctl(&["daemon-reload"]) } else { Ok(()) }
+    if must_tell_systemd { systemctl(&["daemon-reload"]) } else { Ok(()) }
 }
 
 /// Asks the system to start the entry now. `None` on a system that cannot.

@@ -19,7 +19,7 @@ pub struct Started {
     pub warning: Option<String>,
 }
 
-/// Returns the page. Starts the newest known program if nothing serves it, or an older one does in the background.
+/// Returns the page. If nothing serves it, starts the newest known program. That also replaces an older background program.
 pub fn start_newest(service: &Service) -> Result<Started, Failure> {
     let _turn = service.folder.turn()?;
     let Some(newer) = newer_program(service) else { return take_over(service) };
@@ -31,7 +31,7 @@ pub fn start_newest(service: &Service) -> Result<Started, Failure> {
     }
 }
 
-/// Returns a warning if an older release keeps the profile online. A chat or daemon is the user's to end.
+/// Returns a warning if an older release keeps the profile online. Only the user may end a chat or daemon.
 pub async fn older_holder(config: &Config) -> Option<String> {
     let (version, process) = running_version(config).await?;
     holder_warning(&version, process)
@@ -95,12 +95,12 @@ fn restart(service: &Service, start: impl Fn() -> Result<(), Problem>) -> Result
     service.await_page(start)
 }
 
-/// The login entry goes back only to a program that comes up: the newer one may have upgraded the profile.
+/// Restarts the older program. Its login entry is restored only if that works: the newer program may have upgraded the profile.
 fn put_back(service: &Service, replaced_entry: Option<&Launch>, older: Launch) -> Result<(), Failure> {
     let previous = Service { own: older, ..service.clone() };
     restart(&previous, || previous.spawn(&previous.own.options))?;
-    if replaced_entry.is_some() {
-        warn_unless_undone(service.store(replaced_entry));
+    if let Some(launch) = replaced_entry {
+        warn_unless_undone(service.write_registration(launch));
     }
     Ok(())
 }

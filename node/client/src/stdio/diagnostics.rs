@@ -36,15 +36,16 @@ enum Sink {
 }
 
 impl Diagnostics {
-    /// Starts the log and catches panics. `terminal` says whether the chat will own the terminal. If stderr is a
-    /// terminal, too, the lines are sent to the returned receiver instead. `restore` resets the terminal if a panic ends
-    /// the program.
+    /// Starts the log and catches panics.
+    ///
+    /// If `chat_owns_terminal` and stderr is a terminal, the lines go to the returned receiver instead of stderr.
+    /// `restore` resets the terminal if a panic ends the program.
     pub fn start(
         filter: &str,
-        terminal: bool,
+        chat_owns_terminal: bool,
         restore: fn(),
     ) -> std::io::Result<(Self, Option<mpsc::Receiver<String>>)> {
-        let (sink, lines) = if terminal && std::io::stderr().is_terminal() {
+        let (sink, lines) = if chat_owns_terminal && std::io::stderr().is_terminal() {
             let (sender, lines) = mpsc::channel(MAX_QUEUED_LINES);
             (Sink::Chat(sender), Some(lines))
         } else {
@@ -91,8 +92,7 @@ impl Diagnostics {
     }
 }
 
-/// Reports a panic in one line, since Rust's usual output would garble the screen. The crash of a task is also an
-/// event.
+/// Reports a panic in one line, since Rust's usual output would garble the screen.
 fn panicked(info: &std::panic::PanicHookInfo<'_>, restore: fn()) {
     let text = info.payload_as_str().unwrap_or("of unknown kind");
     let place = info.location().map(ToString::to_string).unwrap_or_default();

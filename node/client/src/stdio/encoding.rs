@@ -34,8 +34,8 @@ impl Encoding {
 }
 
 impl Decoder {
-    /// Returns the UTF-8 that these bytes complete. `last` says that the stream ends.
-    pub(super) fn decode<'a>(&mut self, bytes: &'a [u8], last: bool) -> Cow<'a, [u8]> {
+    /// Returns the UTF-8 that these bytes complete. `is_last` says that the stream ends.
+    pub(super) fn decode<'a>(&mut self, bytes: &'a [u8], is_last: bool) -> Cow<'a, [u8]> {
         if self.encoding == Some(Encoding::Utf8) {
             return bytes.into();
         }
@@ -43,21 +43,22 @@ impl Decoder {
         if self.encoding.is_none() {
             self.encoding = Encoding::of(&self.held);
         }
-        if self.encoding.is_none() && last {
+        if self.encoding.is_none() && is_last {
             self.encoding = Some(Encoding::Utf8);
         }
         match self.encoding {
             None => Cow::default(),
             Some(Encoding::Utf8) => std::mem::take(&mut self.held).into(),
-            Some(Encoding::Utf16 { big_endian }) => self.utf16(big_endian, last).into(),
+            Some(Encoding::Utf16 { big_endian }) => self.utf16(big_endian, is_last).into(),
         }
     }
 
-    /// What is not UTF-16 becomes a byte that is not UTF-8, so that it is reported.
-    fn utf16(&mut self, big_endian: bool, last: bool) -> Vec<u8> {
+    /// Converts the held bytes. Invalid UTF-16 becomes [`INVALID_UTF8`], which the reader of lines then reports.
+    fn utf16(&mut self, big_endian: bool, is_last: bool) -> Vec<u8> {
         let unit = if big_endian { u16::from_be_bytes } else { u16::from_le_bytes };
-        let mut units: Vec<u16> = self.held.as_chunks().0.iter().copied().map(unit).collect();
-        if !last {
+        let (pairs, _odd_byte) = self.held.as_chunks::<2>();
+        let mut units: Vec<u16> = pairs.iter().copied().map(unit).collect();
+        if !is_last {
             // The second half of the character comes with the next piece.
             units.pop_if(|unit| HIGH_SURROGATES.contains(unit));
         }
@@ -69,7 +70,7 @@ impl Decoder {
                 Err(_) => text.push(INVALID_UTF8),
             }
         }
-        if last && !self.held.is_empty() {
+        if is_last && !self.held.is_empty() {
             text.push(INVALID_UTF8);
         }
         text

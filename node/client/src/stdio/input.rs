@@ -9,9 +9,9 @@ use tokio::sync::mpsc;
 use super::encoding::Decoder;
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
-/// The longest line worth keeping: a byte order mark, the slash that protects one at the start of a message, the message,
+/// The longest line worth keeping: a byte order mark, the extra slash of a message that begins with a slash, the message,
 /// and a carriage return.
-pub const LONGEST: usize = BYTE_ORDER_MARK.len() + MAX_BODY + 2;
+pub const LONGEST: usize = BYTE_ORDER_MARK.len() + "/".len() + MAX_BODY + "\r".len();
 /// A longer line is taken for one without an end, such as that of `/dev/zero`.
 pub const ENDLESS: usize = 256 << 20;
 /// How many bytes are read at once.
@@ -55,18 +55,20 @@ pub struct Splitter {
 impl Splitter {
     /// Takes more bytes, and appends the lines that they complete to `found`.
     pub fn feed(&mut self, bytes: &[u8], found: &mut Vec<StdinEvent>) {
-        let text = self.decoder.decode(bytes, false);
-        self.split(&text, false, found);
+        let is_last = false;
+        let text = self.decoder.decode(bytes, is_last);
+        self.split(&text, is_last, found);
     }
 
-    fn split(&mut self, text: &[u8], last: bool, found: &mut Vec<StdinEvent>) {
+    fn split(&mut self, text: &[u8], is_last: bool, found: &mut Vec<StdinEvent>) {
         let Some(separator) = self.separator else {
             self.start.extend_from_slice(text);
             let first = self.start.get(..=LONGEST).unwrap_or(&self.start);
-            if first.contains(&b'\n') || first.len() > LONGEST || last {
-                self.separator = Some(if first.contains(&b'\r') && !first.contains(&b'\n') { b'\r' } else { b'\n' });
+            let has_line_feed = first.contains(&b'\n');
+            if has_line_feed || first.len() > LONGEST || is_last {
+                self.separator = Some(if first.contains(&b'\r') && !has_line_feed { b'\r' } else { b'\n' });
                 let start = std::mem::take(&mut self.start);
-                self.split(&start, last, found);
+                self.split(&start, is_last, found);
             }
             return;
         };
@@ -78,7 +80,7 @@ impl Splitter {
             match piece.strip_suffix(&[separator]) {
                 Some(end) => {
                     self.extend(end);
-                    self.finish(found);
+                    self.finish_line(found);
                 }
                 None => self.extend(piece),
             }
@@ -95,7 +97,7 @@ impl Splitter {
     }
 
     /// Ends the current line.
-    fn finish(&mut self, found: &mut Vec<StdinEvent>) {
+    fn finish_line(&mut self, found: &mut Vec<StdinEvent>) {
         let length = std::mem::take(&mut self.length);
         let mut line = std::mem::take(&mut self.line);
         if length > LONGEST {
@@ -124,10 +126,11 @@ impl Splitter {
 
     /// Ends the input, perhaps within a line.
     pub fn end(&mut self, found: &mut Vec<StdinEvent>) {
-        let text = self.decoder.decode(&[], true);
-        self.split(&text, true, found);
+        let is_last = true;
+        let text = self.decoder.decode(&[], is_last);
+        self.split(&text, is_last, found);
         if self.length > 0 {
-            self.finish(found);
+            self.finish_line(found);
         }
     }
 }
@@ -202,7 +205,7 @@ pub struct Stdin {
 }
 
 impl Stdin {
-    /// Starts reading, up to a line of more than `limit` bytes.
+    /// Starts reading. A line of more than `limit` bytes ends the input with [`StdinEvent::Endless`].
     pub fn start(limit: usize) -> std::io::Result<Self> {
         let (sender, batches) = mpsc::channel(MAX_QUEUED_BATCHES);
         std::thread::Builder::new()

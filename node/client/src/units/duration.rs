@@ -42,6 +42,7 @@ impl Terms {
         while terms.is_empty() || !rest.is_empty() {
             let (number, after) = Number::read(rest)?;
             let (name, after) = after.split_at(after.find(|c: char| !c.is_alphabetic()).unwrap_or(after.len()));
+            // `6M` and `1y 6m` may mean months, but `1H30M` cannot.
             if matches!((name, terms.last()), ("M", None) | ("M" | "m", Some((_, YEAR)))) {
                 return Err(ParseError::Ambiguous("min for minutes".to_owned(), "mo for months".to_owned()));
             }
@@ -69,6 +70,7 @@ impl Terms {
         let mut millis = 0;
         for &(number, unit) in &self.0 {
             let (sum, factor) = match unit {
+                // The calendar counts only whole days and months.
                 _ if number.has_decimals() => (&mut millis, unit),
                 MONTH.. => (&mut months, unit / MONTH),
                 DAY.. => (&mut days, unit / DAY),

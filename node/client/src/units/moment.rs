@@ -64,7 +64,9 @@ fn typed(text: &str, now: &Zoned) -> Result<jiff::Timestamp, ParseError> {
     let moment = match Terms::read(&duration) {
         Ok(terms) => terms.span().and_then(|span| ago(span, now)),
         Err(ParseError::Malformed) => {
-            now.time_zone().to_timestamp(local(&words.join(" ").to_lowercase(), now.datetime())?).ok()
+            // It is no duration, so it may be a day or a time of day.
+            let local_time = local(&words.join(" ").to_lowercase(), now.datetime())?;
+            now.time_zone().to_timestamp(local_time).ok()
         }
         Err(ambiguous) => return Err(ambiguous),
     };

@@ -19,12 +19,13 @@ pub fn rate(text: &str) -> Result<u64, String> {
         _ => text.trim(),
     };
     let before = |ends: &[&str]| ends.iter().find_map(|end| amount.strip_suffix(end));
-    let rate = match (before(&["bit", "bits", "Bit", "BIT", "bps"]), before(&["b"])) {
-        (Some(start), _) => bytes(&format!("{start}B")).map(|bits| bits / 8),
-        (_, Some(start)) => {
-            bytes(amount).and(Err(ParseError::Ambiguous(format!("{start}B/s"), format!("{start}bit/s"))))
-        }
-        (None, None) => bytes(amount),
+    let rate = if let Some(start) = before(&["bit", "bits", "Bit", "BIT", "bps"]) {
+        bytes(&format!("{start}B")).map(|bits| bits / 8)
+    } else if let Some(start) = amount.strip_suffix('b') {
+        // People write `Mb` for both bits and bytes. An error in the number itself is reported first.
+        bytes(amount).and(Err(ParseError::Ambiguous(format!("{start}B/s"), format!("{start}bit/s"))))
+    } else {
+        bytes(amount)
     };
     rate.map_err(|why| why.explain("give the bytes a second, such as 10M, 125 MB or 100 Mbit/s"))
 }

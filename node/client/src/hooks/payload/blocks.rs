@@ -27,7 +27,7 @@ pub(super) fn plain(value: &Value) -> String {
     }
 }
 
-/// Like [`plain`], where any JSON may stand, as in a field's value.
+/// Like [`plain`], but also renders objects. It is for places where any JSON may stand, such as a field's value.
 pub(super) fn data(value: &Value) -> String {
     let Some(object) = value.as_object() else { return plain(value) };
     if let Some(text) = object.get("text") {

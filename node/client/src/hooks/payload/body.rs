@@ -1,20 +1,20 @@
-//! Finds the JSON object in a request's body. The body itself tells its format: `curl -d` calls JSON a form.
+//! Finds the JSON object in a request's body. The body itself tells its format: `curl -d` labels even JSON as a form.
 
 use serde_json::Value;
 
 use super::{Invalid, charset, lenient};
 
-pub(super) fn json(body: &[u8], declared: Option<&str>) -> Result<Value, Invalid> {
-    let text = charset::decode(body, declared)?;
+pub(super) fn json(body: &[u8], declared_charset: Option<&str>) -> Result<Value, Invalid> {
+    let text = charset::decode(body, declared_charset)?;
     let text = unquoted(text.trim_ascii());
     let payload = if text.starts_with('{') {
         lenient::parse(text)?
     } else if text.starts_with("--") {
         let part = multipart_payload(body.trim_ascii_start()).ok_or(Invalid::Format)?;
-        let declared = part.charset.or(declared);
-        lenient::parse(&charset::decode(&part.content, declared)?)?
+        let declared_charset = part.charset.or(declared_charset);
+        lenient::parse(&charset::decode(&part.content, declared_charset)?)?
     } else {
-        form_payload(text, declared)?
+        form_payload(text, declared_charset)?
     };
     if payload.is_object() { Ok(payload) } else { Err(Invalid::Format) }
 }
@@ -52,9 +52,9 @@ fn names_payload(header: &[u8]) -> bool {
     header.split(';').any(|parameter| matches!(parameter.trim(), "name=payload" | "name=\"payload\""))
 }
 
-fn form_payload(form: &str, declared: Option<&str>) -> Result<Value, Invalid> {
+fn form_payload(form: &str, declared_charset: Option<&str>) -> Result<Value, Invalid> {
     let field = form.split('&').find_map(|field| field.strip_prefix("payload=")).ok_or(Invalid::Format)?;
-    let field = charset::decode(&percent_decoded(field.as_bytes()), declared)?;
+    let field = charset::decode(&percent_decoded(field.as_bytes()), declared_charset)?;
     // Shell scripts often do not encode the form, so that an `&` in the text seems to end it.
     let unencoded = || lenient::parse(form.strip_prefix("payload=")?).ok();
     match lenient::parse(&field) {

@@ -54,7 +54,8 @@ fn encoding_named(label: &str) -> Option<&'static Encoding> {
     [label.as_bytes(), joined.as_bytes()].into_iter().find_map(Encoding::for_label_no_replacement)
 }
 
-/// A log that was cut within a character is still UTF-8, and two Latin-1 characters can be valid UTF-8 by chance.
+/// Decides by majority, since one sequence proves nothing: a log that was cut within a character is still UTF-8, and two
+/// Latin-1 characters can be valid UTF-8 by chance.
 fn is_mostly_utf8(bytes: &[u8]) -> bool {
     let valid = bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|c| !c.is_ascii());
     let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty());

@@ -19,6 +19,7 @@ pub(super) fn named(name: &str) -> Option<&'static Emoji> {
     BY_UNICODE_NAME.get(&name).copied().or_else(|| emojis::get_by_shortcode(github_name(&name)))
 }
 
+/// A flag is the country's code, written in Unicode's regional indicator letters.
 fn flag(country: &str) -> Option<&'static Emoji> {
     let indicator = |letter: char| ('a'..='z').zip('🇦'..='🇿').find(|pair| pair.0 == letter).map(|pair| pair.1);
     let indicators: Option<String> = country.chars().map(indicator).collect();

@@ -16,16 +16,8 @@ pub(super) fn parse(json: &str) -> serde_json::Result<Value> {
 fn mended(mut rest: &str) -> String {
     let mut json = String::new();
     let mut open_quote = None;
-    let leading_escape = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
     loop {
-        let mut units = Vec::new();
-        while let Some(unit) = leading_escape(rest)
-            && let Some(after) = rest.get(r"\u0000".len()..)
-        {
-            units.push(unit);
-            rest = after;
-        }
-        json.extend(String::from_utf16_lossy(&units).encode_utf16().map(|unit| format!("\\u{unit:04x}")));
+        rest = copy_unicode_escapes(rest, &mut json);
         if open_quote.is_none()
             && let Some((constant, after)) = python_constant(rest)
         {
@@ -47,11 +39,27 @@ fn mended(mut rest: &str) -> String {
                 Some('\'') => json.push('\''),
                 escaped => json.extend(['\\'].into_iter().chain(escaped)),
             },
+            // A double quote within single ones, or a control character.
             (Some(_), '"' | ..' ') => json += &format!("\\u{:04x}", u32::from(next)),
             _ => json.push(next),
         }
         rest = chars.as_str();
     }
+}
+
+/// Copies the `\uXXXX` escapes with which a text begins, and returns the rest. A lone surrogate becomes U+FFFD.
+fn copy_unicode_escapes<'a>(mut rest: &'a str, json: &mut String) -> &'a str {
+    let leading_escape = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
+    let mut units = Vec::new();
+    while let Some(unit) = leading_escape(rest)
+        && let Some(after) = rest.get(r"\u0000".len()..)
+    {
+        units.push(unit);
+        rest = after;
+    }
+    let valid = String::from_utf16_lossy(&units);
+    json.extend(valid.encode_utf16().map(|unit| format!("\\u{unit:04x}")));
+    rest
 }
 
 /// A single quote ends a string only where the JSON can go on.

@@ -1,7 +1,8 @@
 //! Makes a text notify those whom its sender meant, although receivers see only text.
 //!
 //! A mention in Slack's own form is *explicit*, and stands between two marks until the whole text is rendered. Any other `@all`
-//! may come from a commit message or a log. It gets a word joiner, which is not shown, and with which no release takes it for `@all`.
+//! may come from a commit message or a log. It is *silenced* by an invisible word joiner after the `@`, so that no release takes
+//! it for a mention.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,6 +25,8 @@ pub(super) fn without_marks(text: &str) -> String {
 }
 
 /// Returns the text to post. Explicit mentions that a receiver could overlook are repeated on a first line.
+///
+/// `link_names` is Slack's option with which a plain `@channel` notifies, too. Nothing is silenced then.
 pub(super) fn resolve(marked: &str, link_names: bool) -> String {
     let mut text = String::new();
     let mut first_places = BTreeMap::new();
@@ -48,7 +51,8 @@ pub(super) fn resolve(marked: &str, link_names: bool) -> String {
     text
 }
 
-/// Tools set off their alerts as block quotes, in which a receiver counts no mention.
+/// Finds a mention of the whole room that stands only in block quotes. Tools set off their alerts in this way, but a
+/// receiver counts no mention there.
 fn room_mention_in_block_quote(text: &str) -> Option<String> {
     let unquoted_lines: Vec<&str> = text.lines().map(|line| line.trim_start_matches("> ")).collect();
     let unquoted = unquoted_lines.join("\n");
@@ -103,8 +107,9 @@ fn starts_with_room_word(text: &str) -> bool {
     })
 }
 
-/// Takes the joiners out of code and links, which people copy, and which notify nobody. It needs a finished message, because
-/// splitting a text can cut either.
+/// Takes the joiners out of code and links, since people copy those, and a mention there notifies nobody.
+///
+/// Call it after a text was split into messages, because the split can cut code or a link in two.
 pub(super) fn restore_code_and_links(message: &str) -> String {
     if !message.contains(SILENT_AT) {
         return message.to_owned();
@@ -122,7 +127,7 @@ pub(super) fn restore_code_and_links(message: &str) -> String {
         let Some(before) = piece.strip_suffix(SILENT_AT) else { return restored + piece };
         backticks += before.matches('`').count();
         at += before.len();
-        // Release 0.6 finds code by counting backticks.
+        // It must be code both for release 0.6, which only counts backticks, and for this release.
         let is_between_backticks = backticks % 2 == 1 && backticks < all_backticks;
         let is_code = is_between_backticks && !notifying.contains(&at);
         let is_link = links.iter().any(|link| link.contains(&at));

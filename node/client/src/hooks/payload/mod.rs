@@ -40,7 +40,7 @@ pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> 
 
     let lead = text(&payload["text"]);
     let blocks = blocks::render(&payload["blocks"]);
-    // Beside blocks, the text may be a copy of them, a stub, or the only place of a mention.
+    // Beside blocks, `text` is often a copy of them, and is then left out. Any other `text` stays: it may have a mention.
     let blocks_repeat_lead = !blocks.is_empty() && words(&blocks).contains(&words(&lead));
     let mut rows = if blocks_repeat_lead { vec![blocks] } else { vec![lead, blocks] };
     rows.push(fields(&payload));
@@ -82,6 +82,7 @@ fn uncoloured(text: &str) -> String {
     let mut plain = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let after_parameters = part.trim_start_matches(|character| matches!(character, '0'..='9' | ';'));
+        // `m` ends a colour code, and `K` the code that clears the line.
         if let Some(rest) = after_parameters.strip_prefix(['m', 'K']) {
             plain.push_str(rest);
         } else {
@@ -104,8 +105,9 @@ fn attachment(attachment: &Value) -> String {
     let content = [text(&attachment["text"]), fields(attachment), blocks::render(&attachment["blocks"])];
     let pretext = text(&attachment["pretext"]);
     let content = joined(content, "\n");
-    let needs_fallback =
-        content.is_empty() && plain(&attachment["title"]).is_empty() && attachment["fallback"] != attachment["pretext"];
+    let is_blank = content.is_empty() && plain(&attachment["title"]).is_empty();
+    let fallback_repeats_pretext = attachment["fallback"] == attachment["pretext"];
+    let needs_fallback = is_blank && !fallback_repeats_pretext;
     let rows = [
         pretext,
         link(&text(&attachment["author_name"]), &plain(&attachment["author_link"])),

@@ -55,6 +55,7 @@ fn bracketed(text: &str) -> Option<(String, &str)> {
     let replacement = match target.split_at_checked(1)? {
         ("!", all @ ("channel" | "here" | "everyone" | "all")) => explicit(all),
         ("!", "group") => explicit("channel"),
+        // Such as `<!date^1700000000^{date}|Nov 14>` or `<!subteam^S123|@ops>`.
         ("!", special) if special.contains('^') && !label.is_empty() => label.to_owned(),
         ("!", special) => format!("@{}", special.strip_prefix("subteam^")?),
         // Templates leave spaces in a URL's query.

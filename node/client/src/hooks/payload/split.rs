@@ -25,6 +25,7 @@ pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
         };
         let has_unpaired_fence = part.matches(FENCE).count() % 2 == 1;
         let ends_in_code = is_code != has_unpaired_fence;
+        // A fence that is never closed begins no code.
         is_code = ends_in_code && after.contains(FENCE);
         let closing = if is_code { "\n```" } else { "" };
         parts.push(restore_code_and_links(&format!("{prefix}{opening}{part}{closing}")));
@@ -38,6 +39,7 @@ pub(super) fn starts_with_marker(text: &str) -> bool {
     [FENCE, "> ", "- ", "* ", "• ", "1. "].iter().any(|marker| text.starts_with(marker))
 }
 
+/// Returns a first part of at most `space` bytes, and the rest. A line or word ends it only in the second half of that space.
 fn cut(text: &str, space: usize) -> (&str, &str) {
     let (longest_part, rest) = text.split_at(text.floor_char_boundary(space));
     let end = |blank| longest_part.rfind(blank).filter(|at| !rest.is_empty() && *at > space / 2);
