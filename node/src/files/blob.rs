@@ -1,4 +1,4 @@
-//! A file's content, followed by its hash tree. Everything here blocks.
+//! A *blob* is a file's content, followed by its hash tree. Everything here blocks.
 //!
 //! The invariant: bytes are written only after they were verified, and are verified again whenever they are read. So a
 //! blob needs no record of what it holds, and a crash cannot make it wrong.
@@ -25,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 use super::medium::{Buffered, Medium};
 use crate::model::file::FileError;
 
+/// A block is 2^4 of BLAKE3's *chunks*, which have 1 KiB each.
 const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
 const _: () = assert!(BLOCK_SIZE.bytes() as u64 == BLOCK);
 /// How much is read at once when a whole blob is read.
@@ -72,6 +73,7 @@ pub(super) struct Blob {
 impl Blob {
     /// Hashes the first `size` bytes of a medium, and appends their tree.
     pub(super) fn hash(medium: Medium, size: u64, stop: &CancellationToken) -> io::Result<Self> {
+        // The root is a placeholder until the hashing has found it.
         let mut blob = Self { medium, content: ContentId { root: FileRoot([0; 32]), size } };
         let reader = CancellableReader { medium: &blob.medium, at: 0, stop };
         let mut hashes = blob.outboard();
@@ -87,14 +89,14 @@ impl Blob {
         PreOrderOutboard { root: self.content.root.0.into(), tree: tree(self.content), data }
     }
 
-    /// Returns a range with its proof, or else the bytes that are damaged.
+    /// Returns a range together with the hashes that prove it. The error is the range that is damaged.
     pub(super) fn encode(&self, range: &Range<u64>) -> Result<Vec<u8>, Range<u64>> {
         let mut encoded = Vec::with_capacity((range.end - range.start) as usize + PROOF_CAPACITY);
         self.encode_to(&self.medium, range, &mut encoded)?;
         Ok(encoded)
     }
 
-    /// Returns the verified content of a range, or else the bytes that are damaged.
+    /// Returns the verified content of a range. The error is the range that is damaged.
     pub(super) fn read(&self, range: &Range<u64>) -> Result<Vec<u8>, Range<u64>> {
         let mut bytes = vec![0; (range.end - range.start) as usize];
         self.medium.read_exact_at(range.start, &mut bytes).map_err(|_| range.clone())?;
@@ -127,6 +129,7 @@ impl Blob {
         for item in DecodeResponseIter::new(hashes.root, hashes.tree, encoded, &chunks) {
             match item.map_err(|_| FileError::WrongBytes)? {
                 BaoContentItem::Parent(parent) => {
+                    // Skip the hashes of its two children.
                     take(2 * bao_tree::blake3::OUT_LEN)?;
                     hashes.save(parent.node, &parent.pair)?;
                 }
@@ -144,6 +147,7 @@ impl Blob {
         let mut at = 0;
         while at < self.content.size {
             let range = at..self.content.size.min(at + SCAN_STEP_BYTES);
+            // Encoding stops at the first damage, so the bytes before that are intact. Without damage, the range is empty.
             let damaged = match self.encode_to(&self.medium, &range, io::sink()) {
                 Ok(()) => range.end..range.end,
                 Err(damaged) => damaged,
@@ -171,7 +175,7 @@ fn tree(content: ContentId) -> BaoTree {
     BaoTree::new(content.size, BLOCK_SIZE)
 }
 
-/// The last range is open, so that the last block is encoded like any other.
+/// Converts bytes to chunks. A range up to the file's end gets no upper bound, so that the last block is encoded like any other.
 fn chunks(content: ContentId, range: &Range<u64>) -> ChunkRanges {
     let start = ChunkNum::full_chunks(range.start);
     if range.end == content.size { (start..).into() } else { (start..ChunkNum::chunks(range.end)).into() }

@@ -41,7 +41,7 @@ pub(crate) struct Catalog {
 }
 
 impl Catalog {
-    /// Lists the copies of a profile. Also returns a warning if that fails. Blocks.
+    /// Lists the copies of a profile. If that fails, returns those found so far, and a warning. Blocks.
     pub(crate) fn load(profile: Option<&Path>, quota: u64) -> (Self, Option<String>) {
         let folder = profile.map(|profile| profile.join("files"));
         let mut copies = BTreeMap::new();
@@ -67,10 +67,18 @@ impl Catalog {
         self.get(id).is_some_and(|copy| copy.is_whole())
     }
 
-    /// Returns the copies in a room, or only those with this root.
-    pub(super) fn in_room(&self, topic: Topic, root: Option<FileRoot>) -> Vec<Arc<FileCopy>> {
-        let first = ContentId { root: root.unwrap_or(FileRoot([0; 32])), size: 0 };
-        let last = ContentId { root: root.unwrap_or(FileRoot([0xff; 32])), size: u64::MAX };
+    pub(super) fn in_room(&self, topic: Topic) -> Vec<Arc<FileCopy>> {
+        self.between_roots(topic, FileRoot([0; 32]), FileRoot([0xff; 32]))
+    }
+
+    /// Returns a room's copies with this root, whatever size their manifests claim.
+    pub(super) fn with_root(&self, topic: Topic, root: FileRoot) -> Vec<Arc<FileCopy>> {
+        self.between_roots(topic, root, root)
+    }
+
+    fn between_roots(&self, topic: Topic, lowest: FileRoot, highest: FileRoot) -> Vec<Arc<FileCopy>> {
+        let first = ContentId { root: lowest, size: 0 };
+        let last = ContentId { root: highest, size: u64::MAX };
         let ids = CopyId { topic, content: first }..=CopyId { topic, content: last };
         lock(&self.copies).range(ids).map(|(_, copy)| copy.clone()).collect()
     }
@@ -139,7 +147,7 @@ impl Catalog {
     /// Removes the copies of a room, and their folder. Blocks.
     pub(super) fn remove_room(&self, topic: Topic) -> Result<(), FileError> {
         let _changing = lock(&self.changing);
-        for copy in &self.in_room(topic, None) {
+        for copy in &self.in_room(topic) {
             self.remove_while_locked(&copy.id)?;
         }
         let Some(folder) = &self.folder else { return Ok(()) };
@@ -170,6 +178,7 @@ impl Catalog {
     pub(super) fn add_upload(&self, id: CopyId, mut location: Location, role: CopyRole) -> Result<bool, FileError> {
         let _changing = lock(&self.changing);
         let before = self.get(&id).map(|copy| copy.state().role);
+        // If a guest shares what the user has shared before, the copy must stay safe from eviction.
         let role = if before == Some(CopyRole::Own) { CopyRole::Own } else { role };
         let is_new = before != Some(role);
         if is_new {
@@ -184,7 +193,7 @@ impl Catalog {
             && let Location::Disk(to) = destination
         {
             fs::rename(&from, &to)?;
-            // The room's folder and `files` may be new, too.
+            // Sync the room's folder, `files` and the profile, since the first two may be new.
             for folder in to.ancestors().skip(1).take(3) {
                 durable::sync_dir(folder)?;
             }

@@ -29,6 +29,9 @@ use crate::{
 /// [`Blob::read`] or [`Blob::encode`].
 pub(super) type ReadFn = fn(&Blob, &Range<u64>) -> Result<Vec<u8>, Range<u64>>;
 
+/// For [`FileCopy::update`], which never lowers a rank.
+pub(super) const KEEP_RANK: u64 = 0;
+
 /// A copy belongs to one room, so that no other room can get at it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CopyId {
@@ -38,10 +41,11 @@ pub(super) struct CopyId {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CopyRole {
-    /// Unfinished.
+    /// Unfinished: it is fetched automatically, or its fetch has failed.
     Part,
     /// Unfinished, and the user has asked for it.
     Wanted,
+    /// Finished, and shared by somebody else.
     Fetched,
     /// Shared by this node's user.
     Own,
@@ -108,7 +112,7 @@ pub(super) struct CopyState {
     pub(super) role: CopyRole,
     /// `None` until an unfinished copy from an earlier run has been scanned.
     pub(super) held: Option<ByteRanges>,
-    /// Whether it counts towards the quota.
+    /// Whether its space on disk is reserved. From then on, any but an own copy counts towards the quota.
     pub(super) is_allocated: bool,
     /// When it was shared or asked for, in milliseconds since 1970. The lowest rank is evicted first.
     pub(super) rank_ms: u64,
@@ -173,6 +177,7 @@ impl FileCopy {
     pub(super) fn check_space(&self) -> Result<(), FileError> {
         let held = match self.state().held {
             Some(held) => ranges::bytes(&held),
+            // It has not been scanned, so nothing is known to be missing.
             None => self.id.content.size,
         };
         self.open_or_create()?.medium.check_space(blob::stored_size(self.id.content) - held)

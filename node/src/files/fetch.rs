@@ -16,7 +16,7 @@ use super::{
     FileService,
     copy::{CopyId, CopyRole, FileCopy},
     lock,
-    plan::{FetchPlan, PeerAnswer},
+    plan::{FetchPlan, PeerAnswer, QUESTION},
     ranges::{self, ByteRanges},
     wants::FetchJob,
 };
@@ -64,7 +64,8 @@ impl Default for FetchLimits {
 }
 
 impl FetchLimits {
-    /// Sends a request once the peer has a stream for it. Returns the response, and how long it took from then.
+    /// Sends a request once fewer than [`REQUESTS_PER_PEER`] are open to the peer.
+    /// Returns the response, and how long it took from then.
     pub(super) async fn request(
         &self,
         network: &Network,
@@ -92,8 +93,8 @@ impl FetchLimits {
 pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
     let id = job.id;
     let rank_ms = job.rank_ms;
-    let known = service.catalog.get(&id);
-    let held = match known.clone() {
+    let earlier_copy = service.catalog.get(&id);
+    let held = match earlier_copy.clone() {
         Some(copy) => service.blocking(move |service| copy.scan(&service.stop)).await?,
         None => ByteRanges::empty(),
     };
@@ -127,11 +128,11 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
 
         let now = Instant::now();
         for peer in plan.questions(now) {
-            exchanges.push(exchange(service, id, None, peer, 0..0));
+            exchanges.push(exchange(service, id, None, peer, QUESTION));
         }
         if !plan.has_supply() {
             let is_worth_waiting = plan.has_fetching_peers() && now <= last_supply + LINGER;
-            if !plan.is_complete() && plan.has_asked_all() && !is_worth_waiting {
+            if !plan.is_complete() && plan.have_all_answered() && !is_worth_waiting {
                 return Ok(AttemptEnd::NoHolder { done: plan.done(), fault: plan.fault() });
             }
             continue;
@@ -157,8 +158,9 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
     if let Some(result) = syncing.next().await {
         result?;
     }
-    let copy = copy.or(known).ok_or(FileError::NotHeld)?;
-    // The device that has shared it may be gone, so the quota must not evict an own file.
+    // Nothing was allocated if the earlier copy already had every byte.
+    let copy = copy.or(earlier_copy).ok_or(FileError::NotHeld)?;
+    // The user may have shared it from another device. That device may be gone, so the quota must not evict this copy.
     let role = if job.file.author == service.shared.signer.author() { CopyRole::Own } else { CopyRole::Fetched };
     service.blocking(move |_| finish(&copy, role, rank_ms)).await
 }
@@ -171,7 +173,7 @@ fn allocate(service: &FileService, id: CopyId, rank_ms: u64) -> Result<Arc<FileC
 
 fn finish(copy: &FileCopy, role: CopyRole, rank_ms: u64) -> Result<AttemptEnd, FileError> {
     let done = ranges::bytes(&copy.held());
-    // A part may have turned out to be damaged meanwhile.
+    // A range may have turned out to be damaged meanwhile.
     if done < copy.id.content.size {
         return Ok(AttemptEnd::NoHolder { done, fault: None });
     }
@@ -201,7 +203,7 @@ async fn exchange(
     Exchange { peer, range, answer }
 }
 
-/// Requests a range and stores it in the copy. Without a copy, asks what the peer holds.
+/// Requests a range and stores it in the copy. A [`QUESTION`] has no copy.
 async fn ask(
     service: &Arc<FileService>,
     CopyId { topic, content }: CopyId,

@@ -12,7 +12,9 @@ use libp2p::PeerId;
 use super::{
     FileInPart, FileService, Upload, blob,
     copy::{CopyId, CopyRole},
-    lock, ranges,
+    lock,
+    plan::QUESTION,
+    ranges,
     reader::{CopyOnDisk, blocks_at},
     wants::{FetchCause, FetchJob},
 };
@@ -89,12 +91,13 @@ impl Files {
         Upload::begin(self.service.clone(), self.room.clone(), name, caption, expected_size).await
     }
 
-    /// Returns the newest files before a place, or of all, the newest first. Deleted ones are left out.
+    /// Returns up to `limit` files, the newest first. With `before`, only those that are older than this key. Deleted files
+    /// are left out.
     ///
     /// # Errors
     /// If the room was left, or the history cannot be read.
-    pub async fn list(&self, before: Option<Key>, newest: usize) -> Result<Vec<FileStatus>, FileError> {
-        self.select(Selection::Before(before, newest)).await
+    pub async fn list(&self, before: Option<Key>, limit: usize) -> Result<Vec<FileStatus>, FileError> {
+        self.select(Selection::Before(before, limit)).await
     }
 
     /// Returns the files among these lines.
@@ -114,17 +117,20 @@ impl Files {
         if !self.room.is_accepted().await? {
             return Err(FileError::NotAccepted);
         }
-        let existing = self.copy_id(&file);
-        let is_in_other_part = slot.as_ref().is_none_or(|slot| slot.id.topic() != existing.topic);
         if file.size == 0 {
             return Ok(());
         }
-        if is_in_other_part && self.service.outcome(&existing) == Some(Ok(())) {
+        // A whole copy in an earlier room or another period will do. For a whole copy in `slot`, `mark_wanted` must still
+        // raise the rank.
+        let existing = self.copy_id(&file);
+        let is_in_other_part = slot.as_ref().is_none_or(|slot| slot.id.topic() != existing.topic);
+        if is_in_other_part && self.service.catalog.has_whole(&existing) {
             return Ok(());
         }
 
         let job = match slot {
             Some(slot) if !slot.access.is_thinned => FetchJob::new(&slot, file, now_ms()),
+            // A room that is closed, or from which an author's messages were deleted, has no peers to fetch from.
             _ => return Err(FileError::NotHeld),
         };
         let FetchJob { id, rank_ms, .. } = job;
@@ -139,9 +145,10 @@ impl Files {
     pub async fn fetched(&self, key: Key) -> Result<(), FileError> {
         self.fetch(key).await?;
         let id = self.copy_id(&self.file(key).await?);
-        while lock(&self.service.wants).state(&id).is_some() && !self.room.slot().stop.is_cancelled() {
+        while lock(&self.service.wants).contains(&id) && !self.room.slot().stop.is_cancelled() {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+        // This fails if the file was deleted, or the room was left, meanwhile.
         self.file(key).await?;
         self.service.outcome(&id).unwrap_or(Err(FileError::NotHeld))
     }
@@ -149,10 +156,10 @@ impl Files {
     /// Ends the fetch of a file, and discards what has arrived. Returns whether there was one.
     ///
     /// # Errors
-    /// If there is no such file, or its part cannot be removed.
+    /// If there is no such file, or what has arrived cannot be removed.
     pub async fn cancel(&self, key: Key) -> Result<bool, FileError> {
         let id = self.copy_id(&self.file(key).await?);
-        let was_wanted = lock(&self.service.wants).state(&id).is_some();
+        let was_wanted = lock(&self.service.wants).contains(&id);
         self.service.end(&id, Err(FileError::Cancelled));
         if self.service.catalog.get(&id).is_some_and(|copy| !copy.state().role.is_finished()) {
             self.service.blocking(move |service| service.catalog.remove(&id)).await?;
@@ -192,6 +199,7 @@ impl Files {
     pub async fn holders(&self, key: Key) -> Result<Vec<AuthorId>, FileError> {
         let (slot, file) = self.source(key).await?;
         if file.size == 0 {
+            // An empty file has no copy. Whoever has its message has all of it.
             return Ok(self.room.receipt(key).await?.on);
         }
         let Some(slot) = slot else { return Ok(Vec::new()) };
@@ -222,9 +230,12 @@ impl Files {
     /// Returns a file, and the room in which it is fetched, if that is open.
     async fn source(&self, key: Key) -> Result<(Option<Arc<Slot>>, SharedFile), FileError> {
         let found = self.stored(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
-        let own = self.room.slot();
-        let slot =
-            if own.id.topic() == found.source { Some(Arc::clone(own)) } else { self.service.slot(&found.source) };
+        let current = self.room.slot();
+        let slot = if current.id.topic() == found.source {
+            Some(Arc::clone(current))
+        } else {
+            self.service.slot(&found.source)
+        };
         Ok((slot, found.stored.file))
     }
 
@@ -281,14 +292,14 @@ impl FileService {
 
     /// Asks a peer whether it holds all of a file. Silence counts as no.
     async fn ask_whether_whole(&self, peer: PeerId, CopyId { topic, content }: CopyId) -> bool {
-        let asking = self.limits.request(&self.shared.network, peer, Request { topic, content, range: 0..0 });
+        let asking = self.limits.request(&self.shared.network, peer, Request { topic, content, range: QUESTION });
         match tokio::time::timeout(ANSWER_TIMEOUT, asking).await {
             Ok(Some((Response::Held(held), _))) => ranges::covers(&ranges::union(held), &(0..content.size)),
             _ => false,
         }
     }
 
-    /// Returns how the last fetch has ended, or success if none is needed.
+    /// Returns success if the content is here, or else why its last fetch has failed. `None` if no fetch has failed.
     fn outcome(&self, id: &CopyId) -> Option<Result<(), FileError>> {
         if id.content.size == 0 {
             let is_valid = id.content.root == blob::empty_root();

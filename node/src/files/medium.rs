@@ -40,6 +40,7 @@ impl Medium {
 
     /// Writes parts one behind the other.
     pub(super) fn write_parts(&self, at: u64, mut parts: &mut [IoSlice<'_>]) -> io::Result<()> {
+        // Linux writes the parts without joining them. What it leaves, and elsewhere everything, is joined below.
         let written = match self {
             #[cfg(target_os = "linux")]
             Self::Disk(file) => rustix::io::retry_on_intr(|| rustix::io::pwritev(file, parts, at))?,
@@ -62,6 +63,7 @@ impl Medium {
         let free = match self {
             #[cfg(unix)]
             Self::Disk(file) => {
+                // A file system that reports no blocks at all does not know its free space.
                 let disk = rustix::fs::fstatvfs(file).ok().filter(|disk| disk.f_blocks > 0);
                 disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
             }

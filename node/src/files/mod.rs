@@ -1,4 +1,5 @@
-//! Shared files. A room holds only their manifests; the content moves between its members in verified ranges.
+//! Shared files. A room holds only a file's *manifest*: a message with its name, its size, and its hash, the *root*. The
+//! content moves between the members in verified ranges. A *holder* is a peer that has some or all of it.
 //!
 //! The [`catalog`] lists this node's [copies](copy), each a [`blob`]. Three supervised tasks work on it:
 //! * [`serve`] answers peers.
@@ -87,8 +88,8 @@ pub(crate) struct FileService {
 /// A file in one of a room's *parts*: the room itself, an earlier room that it continues, or a period.
 struct FileInPart {
     stored: StoredFile,
-    /// The room in which it is fetched: its period, so that the copy is erased with that, or else the newest room. So an
-    /// earlier room need not be open anywhere.
+    /// The room in which it is fetched. A period's file is fetched in that period, so that the copy is erased with it. Any
+    /// other file is fetched in the newest room, so that no peer needs to have an earlier room open.
     source: Topic,
     earlier: Option<RoomName>,
 }
@@ -153,29 +154,37 @@ impl FileService {
         self.blocking(move |service| service.catalog.remove_room(topic)).await
     }
 
-    /// Removes the copies of the files that were shared in a room that is not open: of all, or of those that only this author
-    /// has shared. `holders` are the rooms through which they may have been fetched. All names are full ones.
+    /// Removes the copies of the files that were shared in `room`, which is not open. All names are full names.
+    ///
+    /// It looks at the copies of each room in `fetched_through`, such as the successors of `room`. A copy stays if:
+    /// - `author` is given, and somebody else has shared the same content in `room`;
+    /// - it belongs to another room than `room`, where the same content was shared, too.
     pub(crate) async fn remove_shared(
         self: &Arc<Self>,
         room: &RoomName,
         author: Option<AuthorId>,
-        holders: &[RoomName],
+        fetched_through: &[RoomName],
     ) -> Result<(), FileError> {
-        for holder in holders {
-            for id in self.catalog.in_room(RoomId::of(holder).topic(), None).iter().map(|copy| copy.id) {
+        for copy_room in fetched_through {
+            for id in self.catalog.in_room(RoomId::of(copy_room).topic()).iter().map(|copy| copy.id) {
                 let sharers = self.sharers(room, id.content).await?;
                 let has_other_sharer = author.is_some_and(|author| sharers.iter().any(|sharer| *sharer != author));
                 if sharers.is_empty() || has_other_sharer {
                     continue;
                 }
-                let is_shared_in_holder_too = holder != room && !self.sharers(holder, id.content).await?.is_empty();
-                if !is_shared_in_holder_too {
-                    self.end(&id, Err(FileError::Unknown));
-                    self.blocking(move |service| service.catalog.remove(&id)).await?;
+                let is_shared_there_too = copy_room != room && !self.sharers(copy_room, id.content).await?.is_empty();
+                if !is_shared_there_too {
+                    self.remove_deleted(id).await?;
                 }
             }
         }
         Ok(())
+    }
+
+    /// Ends the fetch of a file that no longer exists, and removes its copy.
+    async fn remove_deleted(self: &Arc<Self>, id: CopyId) -> Result<(), FileError> {
+        self.end(&id, Err(FileError::Unknown));
+        self.blocking(move |service| service.catalog.remove(&id)).await
     }
 
     async fn sharers(&self, room: &RoomName, content: ContentId) -> Result<Vec<AuthorId>, RoomError> {
@@ -186,32 +195,34 @@ impl FileService {
 
     /// Returns the sizes of a room's copies that take space.
     pub(crate) fn sizes(&self, topic: Topic) -> Vec<u64> {
-        let copies = self.catalog.in_room(topic, None).into_iter();
+        let copies = self.catalog.in_room(topic).into_iter();
         copies.filter(|copy| copy.state().is_allocated).map(|copy| copy.id.content.size).collect()
     }
 
-    /// Returns the copy that stands for some content in a room. It may belong to any of the room's parts.
+    /// Returns the copy that stands for some content in a room. It may belong to any of the room's parts: a whole copy
+    /// comes first, then one that is being fetched, then one whose fetch was begun.
     fn copy_id(&self, room: &Slot, content: ContentId) -> CopyId {
-        let own = CopyId { topic: room.id.topic(), content };
+        let current = CopyId { topic: room.id.topic(), content };
         if room.access.lineage.is_plain() {
-            return own;
+            return current;
         }
         let ids: Vec<CopyId> =
             room.access.lineage.topics(now_ms()).into_iter().map(|topic| CopyId { topic, content }).collect();
         if let Some(whole) = ids.iter().find(|id| self.catalog.has_whole(id)) {
             return *whole;
         }
-        if let Some(wanted) = ids.iter().find(|id| lock(&self.wants).state(id).is_some()) {
+        if let Some(wanted) = ids.iter().find(|id| lock(&self.wants).contains(id)) {
             return *wanted;
         }
         let begun = ids.iter().find(|id| lock(&self.wants).failure(id).is_some() || self.catalog.get(id).is_some());
-        begun.copied().unwrap_or(own)
+        begun.copied().unwrap_or(current)
     }
 
     fn slot(&self, topic: &Topic) -> Option<Arc<Slot>> {
         lock(&self.rooms).get(topic)?.upgrade().filter(|slot| !slot.stop.is_cancelled())
     }
 
+    /// Reads manifests from the history of this slot alone.
     async fn stored(&self, slot: &Slot, selection: Selection) -> Result<Vec<StoredFile>, RoomError> {
         let horizon = Clocks::default().read(self.shared.now()).horizon;
         let mut files = slot.store.files(slot.number, selection, horizon).await?;
@@ -226,22 +237,23 @@ impl FileService {
 
     /// Like [`Self::stored`], for all parts of a room.
     async fn stored_in_parts(&self, slot: &Slot, selection: Selection) -> Result<Vec<FileInPart>, RoomError> {
-        let own = slot.id.topic();
-        if slot.access.lineage.is_plain() || slot.access.period.is_some() {
+        let current = slot.id.topic();
+        let is_single_part = slot.access.lineage.is_plain() || slot.access.period.is_some();
+        if is_single_part {
             let files = self.stored(slot, selection).await?.into_iter();
-            return Ok(files.map(|stored| FileInPart { stored, source: own, earlier: None }).collect());
+            return Ok(files.map(|stored| FileInPart { stored, source: current, earlier: None }).collect());
         }
         let horizon = Clocks::default().read(self.shared.now()).horizon;
         let span = Span::of(slot, &self.shared, horizon).await?;
         let files = span.files(&selection).await?.into_iter().map(|(part, stored)| FileInPart {
             stored,
-            source: if part.period.is_some() { part.topic } else { own },
+            source: if part.period.is_some() { part.topic } else { current },
             earlier: part.earlier.as_ref().map(|earlier| earlier.name.clone()),
         });
         Ok(files.collect())
     }
 
-    /// Returns a verified range. If the copy is damaged there, has it repaired.
+    /// Returns a verified range. If the copy is damaged there, fails, and asks [`reconcile`] to repair it.
     async fn read(
         self: &Arc<Self>,
         copy: Arc<FileCopy>,

@@ -29,7 +29,10 @@ const MAX_SEARCHES: usize = 6;
 const PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
-/// A peer's answer to a request. A request for an empty range is a *question*: it asks what the peer holds.
+/// A request for this empty range is a *question*: it asks what the peer holds.
+pub(super) const QUESTION: Range<u64> = 0..0;
+
+/// A peer's answer to a request.
 #[derive(Debug)]
 pub(super) enum PeerAnswer {
     Holds(ByteRanges),
@@ -48,7 +51,7 @@ struct Supplier {
     window: Window,
     open: Vec<OpenRequest>,
     /// Where the last request ended.
-    cursor: Option<u64>,
+    last_end: Option<u64>,
     /// When it was asked what it holds, if it has not answered yet.
     asked: Option<Instant>,
     ask_at: Instant,
@@ -106,11 +109,12 @@ impl FetchPlan {
         self.suppliers.values().any(|supplier| supplier.supplies(&self.missing))
     }
 
-    pub(super) fn has_asked_all(&self) -> bool {
+    /// Whether every peer has answered at least once, and no request for content is under way.
+    pub(super) fn have_all_answered(&self) -> bool {
         self.suppliers.values().all(|supplier| supplier.has_answered && supplier.open.is_empty())
     }
 
-    /// Whether peers are fetching, too, and may soon hold more.
+    /// Whether any peer has a copy. Without [supply](Self::has_supply), such a copy is unfinished, and may soon hold more.
     pub(super) fn has_fetching_peers(&self) -> bool {
         self.suppliers.values().any(|supplier| supplier.held.is_some())
     }
@@ -127,7 +131,7 @@ impl FetchPlan {
 
         let whole = 0..self.content.size;
         let mut asked = Vec::new();
-        // Those who were never asked come first.
+        // Those who have never answered come first.
         self.order.sort_by_key(|peer| self.suppliers.get(peer).is_some_and(|supplier| supplier.has_answered));
         for peer in &self.order {
             let Some(supplier) = self.suppliers.get_mut(peer) else { continue };
@@ -164,7 +168,7 @@ impl FetchPlan {
             if may_use {
                 while let Some(range) = supplier.choose(&free, &common, rate, &mut self.random) {
                     free -= ByteRanges::from(range.clone());
-                    supplier.cursor = Some(range.end);
+                    supplier.last_end = Some(range.end);
                     supplier.open.push(OpenRequest { range: range.clone(), sent: now });
                     requests.push((*peer, range));
                 }
@@ -207,15 +211,17 @@ impl FetchPlan {
         }
         let Some(supplier) = self.suppliers.get_mut(peer) else { return };
         supplier.open.retain(|request| request.range != *range);
-        if range.is_empty() {
+        let was_question = range.is_empty();
+        if was_question {
             supplier.asked = None;
         }
         supplier.has_answered = true;
         match answer {
             PeerAnswer::Stored(latency) => supplier.window.answered(range.end - range.start, latency),
             PeerAnswer::Holds(held) if supplier.fault.is_none() => supplier.learn(now, Some(held)),
-            // All requests on a connection fail together, as when a punched one replaces a circuit. That counts once.
-            PeerAnswer::Nothing if !range.is_empty() && supplier.held.is_none() => {}
+            // All requests on a connection fail together, as when a direct connection replaces a circuit. The first failure
+            // has cleared `held`, and the others must not double the pause.
+            PeerAnswer::Nothing if !was_question && supplier.held.is_none() => {}
             PeerAnswer::Holds(_) | PeerAnswer::Nothing => supplier.learn(now, None),
             PeerAnswer::Wrong(fault) => {
                 supplier.held = None;
@@ -231,7 +237,7 @@ impl Supplier {
             held: None,
             window: Window::default(),
             open: Vec::new(),
-            cursor: None,
+            last_end: None,
             asked: None,
             ask_at: now,
             pause: PAUSE,
@@ -263,29 +269,34 @@ impl Supplier {
         self.ask_at = now + self.pause;
     }
 
-    /// Chooses among the `free` bytes, and avoids the `common` ones if it can.
+    /// Chooses the next range among the `free` bytes, which are missing and not expected from any peer. Avoids the `common`
+    /// ones if it can.
     fn choose(&self, free: &ByteRanges, common: &ByteRanges, rate: u64, random: &mut SmallRng) -> Option<Range<u64>> {
         let open = ranges::union(self.open.iter().map(|request| request.range.clone()));
         let length = self.window.next_length(self.open.len(), ranges::bytes(&open), rate)?;
         let held = self.held.as_ref()?;
         let held_and_free = held & free;
+        // A late request is free again, but only for other peers.
         let offered = &held_and_free - &open;
         let rare = &offered - common;
         let candidates: Vec<Range<u64>> = ranges::list(if rare.is_empty() { &offered } else { &rare }).collect();
 
         // Continue where the last request ended, if that is possible.
-        if let Some(cursor) = self.cursor
-            && let Some(run) = candidates.iter().find(|run| run.contains(&cursor))
+        if let Some(last_end) = self.last_end
+            && let Some(run) = candidates.iter().find(|run| run.contains(&last_end))
         {
-            return Some(cursor..run.end.min(cursor + length));
+            return Some(last_end..run.end.min(last_end + length));
         }
 
-        // An empty range would panic. Without candidates, the index is 0, and `get` finds nothing.
-        let index: usize = random.random_range(0..candidates.len().max(1));
+        if candidates.is_empty() {
+            return None;
+        }
+        let index: usize = random.random_range(0..candidates.len());
         let run = candidates.get(index)?;
         // Other fetchers choose among the same rare bytes, so each begins at a random block of them.
-        let blocks = if rare.is_empty() { 1 } else { (run.end - run.start).div_ceil(BLOCK) };
-        let start: u64 = run.start + BLOCK * random.random_range(0..blocks);
+        let blocks = (run.end - run.start).div_ceil(BLOCK);
+        let first_block: u64 = if rare.is_empty() { 0 } else { random.random_range(0..blocks) };
+        let start = run.start + BLOCK * first_block;
         Some(start..run.end.min(start + length))
     }
 }

@@ -6,7 +6,7 @@ use distchat_crdt::Topic;
 
 use super::{
     FileService,
-    copy::{CopyId, CopyRole},
+    copy::{CopyId, CopyRole, KEEP_RANK},
     lock,
     wants::{FetchCause, FetchJob},
 };
@@ -60,9 +60,10 @@ fn report_failure(service: &FileService, error: FileError) {
 }
 
 async fn reconcile(service: &Arc<FileService>, topic: Topic, change: FileChange) -> Result<(), FileError> {
+    // The files of a room that forgets are in its periods, and not in its anchor.
     let Some(slot) = service.slot(&topic).filter(|slot| !slot.access.is_anchor()) else { return Ok(()) };
     if change == FileChange::Any {
-        let mut ids: BTreeSet<CopyId> = service.catalog.in_room(topic, None).iter().map(|copy| copy.id).collect();
+        let mut ids: BTreeSet<CopyId> = service.catalog.in_room(topic).iter().map(|copy| copy.id).collect();
         ids.extend(lock(&service.wants).in_room(topic));
         for id in ids {
             review(service, &slot, id).await?;
@@ -84,6 +85,7 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
     let files = service.stored_in_parts(slot, Selection::Content(id.content)).await?;
     let mut files: Vec<StoredFile> = files.into_iter().map(|found| found.stored).collect();
     if role == Some(CopyRole::Own) {
+        // An own copy goes when the user deletes the file, even if others have shared the same content.
         files.retain(|stored| stored.file.author == service.shared.signer.author());
     }
 
@@ -92,8 +94,7 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
         return Ok(());
     }
     let Some(StoredFile { file, .. }) = files.into_iter().find(|stored| !stored.is_deleted) else {
-        service.end(&id, Err(FileError::Unknown));
-        return service.blocking(move |service| service.catalog.remove(&id)).await;
+        return service.remove_deleted(id).await;
     };
 
     let Some(copy) = copy else { return Ok(()) };
@@ -103,7 +104,7 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
         service.want(FetchJob::new(slot, file, copy.state().rank_ms), cause)
     } else if role == Some(CopyRole::Fetched) && file.author == service.shared.signer.author() {
         // Release 0.5 stores the user's own file from another device as fetched, so the quota could evict it.
-        service.blocking(move |_| copy.update(CopyRole::Own, 0)).await
+        service.blocking(move |_| copy.update(CopyRole::Own, KEEP_RANK)).await
     } else {
         Ok(())
     }

@@ -9,14 +9,14 @@ use futures::{StreamExt, stream::FuturesUnordered};
 
 use super::{
     FileService,
-    copy::CopyRole,
+    copy::{CopyRole, KEEP_RANK},
     fetch::{self, AttemptEnd},
     lock,
     wants::{FetchCause, FetchJob},
 };
 use crate::model::file::{FileError, FileState};
 
-/// How often new peers and pauses are looked at, while files are wanted.
+/// While files are wanted: how often the task checks whether a peer has come, or a pause is over.
 const TICK: Duration = Duration::from_millis(200);
 
 pub(super) async fn run(service: Arc<FileService>) {
@@ -47,7 +47,7 @@ async fn attempt(service: &Arc<FileService>, job: FetchJob) {
         // What has arrived is kept, but the next start does not try again.
         let id = job.id;
         let kept = service.blocking(move |service| match service.catalog.get(&id) {
-            Some(copy) if copy.state().is_allocated => copy.update(CopyRole::Part, 0),
+            Some(copy) if copy.state().is_allocated => copy.update(CopyRole::Part, KEEP_RANK),
             _ => service.catalog.remove(&id),
         });
         if let Err(error) = kept.await {
@@ -73,12 +73,12 @@ impl FileService {
 
     /// Ends a fetch, and tells the users.
     pub(super) fn end(&self, id: &super::CopyId, result: Result<(), FileError>) {
-        let reason = match &result {
+        let failure = match &result {
             // A deleted file may be shared again, so its fetch is not remembered as failed.
             Ok(()) | Err(FileError::Unknown) => None,
             Err(error) => Some(error.clone()),
         };
-        let Some(job) = lock(&self.wants).remove(id, reason) else { return };
+        let Some(job) = lock(&self.wants).remove(id, failure) else { return };
         let state = match result {
             Ok(()) => FileState::Held,
             Err(error) => FileState::from(error),

@@ -7,7 +7,10 @@ use futures::{StreamExt, stream::FuturesUnordered};
 use tokio::sync::Semaphore;
 
 use super::{FileService, blob::Blob, copy::CopyId, ranges};
-use crate::net::{FileReply, FileRequest};
+use crate::{
+    net::{FileReply, FileRequest},
+    room::Slot,
+};
 
 /// How many bytes of content may be on their way to all peers together.
 const MAX_BYTES_IN_FLIGHT: usize = 24 << 20;
@@ -38,19 +41,23 @@ pub(super) async fn run(service: Arc<FileService>) {
 
 async fn answer(service: &Arc<FileService>, request: Request, memory: &Arc<Semaphore>, reads: &Semaphore) -> FileReply {
     let Request { topic, content, range } = request;
+    let forgets = |slot: &Slot| slot.access.lineage.lifetime.is_some();
     let id = match service.slot(&topic) {
         // A successor also serves the copies of its earlier rooms. Only their members know the hashes to ask for.
-        Some(slot) if slot.access.lineage.lifetime.is_none() => service.copy_id(&slot, content),
+        // In a room that forgets, each period serves only its own copies.
+        Some(slot) if !forgets(&slot) => service.copy_id(&slot, content),
         _ => CopyId { topic, content },
     };
     let Some(copy) = service.catalog.get(&id) else {
-        let other = service.catalog.in_room(topic, Some(content.root)).into_iter().find(|copy| copy.is_whole());
+        // A whole copy with the same root shows that the asker's manifest has a wrong size.
+        let other = service.catalog.with_root(topic, content.root).into_iter().find(|copy| copy.is_whole());
         return match other {
             Some(copy) => Response::OtherSize(copy.id.content.size).into(),
             None => Response::Absent.into(),
         };
     };
-    if range.is_empty() {
+    let asks_what_is_held = range.is_empty();
+    if asks_what_is_held {
         return Response::Held(ranges::list(&copy.held()).take(MAX_HELD).collect()).into();
     }
     let memory = memory.clone().acquire_many_owned((range.end - range.start) as u32).await.ok();

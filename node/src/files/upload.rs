@@ -48,22 +48,24 @@ impl Upload {
         room: Room,
         name: &str,
         caption: &str,
-        expected: u64,
+        expected_size: u64,
     ) -> Result<Self, FileError> {
         room.await_writable().await?;
         let name = safe_name(name);
+        // The size grows with each write. The root is computed when the file is shared.
         let content = ContentId { root: empty_root(), size: 0 };
         let manifest =
             Manifest { content, media_type: media_type(&name).to_owned(), name, caption: caption.to_owned() };
         room.check_length(&manifest.body().unwrap_or_default())?;
         let (location, medium) = service.blocking(|service| service.catalog.begin_upload()).await?;
         let upload = Self { service, room, manifest, location, medium, guest: None };
-        upload.reserve(expected, |_| Ok(())).await?;
+        // Writes nothing, but fails now if the file cannot fit.
+        upload.with_space_for(expected_size, |_| Ok(())).await?;
         Ok(upload)
     }
 
     /// Checks that the file can grow by `bytes`, and then calls `then` on a blocking thread.
-    async fn reserve(
+    async fn with_space_for(
         &self,
         bytes: u64,
         then: impl FnOnce(Medium) -> std::io::Result<()> + Send + 'static,
@@ -92,7 +94,7 @@ impl Upload {
             let is_sync_due = at / SYNC_EVERY < (at + length) / SYNC_EVERY;
             if is_sync_due { medium.sync() } else { Ok(()) }
         };
-        self.reserve(length, write).await?;
+        self.with_space_for(length, write).await?;
         self.manifest.content.size += length;
         Ok(())
     }
@@ -110,7 +112,7 @@ impl Upload {
             Ok(blob)
         };
         let blob = self.service.blocking(hash).await?;
-        // Even if the caller stops waiting, no copy may be left without its message.
+        // A task of its own goes on if the caller stops waiting, so that no copy is left without its message.
         self.service.tasks.clone().spawn(self.post(blob)).await.map_err(|_| RoomError::Closed)?
     }
 
@@ -133,6 +135,7 @@ impl Upload {
 
         // A period's folder must exist before the copy. After a kill, expired copies are found only through that folder.
         room.slot().store.create().await.map_err(|error| room.slot().refused(error))?;
+        // A running fetch of the same content is no longer needed.
         service.end(&id, Ok(()));
         let role = if guest.is_some() { CopyRole::Fetched } else { CopyRole::Own };
         let location = location.clone();
@@ -161,7 +164,7 @@ impl Upload {
 
 impl Drop for Upload {
     fn drop(&mut self) {
-        // If this fails, the next start removes the file.
+        // After a share, nothing is left at this path. If the removal fails, the next start removes the file.
         if let Location::Disk(path) = self.location.clone()
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {

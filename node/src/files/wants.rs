@@ -74,7 +74,7 @@ struct Want {
     due: Instant,
     pause: Duration,
     /// How many attempts in a row have found only faulty holders.
-    faulty: u32,
+    faulty_attempts: u32,
 }
 
 /// A class of fetches with its own limit, so that large files do not hold up small ones, nor automatic fetches the user's.
@@ -101,7 +101,7 @@ impl Want {
 pub(super) struct Wants {
     wants: BTreeMap<CopyId, Want>,
     /// Fetches that have failed or were cancelled. They do not begin again by themselves.
-    ended: BTreeMap<CopyId, FileError>,
+    failures: BTreeMap<CopyId, FileError>,
     /// The peers of the rooms with wants, as last seen.
     peers: BTreeMap<Topic, BTreeSet<PeerId>>,
 }
@@ -111,22 +111,26 @@ impl Wants {
         self.wants.is_empty()
     }
 
+    pub(super) fn contains(&self, id: &CopyId) -> bool {
+        self.wants.contains_key(id)
+    }
+
     pub(super) fn state(&self, id: &CopyId) -> Option<FileState> {
         self.wants.get(id).map(|want| want.state.clone())
     }
 
     pub(super) fn failure(&self, id: &CopyId) -> Option<FileError> {
-        self.ended.get(id).cloned()
+        self.failures.get(id).cloned()
     }
 
     pub(super) fn in_room(&self, topic: Topic) -> Vec<CopyId> {
         self.wants.keys().filter(|id| id.topic == topic).copied().collect()
     }
 
-    /// Adds a file, unless it is there already.
+    /// Adds a fetch. A user's request also makes an existing fetch due now, and only such a request repeats a failed one.
     pub(super) fn add(&mut self, now: Instant, job: FetchJob, cause: FetchCause) -> Result<(), FileError> {
         let is_requested = cause == FetchCause::UserRequest;
-        if self.ended.contains_key(&job.id) && !is_requested {
+        if self.failures.contains_key(&job.id) && !is_requested {
             return Ok(());
         }
         if let Some(want) = self.wants.get_mut(&job.id).filter(|want| !want.job.stop.is_cancelled()) {
@@ -141,24 +145,24 @@ impl Wants {
         if self.wants.len() >= limit {
             return Err(FileError::TooMany(limit));
         }
-        self.ended.remove(&job.id);
+        self.failures.remove(&job.id);
         let state = FileState::Queued;
         self.wants.insert(
             job.id,
-            Want { job, is_requested, state, is_running: false, due: now, pause: FIRST_PAUSE, faulty: 0 },
+            Want { job, is_requested, state, is_running: false, due: now, pause: FIRST_PAUSE, faulty_attempts: 0 },
         );
         Ok(())
     }
 
-    /// Ends a fetch. With a reason, it does not begin again by itself.
-    pub(super) fn remove(&mut self, id: &CopyId, reason: Option<FileError>) -> Option<FetchJob> {
+    /// Ends a fetch. With a failure, it does not begin again by itself.
+    pub(super) fn remove(&mut self, id: &CopyId, failure: Option<FileError>) -> Option<FetchJob> {
         let Want { job, .. } = self.wants.remove(id)?;
         job.stop.cancel();
-        if self.ended.len() >= MAX_WANTS {
-            self.ended.pop_first();
+        if self.failures.len() >= MAX_WANTS {
+            self.failures.pop_first();
         }
-        if let Some(reason) = reason {
-            self.ended.insert(*id, reason);
+        if let Some(failure) = failure {
+            self.failures.insert(*id, failure);
         }
         Some(job)
     }
@@ -234,11 +238,11 @@ impl Wants {
         match end {
             Ok(AttemptEnd::Whole) => Some(Ok(())),
             Ok(AttemptEnd::NoHolder { fault, .. }) => {
-                want.faulty = if fault.is_some() { want.faulty + 1 } else { 0 };
+                want.faulty_attempts = if fault.is_some() { want.faulty_attempts + 1 } else { 0 };
                 want.is_running = false;
                 want.due = now + want.pause;
                 want.pause = LONGEST_PAUSE.min(2 * want.pause);
-                if want.faulty >= MAX_FAULTY_ATTEMPTS { fault.map(Err) } else { None }
+                if want.faulty_attempts >= MAX_FAULTY_ATTEMPTS { fault.map(Err) } else { None }
             }
             Err(error) => Some(Err(error)),
         }

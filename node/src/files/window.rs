@@ -1,4 +1,4 @@
-//! How much is requested from one holder at a time.
+//! The *window* is how many bytes are requested from one holder at a time.
 //!
 //! Chat shares the link, and waits behind whatever is queued there. So the window follows the delay, as in FAST TCP: it
 //! settles where a response takes a little longer than the fastest one did.
@@ -12,16 +12,16 @@ use crate::net::REQUESTS_PER_PEER;
 const MIN_WINDOW: u64 = 2 * BLOCK;
 /// How long a response may wait in queues, besides an eighth of the least latency.
 const QUEUEING: Duration = Duration::from_millis(40);
-/// A response that exceeds its stream's window takes a second round trip, which matters unless the holder is this near.
-const NEAR: Duration = Duration::from_millis(10);
-/// The longest request to a holder that is not [`NEAR`].
-const FAR_RANGE: u64 = 15 * BLOCK;
+/// A response that exceeds the flow control limit of its stream takes a second round trip. Below this latency, that is cheap.
+const LOW_LATENCY: Duration = Duration::from_millis(10);
+/// The longest request to a holder without [`LOW_LATENCY`]. Its response takes one round trip.
+const ONE_TRIP_RANGE: u64 = 15 * BLOCK;
 /// No request counts as late before this time has passed.
 const MIN_WAIT: Duration = Duration::from_secs(3);
 /// The latency of a holder that has not sent any content yet.
 const ASSUMED_LATENCY: Duration = Duration::from_millis(500);
-/// Fast holders get at most this many requests of a fetch together. Each costs as much processor time as two blocks, so on a
-/// busy machine short ones would only add to the delay.
+/// Requests to fast holders are made so long that a fetch needs about this many. Each request costs as much processor time
+/// as two blocks, so on a busy machine short ones would only add to the delay.
 const REQUESTS_PER_SECOND: u64 = 50;
 
 #[derive(Debug)]
@@ -38,12 +38,13 @@ impl Default for Window {
 
 impl Window {
     /// Returns the length of the next request, if one may be sent beside those under way. `rate` is that of the whole fetch.
-    pub(super) fn next_length(&self, requests: usize, bytes: u64, rate: u64) -> Option<u64> {
+    pub(super) fn next_length(&self, open_requests: usize, open_bytes: u64, rate: u64) -> Option<u64> {
         let min_length = if self.is_fast() { rate / REQUESTS_PER_SECOND } else { 0 };
+        // A third of the window, so that several requests overlap.
         let blocks = min_length.max(self.bytes / 3) / BLOCK;
         let length = (blocks * BLOCK).clamp(BLOCK, self.max_request_length());
-        let fits = requests < REQUESTS_PER_PEER && bytes + length <= self.bytes;
-        if requests == 0 || fits { Some(length) } else { None }
+        let fits = open_requests < REQUESTS_PER_PEER && open_bytes + length <= self.bytes;
+        if open_requests == 0 || fits { Some(length) } else { None }
     }
 
     pub(super) fn is_fast(&self) -> bool {
@@ -54,7 +55,8 @@ impl Window {
         let least = self.least_latency.unwrap_or(latency).min(latency);
         self.least_latency = Some(least);
         let queueing = least / 8 + QUEUEING;
-        // Without a queue, the window doubles in each round trip.
+        // Without a queue, the window doubles in each round trip. With one, it grows below the target latency, and shrinks
+        // above it.
         let has_queue = latency >= least + queueing / 2;
         let target_latency = least + queueing;
         let gain = if has_queue { target_latency.div_duration_f64(latency) - 1. } else { 1. };
@@ -69,7 +71,7 @@ impl Window {
     }
 
     fn max_request_length(&self) -> u64 {
-        if self.least_latency.is_some_and(|least| least < NEAR) { MAX_RANGE } else { FAR_RANGE }
+        if self.least_latency.is_some_and(|least| least < LOW_LATENCY) { MAX_RANGE } else { ONE_TRIP_RANGE }
     }
 }
 

@@ -26,7 +26,7 @@ const MIN_QUOTA: u64 = 10_000;
 pub struct Config {
     /// Where its key, token and mailbox are.
     pub directory: PathBuf,
-    /// How others reach it: `HOST` or `HOST:PORT`. Without this, it stays as it was. The port defaults to that of `listen`.
+    /// How others reach it: `HOST` or `HOST:PORT`. `None` keeps those of the last run. The port defaults to that of `listen`.
     pub public: Option<String>,
     /// Where it listens by TCP and UDP. If empty: on all interfaces, at the public port.
     pub listen: Vec<SocketAddr>,
@@ -40,7 +40,7 @@ pub struct Config {
 pub struct Limits {
     /// How many nodes it serves at once.
     pub connections: usize,
-    /// How many circuits it carries at once. Each pair of members who cannot punch a hole needs one.
+    /// How many circuits it carries at once. Each pair of members who cannot connect directly needs one.
     pub circuits: usize,
     /// How many bytes it reads in a second, from all nodes together. Beyond that, they wait.
     pub bandwidth: u64,
@@ -48,7 +48,7 @@ pub struct Limits {
     pub tags: usize,
     /// How many bytes the mailbox holds.
     pub stored: u64,
-    /// How many of them one tag may have.
+    /// How many bytes the mailbox holds for one tag.
     pub stored_per_tag: u64,
     /// For how long the mailbox keeps an item.
     pub keep: Duration,
@@ -171,6 +171,7 @@ impl Config {
             return Ok(known.port());
         }
         match self.listen.first() {
+            // Every address to listen on has port 0, which asks for any free one.
             Some(first) => free_port(*first),
             None => Ok(DEFAULT_PORT),
         }
@@ -179,8 +180,8 @@ impl Config {
     fn listen_addresses(&self, public_port: u16) -> Vec<SocketAddr> {
         let mut listen = self.listen.clone();
         if listen.is_empty() {
-            listen.push(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), 0));
-            listen.push(SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), 0));
+            listen.push(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), public_port));
+            listen.push(SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), public_port));
         }
         for address in &mut listen {
             if address.port() == 0 {

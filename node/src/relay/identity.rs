@@ -36,7 +36,7 @@ impl Identity {
         Ok(Self { seed: seed.into(), address })
     }
 
-    /// Moves a known identity to this place, or makes a new one.
+    /// Returns the identity for this host and port. It keeps the key and the token of a `known` one.
     pub(super) fn at(known: Option<Self>, host: &str, port: u16) -> Result<Self, RelayError> {
         match known {
             Some(known) => Self::new(*known.seed.expose(), known.address.token(), host, port),
@@ -64,7 +64,7 @@ impl Identity {
     }
 
     pub(super) fn save(&self, directory: &Path) -> Result<(), RelayError> {
-        // A file of root's would be unreadable for a relay that runs as another user.
+        // This refuses another user's directory. A file that root wrote there would be unreadable for that user's relay.
         ensure_private_directory(directory)?;
         if Self::load(directory)?.is_some_and(|saved| saved.address == self.address) {
             return Ok(());
@@ -86,7 +86,7 @@ fn ensure_private_directory(directory: &Path) -> Result<(), RelayError> {
     Ok(())
 }
 
-/// Keeps other relays out of the directory while the file is open.
+/// Keeps other relays out of the directory until the returned file is closed.
 pub(super) fn lock(directory: &Path) -> Result<File, RelayError> {
     ensure_private_directory(directory)?;
     let path = directory.join("relay.lock");

@@ -1,5 +1,7 @@
 //! The sealed items that a relay keeps, in SQLite.
 //!
+//! Each item has a *position*, and a node fetches the items after the last position that it has seen.
+//!
 //! The invariant: a new item comes after every position that a node has seen. Positions follow the clock, so that this also
 //! holds for a mailbox that was restored from a backup.
 
@@ -21,6 +23,8 @@ use crate::{
 /// What an item counts for beside its bytes: its row and its entries in the indexes.
 const ITEM_OVERHEAD: u64 = 128;
 const VERSION: i64 = 1;
+/// SQLite's `user_version` of a database without a schema.
+const NEW_DATABASE: i64 = 0;
 
 const SETTINGS: &str = "
 PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA secure_delete = ON;";
@@ -60,12 +64,13 @@ impl Mailbox {
     /// Opens or creates the mailbox, with blocking I/O.
     pub(super) fn open(directory: &Path, limits: Limits, metrics: watch::Sender<Metrics>) -> Result<Self, RelayError> {
         let path = directory.join("mailbox.db");
+        // Create the file before SQLite does, so that only this user can read it.
         private::open(OpenOptions::new().write(true).create(true).truncate(false), &path)
             .map_err(|error| RelayError::storage(&path, error))?;
         let failed = |error| RelayError::storage(&path, explain(&error));
         let conn = Connection::open(&path).map_err(failed)?;
         match conn.pragma_query_value(None, "user_version", |row| row.get(0)).map_err(failed)? {
-            0 => conn.execute_batch(&[SETTINGS, SCHEMA].concat()).map_err(failed)?,
+            NEW_DATABASE => conn.execute_batch(&[SETTINGS, SCHEMA].concat()).map_err(failed)?,
             VERSION => conn.execute_batch(SETTINGS).map_err(failed)?,
             _ => return Err(RelayError::storage(&path, "a newer release has written it")),
         }
@@ -103,6 +108,7 @@ fn explain(error: &rusqlite::Error) -> String {
 }
 
 impl Items {
+    /// Runs a query for one number. NULL, as from a sum over no rows, counts as 0.
     fn number(&self, query: &str, params: impl rusqlite::Params) -> rusqlite::Result<u64> {
         let number: Option<i64> = self.conn.prepare_cached(query)?.query_row(params, |row| row.get(0))?;
         Ok(number.and_then(|number| number.try_into().ok()).unwrap_or(0))
@@ -124,6 +130,7 @@ impl Items {
         Ok(now_micros.max(last + 1))
     }
 
+    /// Stores an item for `keep` seconds, or else for as long as the limits allow. The limits also cap `keep`.
     pub(super) fn deposit(&self, now_ms: u64, tag: Tag, keep: Option<u32>, item: &[u8]) -> rusqlite::Result<Response> {
         let cost = item.len() as u64 + ITEM_OVERHEAD;
         if self.metrics.borrow().stored_bytes + cost > self.limits.stored {
@@ -144,7 +151,7 @@ impl Items {
     }
 
     pub(super) fn fetch(&self, now_ms: u64, tag: Tag, after: u64) -> rusqlite::Result<Response> {
-        // A position beyond the end is from before the clock was set back.
+        // A position beyond the end is from before the clock was set back. That node gets everything again.
         let mut last = if after < self.next_position(now_ms)? { after } else { 0 };
         let query =
             "SELECT position, sealed FROM item WHERE tag = ? AND position > ? AND expires > ? ORDER BY position";
@@ -167,6 +174,7 @@ impl Items {
     pub(super) fn expire(&self, now_ms: u64) -> rusqlite::Result<()> {
         let deleted = self.conn.execute("DELETE FROM item WHERE expires <= ?", [(now_ms / 1000).cast_signed()])?;
         if deleted > 0 {
+            // Otherwise the write-ahead log would keep the deleted items.
             self.conn.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")?;
         }
         self.update_metrics()

@@ -1,7 +1,8 @@
 //! A relay, through which the members of private rooms reach each other across the internet.
 //!
 //! It is in no room, and can read nothing. It tells nodes which others have named the same tag, carries circuits between
-//! them until they have punched a hole, and keeps sealed messages for those who are away.
+//! them until they connect directly by hole punching, and keeps sealed messages for those who are away. It serves only nodes
+//! that show its *token*, a secret in its address.
 //!
 //! ```
 //! # #[tokio::main]
@@ -49,7 +50,8 @@ pub use self::config::{Config, DEFAULT_PORT, Limits, RelayError};
 use self::{config::Endpoints, identity::Identity, mailbox::Mailbox, server::Server};
 use crate::{net::Bandwidth, util::restart};
 
-/// How often a relay looks for a new token, and tells nodes of new items. Gossip is faster for those who are connected.
+/// How often a relay looks for a new token, and tells nodes of new items. Connected members do not wait for that,
+/// since gossip reaches them first.
 const TICK: Duration = Duration::from_millis(500);
 
 /// A running relay. Cloning is cheap; it runs until [`Relay::shutdown`].
@@ -130,6 +132,7 @@ impl Relay {
         let opening = spawn_blocking(move || {
             let shared = Arc::new(Shared::open(config)?);
             let server = Box::new(Server::new(shared.clone())?);
+            // Only now, so that a start that cannot listen leaves the saved address as it was.
             shared.identity.save(&shared.config.directory)?;
             Ok::<_, RelayError>((shared, server))
         });

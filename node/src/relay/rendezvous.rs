@@ -1,4 +1,7 @@
 //! The nodes that are connected to a relay, their tags, and what each has yet to be told. This does no I/O.
+//!
+//! A node is a *stranger* until it has said hello with the token, and is *welcomed*. A welcome holds for one TCP connection.
+//! A QUIC connection only shows from which address the node's UDP packets come.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,18 +42,25 @@ pub(super) struct Rendezvous {
 struct ConnectedNode {
     tcp: Option<Connection>,
     quic: Option<Connection>,
-    /// When it came, or last said hello.
+    /// When it last became a stranger, or was welcomed.
     since: Instant,
     /// `None` until it is welcomed.
     tags: Option<BTreeSet<Tag>>,
+    /// The UDP port on which it says that it listens.
     port: Option<u16>,
+    /// The tags with new items, of which it has not been told yet.
     mail: BTreeSet<Tag>,
 }
 
 impl ConnectedNode {
+    fn is_welcomed(&self) -> bool {
+        self.tags.is_some()
+    }
+
     /// Whether the node's UDP packets arrive from the port on which it listens, if both are known.
     fn keeps_port(&self) -> Option<bool> {
         let quic = self.quic.as_ref()?;
+        // The address is `/ip4/HOST/udp/PORT/quic-v1`, or the same with `ip6`.
         let observed_port = quic.remote.iter().nth(1)?;
         Some(observed_port == Protocol::Udp(self.port?))
     }
@@ -87,6 +97,7 @@ impl Rendezvous {
         }
     }
 
+    /// Replaces a node's tags. Both its old group and its new one will be told.
     pub(super) fn welcome(&mut self, now: Instant, peer: PeerId, tags: &[Tag], port: Option<u16>) {
         self.mark_group_changed(peer);
         self.dismiss(now, peer);
@@ -126,16 +137,16 @@ impl Rendezvous {
     }
 
     pub(super) fn serves(&self, peer: &PeerId) -> bool {
-        self.nodes.get(peer).is_some_and(|node| node.tags.is_some())
+        self.nodes.get(peer).is_some_and(ConnectedNode::is_welcomed)
     }
 
-    pub(super) fn tags(&self) -> usize {
+    pub(super) fn tag_count(&self) -> usize {
         self.by_tag.len()
     }
 
     /// Returns the strangers who have to go. If there are too many, the oldest go, so that they cannot keep a member out.
     pub(super) fn overdue(&self, now: Instant) -> Vec<PeerId> {
-        let strangers = self.nodes.iter().filter(|(_, node)| node.tags.is_none());
+        let strangers = self.nodes.iter().filter(|(_, node)| !node.is_welcomed());
         let by_age: BTreeSet<_> = strangers.map(|(peer, node)| (now - node.since, *peer)).collect();
         let mut overdue = Vec::new();
         for (younger_strangers, (age, peer)) in by_age.into_iter().enumerate() {

@@ -42,7 +42,7 @@ use crate::{
 
 /// How many requests may wait for the disk.
 const MAX_DISK_JOBS: usize = 1024;
-/// How often expired items are deleted, and the same trouble is logged.
+/// How often expired items are deleted. The same trouble is logged only once in this time.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 
 type Channel = ResponseChannel<Response>;
@@ -59,6 +59,7 @@ pub(super) struct Server {
     swarm: RelaySwarm,
     teardown: Teardown,
     rendezvous: Rendezvous,
+    /// The nodes that have shown the token. The swarm reads this, to refuse circuits to all others.
     served: watch::Sender<BTreeSet<PeerId>>,
     /// Each node's unanswered `Request::Wait`, and when it came.
     waiting: BTreeMap<PeerId, (Instant, Channel)>,
@@ -141,6 +142,7 @@ impl Server {
         self.disk_jobs.push(expiring.map(DiskResult::Expired).boxed());
     }
 
+    /// Reads the saved address after a tick, since another process may replace its token.
     fn look_for_token(&mut self) {
         let directory = self.shared.config.directory.clone();
         let read = move || super::address(&directory).map_err(|error| error.to_string());
@@ -220,6 +222,7 @@ impl Server {
                 let address = endpoint.get_remote_address();
                 let connection = Connection { id: connection_id, remote: address.clone() };
                 if let Some(old) = self.rendezvous.opened(now, peer_id, connection) {
+                    // Sockets are cut by their address. If both have the same, that would cut the new one, too.
                     if old.remote != *address
                         && let Some(abandoned) = tcp(&old.remote)
                     {
@@ -263,6 +266,7 @@ impl Server {
             }
             CircuitEvent::CircuitReqDenied { src_peer_id, status: StatusCode::ResourceLimitExceeded, .. }
             | CircuitEvent::ReservationReqDenied { src_peer_id, .. } => {
+                // A missing token looks like an exceeded limit, because a rate limiter checks it.
                 self.count_refusal(if self.serves(&src_peer_id) { Refusal::Circuits } else { Refusal::Token });
             }
             _ => {}
@@ -273,6 +277,8 @@ impl Server {
         self.served.borrow().contains(peer)
     }
 
+    /// Updates `served` and the metrics after a node has connected, disconnected or said hello.
+    ///
     /// A node hears of its own changes at once, and of those of others with the next tick.
     fn note_change(&mut self, peer: &PeerId) {
         if self.rendezvous.serves(peer) {
@@ -282,7 +288,7 @@ impl Server {
             self.waiting.remove(peer);
         }
         let nodes = self.served.borrow().len() as u64;
-        let tags = self.rendezvous.tags() as u64;
+        let tags = self.rendezvous.tag_count() as u64;
         self.shared.metrics.send_modify(|metrics| {
             metrics.nodes = nodes;
             metrics.tags = tags;

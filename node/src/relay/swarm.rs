@@ -62,13 +62,15 @@ pub(super) fn build(
     let circuits = circuits::Behaviour::new(me, config);
     let protocols = Protocols { circuits, requests: requests(ProtocolSupport::Inbound), ping: net::pings() };
     let transport = net::relay_transport(&keypair, teardown, shared.bandwidth.clone()).map_err(RelayError::listen)?;
-    // No lazy negotiation: with it, circuits to a suspended node would pile up in place of being refused.
+    // libp2p's lazy negotiation stays off. It opens a stream without waiting for the other end, so circuits to a suspended
+    // node would pile up instead of being refused.
     let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(net::IDLE);
     let only_over_tcp = Scoped::new(protocols, |_, remote| net::tcp(remote).is_some());
     let mut swarm = Swarm::new(transport, only_over_tcp, me, settings);
     swarm.add_external_address(multiaddr(&shared.identity.address));
     for at in &shared.listen {
         match listen(&mut swarm, *at) {
+            // IPv6 may be missing, unless the user has asked for it.
             Err(error) if at.is_ipv6() && shared.config.listen.is_empty() => tracing::info!(%error, "no IPv6"),
             listening => listening?,
         }
