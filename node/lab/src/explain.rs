@@ -13,6 +13,7 @@ use super::world::SimPacket;
 
 /// How many messages or branches of a packet are named.
 const NAMED: usize = 3;
+const BITS_PER_HEX_DIGIT: usize = 4;
 
 /// The page explains what each kind is for.
 #[derive(Serialize)]
@@ -78,7 +79,7 @@ pub(super) fn bytes(payload: &Payload, posts: &[Post]) -> usize {
         Payload::Cast(post) => posts[*post].text.len(),
         Payload::GetList => "get_messages".len(),
         Payload::List(list) => {
-            list.earlier * history::text(0).len() + list.posts.iter().map(|post| posts[*post].text.len()).sum::<usize>()
+            list.earlier * history::text_length() + list.posts.iter().map(|post| posts[*post].text.len()).sum::<usize>()
         }
     }
 }
@@ -159,7 +160,8 @@ fn messages(bytes: &[u8]) -> String {
     Message::decode_all(bytes).map_or_else(|error| error.to_string(), |messages| list_briefly(&messages, name))
 }
 
-/// Returns the branch that a packet of a descent is about, and how many messages of the long history lie under it.
+/// For a packet that descends the Merkle tree: returns the branch that it is about,
+/// and how many messages of the long history lie under it.
 pub(super) fn branch(payload: &Payload) -> Option<(String, usize)> {
     let prefix = match payload {
         Payload::Real(_, SimPacket::Request { request: Request::Nodes(nodes), .. }) => {
@@ -171,14 +173,14 @@ pub(super) fn branch(payload: &Payload) -> Option<(String, usize)> {
         }
         _ => return None,
     };
-    let keys = history::disk(0).bodies.range(prefix.first()..);
+    let keys = history::complete_disk().bodies.range(prefix.first()..);
     Some((digits(prefix), keys.take_while(|(key, _)| prefix.covers(key)).count()))
 }
 
 /// Names a branch by the digits with which its keys begin.
 fn digits(prefix: &Prefix) -> String {
     let key = data_encoding::HEXLOWER.encode(&prefix.first().to_bytes());
-    format!("{}…", &key[..prefix.digits::<4>()])
+    format!("{}…", &key[..prefix.digits::<BITS_PER_HEX_DIGIT>()])
 }
 
 pub(super) fn post(post: &Post) -> Vec<String> {

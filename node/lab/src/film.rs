@@ -29,9 +29,9 @@ pub fn lessons() -> Value {
 /// Runs a script. This blocks.
 pub fn of(script: &Script) -> Result<Value, String> {
     let recording = play(script)?;
-    let full_copy = script.lesson.has_history.then(|| match script.design {
-        Design::Crdt => history::disk(0).bodies.values().map(Vec::len).sum(),
-        Design::Original => history::LENGTH * history::text(0).len(),
+    let full_copy_bytes = script.lesson.has_history.then(|| match script.design {
+        Design::Crdt => history::complete_disk().bodies.values().map(Vec::len).sum(),
+        Design::Original => history::LENGTH * history::text_length(),
     });
     let nodes = recording.nodes.iter().zip(NAMES).map(|(states, name)| changes(states, |state| node(name, state)));
     let packets = (0..recording.flights.len()).map(|index| packet(index, &recording, script.lesson));
@@ -45,7 +45,7 @@ pub fn of(script: &Script) -> Result<Value, String> {
         ("nodes", nodes.collect()),
         ("conditions", changes(&recording.past_conditions, conditions)),
         ("verdicts", changes(&recording.verdicts, verdict)),
-        ("full_copy", json!(full_copy)),
+        ("full_copy", json!(full_copy_bytes)),
     ]))
 }
 

@@ -1,4 +1,4 @@
-//! A run as text, which is also what a link holds: `LESSON DESIGN SEED`, and then one `MILLISECOND ACTION` a line.
+//! A run as text, which is also what the URL of a run holds: `LESSON DESIGN SEED`, and then one `MILLISECOND ACTION` a line.
 
 use super::lessons::{LESSONS, Lesson, SANDBOX};
 
@@ -121,7 +121,7 @@ fn clock_offset(word: &str) -> Result<i64, &'static str> {
 }
 
 fn text(words: &[&str]) -> Result<String, String> {
-    // A link loses the blanks at its end, and must give the same message.
+    // A URL loses the blanks at its end, and must give the same message.
     let text = words.join(" ").trim().to_owned();
     let fits = !text.is_empty() && text.chars().count() <= MAX_TEXT && !text.contains(char::is_control);
     if !fits {

@@ -28,6 +28,7 @@ pub struct CheckerVerdict {
     pub forged: usize,
     /// Messages that stand somewhere before one that their author had seen.
     pub misordered: usize,
+    /// How many of the simulator's invariants were broken.
     pub violations: usize,
 }
 
@@ -61,6 +62,7 @@ fn misordered_posts(transcript: &[usize], posts: &[Post]) -> Vec<usize> {
     for (place, post) in transcript.iter().enumerate() {
         places[*post].get_or_insert(place);
     }
+    // A seen post that this transcript lacks has the place `None`, which is never greater.
     let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| places[*seen] > places[*post]);
     transcript.iter().copied().filter(is_early).collect()
 }
@@ -76,7 +78,8 @@ fn lost_history(model: &dyn Model, nodes: &[Node], recording: &Recording) -> usi
 
 fn agreement(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdue: bool) -> Agreement {
     let powered = || (0..nodes.len()).filter(|node| nodes[*node].state != NodeState::Off);
-    let differing = || powered().flat_map(|a| powered().map(move |b| (a, b))).filter(|(a, b)| nodes[*a] != nodes[*b]);
+    let pairs = || powered().flat_map(|a| powered().map(move |b| (a, b)));
+    let differing = || pairs().filter(|(a, b)| nodes[*a] != nodes[*b]);
     let is_idle = powered().all(|node| nodes[node].state == NodeState::Running);
     if powered().next().is_none() {
         Agreement::NobodyRuns
@@ -84,7 +87,7 @@ fn agreement(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdu
         Agreement::Agreed
     } else if model.is_beyond_repair(recording) {
         Agreement::Diverged
-    } else if is_idle && differing().all(|(a, b)| !recording.joins(a, b)) {
+    } else if is_idle && differing().all(|(a, b)| !recording.is_linked(a, b)) {
         Agreement::Partitioned
     } else if is_overdue {
         Agreement::Diverged

@@ -11,9 +11,9 @@ use crate::world::host::{START_MS, room_id};
 
 pub(crate) const LENGTH: usize = 10_000;
 /// The node that lacks a message.
-pub(super) const LACKING: usize = FIRST_NODES - 1;
+pub(super) const LACKING_NODE: usize = FIRST_NODES - 1;
 /// The index of the message that it lacks.
-const MISSING: usize = 6180;
+const MISSING_MESSAGE: usize = 6180;
 /// The history ends before any time to which a clock can be set.
 pub(super) const END_MS: u64 = START_MS - 2 * 86_400_000;
 /// The author of the history, who is none of the lesson's nodes.
@@ -27,7 +27,7 @@ struct Disks {
 
 static DISKS: LazyLock<Disks> = LazyLock::new(|| {
     let mut messages = messages();
-    let missing = messages.remove(MISSING);
+    let missing = messages.remove(MISSING_MESSAGE);
     let reader = Author(0).author();
     let mut room = Room::new(room_id(), reader, Arc::new(Cheap));
 
@@ -58,6 +58,15 @@ pub fn text(n: usize) -> String {
     format!("Old message {n:04}, about as long as a line of a chat")
 }
 
+pub(crate) fn text_length() -> usize {
+    text(0).len()
+}
+
+pub(crate) fn complete_disk() -> &'static Durable {
+    &DISKS.complete
+}
+
+/// Returns the disk with which a node begins.
 pub fn disk(node: usize) -> &'static Durable {
-    if node == LACKING { &DISKS.lacking } else { &DISKS.complete }
+    if node == LACKING_NODE { &DISKS.lacking } else { &DISKS.complete }
 }

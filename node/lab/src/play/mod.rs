@@ -30,9 +30,10 @@ trait Model {
     fn link(&mut self, a: usize, b: usize, recording: &mut Recording);
     fn drop_packet(&mut self, flight: usize, recording: &mut Recording);
     fn crash(&mut self, node: usize, recording: &mut Recording);
-    fn power(&mut self, node: usize, on: bool, recording: &mut Recording);
+    fn power_on(&mut self, node: usize, recording: &mut Recording);
+    fn power_off(&mut self, node: usize, recording: &mut Recording);
 
-    /// How many messages of a lesson's history the fullest packet has, if they may be nowhere else.
+    /// How many messages of a lesson's history the fullest packet under way has. Only a design without a disk needs this.
     fn carried_history(&self, _: &Recording) -> usize {
         0
     }
@@ -52,8 +53,8 @@ pub fn play(script: &Script) -> Result<Recording, String> {
     let mut conditions =
         Conditions { clocks: vec![0; FIRST_NODES], gossip: true, anti_entropy: true, ..Conditions::default() };
     if script.lesson.has_history {
-        for node in 0..history::LACKING {
-            conditions.set_link(node, history::LACKING, false);
+        for node in 0..history::LACKING_NODE {
+            conditions.cut_link(node, history::LACKING_NODE);
         }
     }
     let mut recording = Recording { conditions, nodes: vec![Vec::new(); FIRST_NODES], ..Recording::default() };
@@ -133,13 +134,14 @@ impl Player {
         }
     }
 
-    /// Carries out an action, or says why it cannot. It may have become impossible in the other design or after a change to the past.
+    /// Carries out an action, or says why it cannot. An action may become impossible when the learner switches the design, or
+    /// changes an earlier action.
     fn act(&mut self, index: usize, action: &LabAction) -> Result<(), String> {
         match *action {
             LabAction::Post(by, ref text) => self.post(by, by, text)?,
             LabAction::Forge { by, victim, ref text } => self.post(by, victim, text)?,
             LabAction::Link { node, other: Some(other), up } => {
-                // Nodes are added in the order of their numbers.
+                // Nodes are added in the order of their numbers, so this checks both.
                 self.added_node(node.max(other))?;
                 self.link(node, other, up);
             }
@@ -166,7 +168,11 @@ impl Player {
                 if is_on == on {
                     return Err(format!("{}'s power is that way already", NAMES[node]));
                 }
-                self.model.power(node, on, &mut self.recording);
+                if on {
+                    self.model.power_on(node, &mut self.recording);
+                } else {
+                    self.model.power_off(node, &mut self.recording);
+                }
             }
             LabAction::Clock(node, seconds) => {
                 self.added_node(node)?;
@@ -175,7 +181,7 @@ impl Player {
             LabAction::Add => {
                 self.recording.nodes.push(Vec::new());
                 self.recording.conditions.clocks.push(0);
-                self.model.power(self.recording.nodes.len() - 1, true, &mut self.recording);
+                self.model.power_on(self.recording.nodes.len() - 1, &mut self.recording);
             }
             LabAction::Gossip(on) => self.recording.conditions.gossip = on,
             LabAction::AntiEntropy(on) => self.recording.conditions.anti_entropy = on,
@@ -200,6 +206,7 @@ impl Player {
         }
     }
 
+    /// Lets the node `by` post in the name of `author`. If the two differ, that is a forgery.
     fn post(&mut self, by: usize, author: usize, text: &str) -> Result<(), String> {
         self.added_node(author)?;
         let seen = self.running_node(by)?.transcript.posts;
@@ -213,8 +220,12 @@ impl Player {
     }
 
     fn link(&mut self, a: usize, b: usize, up: bool) {
-        if self.recording.joins(a, b) != up {
-            self.recording.conditions.set_link(a, b, up);
+        if self.recording.is_linked(a, b) != up {
+            if up {
+                self.recording.conditions.heal_link(a, b);
+            } else {
+                self.recording.conditions.cut_link(a, b);
+            }
             self.model.link(a, b, &mut self.recording);
         }
     }

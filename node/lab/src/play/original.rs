@@ -1,5 +1,5 @@
-//! A model of the original design, a GenServer on each node. It casts a post to each connected node, appends in the order of
-//! arrival, and starts by copying the first node's list.
+//! A model of the original design, an Elixir server process (a GenServer) on each node. It *casts* a post to each connected
+//! node: it sends the post, and expects no answer. It appends in the order of arrival, and starts by copying the first node's list.
 //!
 //! Links are TCP connections: reliable and ordered while they are up, and ended by a cut. Otherwise the model favours the design:
 //! it reconnects at once, its supervisor never gives up, and two starting nodes never wait for each other.
@@ -10,7 +10,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use super::recording::{Flight, Node, NodeState, Payload, Recording, Transcript};
 use super::{LATENCY_MS, Model, history};
 use crate::script::{FIRST_NODES, NAMES, Script};
-use crate::world::random::Random;
+use crate::world::random::{NETWORK_STREAM, Random};
 
 /// What a dropped packet costs a TCP connection.
 const RETRANSMISSION_MS: u64 = 200;
@@ -42,7 +42,7 @@ impl Original {
             }
             let earlier = if !script.lesson.has_history {
                 0
-            } else if node == history::LACKING {
+            } else if node == history::LACKING_NODE {
                 history::LENGTH - 1
             } else {
                 history::LENGTH
@@ -52,12 +52,17 @@ impl Original {
         Self {
             servers: std::array::from_fn(server),
             queue: BTreeSet::new(),
-            random: Random::new(script.seed.into(), 1),
+            random: Random::new(script.seed.into(), NETWORK_STREAM),
         }
     }
 
-    fn send(&mut self, from: usize, to: usize, payload: Payload, delay: u64, recording: &mut Recording) {
-        let soonest = recording.now + delay + self.random.between(LATENCY_MS / 2, LATENCY_MS);
+    fn send(&mut self, from: usize, to: usize, payload: Payload, recording: &mut Recording) {
+        self.send_delayed(from, to, payload, 0, recording);
+    }
+
+    fn send_delayed(&mut self, from: usize, to: usize, payload: Payload, delay_ms: u64, recording: &mut Recording) {
+        let soonest = recording.now + delay_ms + self.random.between(LATENCY_MS / 2, LATENCY_MS);
+        // On a TCP connection, no packet overtakes another.
         let ahead = self.flights(recording).filter(|flight| flight.goes(from, to));
         let arrives = ahead.map(|flight| flight.arrives).fold(soonest, u64::max);
         self.queue.insert((arrives, recording.flights.len()));
@@ -102,10 +107,11 @@ impl Original {
     }
 
     fn start(&mut self, node: usize, recording: &mut Recording) {
-        if let Some(from) = (0..NAMES.len()).find(|other| recording.joins(node, *other) && self.is_running(*other)) {
+        if let Some(from) = (0..NAMES.len()).find(|other| recording.is_linked(node, *other) && self.is_running(*other))
+        {
             recording.tell(format!("{} starts, and asks for {}'s list", NAMES[node], NAMES[from]));
             self.servers[node] = OriginalServer::Copying { from, mailbox: Vec::new() };
-            self.send(node, from, Payload::GetList, 0, recording);
+            self.send(node, from, Payload::GetList, recording);
         } else {
             recording.tell(format!("{} starts alone, with an empty list", NAMES[node]));
             self.servers[node] = OriginalServer::Running(Transcript::default());
@@ -116,7 +122,7 @@ impl Original {
     fn fail_calls(&mut self, recording: &mut Recording) {
         for node in 0..NAMES.len() {
             let OriginalServer::Copying { from, .. } = self.servers[node] else { continue };
-            let can_answer = recording.joins(node, from) && self.is_running(from);
+            let can_answer = recording.is_linked(node, from) && self.is_running(from);
             let has_answered = self.lists(recording).any(|(to, _)| to == node);
             if !can_answer && !has_answered {
                 self.stop(node, recording);
@@ -129,7 +135,7 @@ impl Original {
         let Flight { from, to, ref payload, .. } = recording.flights[flight];
         match (payload.clone(), self.servers[to].clone()) {
             (Payload::Cast(post), _) => self.post(to, post, recording),
-            (Payload::GetList, OriginalServer::Running(list)) => self.send(to, from, Payload::List(list), 0, recording),
+            (Payload::GetList, OriginalServer::Running(list)) => self.send(to, from, Payload::List(list), recording),
             (Payload::List(list), OriginalServer::Copying { mailbox, .. }) => {
                 self.servers[to] = OriginalServer::Running(list);
                 for post in mailbox {
@@ -183,8 +189,8 @@ impl Model for Original {
             recording.acknowledge(post);
         }
         for to in 0..NAMES.len() {
-            if recording.joins(node, to) && !matches!(self.servers[to], OriginalServer::Off) {
-                self.send(node, to, Payload::Cast(post), 0, recording);
+            if recording.is_linked(node, to) && !matches!(self.servers[to], OriginalServer::Off) {
+                self.send(node, to, Payload::Cast(post), recording);
             }
         }
     }
@@ -198,7 +204,7 @@ impl Model for Original {
         let Flight { from, to, .. } = recording.flights[flight];
         recording.tell("TCP sends the packet again, and later ones wait behind it".to_owned());
         for payload in self.lose(recording, |n, other| n >= flight && other.goes(from, to)) {
-            self.send(from, to, payload, RETRANSMISSION_MS, recording);
+            self.send_delayed(from, to, payload, RETRANSMISSION_MS, recording);
         }
     }
 
@@ -208,10 +214,11 @@ impl Model for Original {
         self.start(node, recording);
     }
 
-    fn power(&mut self, node: usize, on: bool, recording: &mut Recording) {
-        if on {
-            return self.start(node, recording);
-        }
+    fn power_on(&mut self, node: usize, recording: &mut Recording) {
+        self.start(node, recording);
+    }
+
+    fn power_off(&mut self, node: usize, recording: &mut Recording) {
         self.stop(node, recording);
         self.lose(recording, |_, flight| flight.to == node);
         self.fail_calls(recording);

@@ -48,14 +48,14 @@ pub(crate) struct Conditions {
 }
 
 impl Conditions {
-    pub(super) fn set_link(&mut self, a: usize, b: usize, up: bool) {
-        for direction in [(a, b), (b, a)] {
-            if up {
-                self.cuts.remove(&direction);
-            } else {
-                self.cuts.insert(direction);
-            }
-        }
+    pub(super) fn cut_link(&mut self, a: usize, b: usize) {
+        self.cuts.insert((a, b));
+        self.cuts.insert((b, a));
+    }
+
+    pub(super) fn heal_link(&mut self, a: usize, b: usize) {
+        self.cuts.remove(&(a, b));
+        self.cuts.remove(&(b, a));
     }
 }
 
@@ -68,6 +68,7 @@ pub struct Post {
     pub clock: i64,
     /// The sender's transcript at that time.
     pub seen: Vec<usize>,
+    /// When its author was told that it is sent.
     pub acknowledged: Option<u64>,
     /// The signed message. The original design has none.
     pub message: Option<Message>,
@@ -79,6 +80,7 @@ pub(crate) struct Flight {
     pub to: usize,
     pub sent: u64,
     pub arrives: u64,
+    /// When it was dropped, if it was.
     pub dropped: Option<u64>,
     pub payload: Payload,
 }
@@ -131,7 +133,7 @@ impl Recording {
     }
 
     /// Whether the link between two different nodes is up.
-    pub(super) fn joins(&self, a: usize, b: usize) -> bool {
+    pub(super) fn is_linked(&self, a: usize, b: usize) -> bool {
         a != b && !self.conditions.cuts.contains(&(a, b))
     }
 

@@ -34,7 +34,7 @@ pub(super) struct Replicas {
 /// Changes whenever a node does, and is cheaper to compare than a transcript.
 #[derive(PartialEq)]
 struct HostOutline {
-    tasks: u32,
+    tasks_started: u32,
     pending_writes: usize,
     messages: usize,
 }
@@ -139,7 +139,7 @@ impl Replicas {
 
     fn outline(&self) -> Vec<HostOutline> {
         let outline = |host: &SimHost| HostOutline {
-            tasks: host.tasks,
+            tasks_started: host.tasks_started,
             pending_writes: host.disk.backlog(),
             messages: host.disk.durable.bodies.len(),
         };
@@ -196,6 +196,7 @@ impl Model for Replicas {
             recording.violations += 1;
             recording.tell(format!("An invariant is broken: {broken}"));
         }
+        // The first call also switches the notes on, so the warm-up is not recorded.
         for note in self.world.notes.replace(Vec::new()).unwrap_or_default() {
             self.record(note, recording);
         }
@@ -222,7 +223,7 @@ impl Model for Replicas {
 
     fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
         for (from, to) in [(a, b), (b, a)] {
-            self.world.act(if recording.joins(a, b) {
+            self.world.act(if recording.is_linked(a, b) {
                 PlannedAction::Mend(from, to)
             } else {
                 PlannedAction::Cut(from, to)
@@ -247,13 +248,14 @@ impl Model for Replicas {
         }
     }
 
-    fn power(&mut self, node: usize, on: bool, recording: &mut Recording) {
-        if on {
-            return self.world.power_on(node);
-        }
+    fn power_on(&mut self, node: usize, _: &mut Recording) {
+        self.world.power_on(node);
+    }
+
+    fn power_off(&mut self, node: usize, recording: &mut Recording) {
         if self.world.hosts[node].disk.backlog() > 0 {
             recording.tell(format!("{}'s disk was in the middle of a write", NAMES[node]));
         }
-        self.world.crash(node, None);
+        self.world.cut_power(node);
     }
 }

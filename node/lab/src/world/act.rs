@@ -40,7 +40,7 @@ impl World {
                 self.after(RECONNECT_DELAY, SimEvent::TryConnect(from.min(to), from.max(to)));
             }
             PlannedAction::MendAll => self.network.mend_all(),
-            PlannedAction::Crash(host, downtime) => self.crash(host, Some(downtime)),
+            PlannedAction::Crash(host, downtime) => self.crash(host, downtime),
             PlannedAction::CrashTask(host) => self.crash_task(host),
             PlannedAction::Copy(host) => {
                 let copy = self.hosts[host].disk.durable.clone();
@@ -83,16 +83,16 @@ impl World {
         if self.hosts[host].room().is_none() {
             return;
         }
-        let first = self.ticket();
+        let ticket = self.ticket();
         let said = (0..lines)
             .map(|line| {
-                let mut body = format!("h{host} says {first}.{line} ").into_bytes();
+                let mut body = format!("h{host} says {ticket}.{line} ").into_bytes();
                 body.resize(body.len().max(length), b'.');
                 (kind::TEXT, body)
             })
             .collect();
         self.trace.tell(self.now, || format!("h{host} says {lines} things"));
-        self.input(host, Input::Say { ticket: first, said });
+        self.input(host, Input::Say { ticket, said });
         if self.random.chance(0.3) {
             self.watch_receipts(host);
         }
@@ -110,8 +110,15 @@ impl World {
         }
     }
 
-    /// Cuts a host's power. It comes back after `downtime`, if that is given.
-    pub(crate) fn crash(&mut self, host: usize, downtime: Option<Duration>) {
+    /// Cuts a running host's power for a while.
+    fn crash(&mut self, host: usize, downtime: Duration) {
+        if self.hosts[host].process.is_some() {
+            self.cut_power(host);
+            self.after(downtime, SimEvent::PowerOn(host));
+        }
+    }
+
+    pub(crate) fn cut_power(&mut self, host: usize) {
         if self.hosts[host].process.is_none() {
             return;
         }
@@ -120,7 +127,7 @@ impl World {
         let own = distchat_crdt::Signer::author(&self.hosts[host].author);
         let kept = self.random.below(self.hosts[host].disk.backlog() + 1);
         let lost = self.hosts[host].disk.cut(self.now, own, kept);
-        self.cuts[host] += 1;
+        self.power_cuts[host] += 1;
         if !lost.is_empty() {
             self.hits.hit(Fault::LostUnsynced);
         }
@@ -132,9 +139,6 @@ impl World {
             }
         }
         self.leave_unanswered(host);
-        if let Some(downtime) = downtime {
-            self.after(downtime, SimEvent::PowerOn(host));
-        }
     }
 
     /// Hosts with an open request to this host learn some time later that no answer will come.
@@ -184,6 +188,7 @@ impl World {
         if !self.runs(at) || !down || self.hosts[at.host].left {
             return;
         }
+        // The new task loads the room from the disk, so the old one's commits must be there first.
         if idle_at > self.now {
             return self.at(idle_at + Duration::from_micros(1), SimEvent::TaskOn { at, by_hand });
         }
@@ -217,10 +222,10 @@ impl World {
     /// Cuts a host's power, and replaces its disk by the latest copy.
     fn restore(&mut self, host: usize, downtime: Duration) {
         let Some(copy) = self.hosts[host].copies.pop() else { return };
-        if self.hosts[host].left || !self.hosts[host].present {
+        if !self.hosts[host].takes_part() {
             return;
         }
-        self.crash(host, None);
+        self.cut_power(host);
         let gone: BTreeSet<Key> =
             self.hosts[host].disk.durable.bodies.keys().filter(|key| !copy.bodies.contains_key(key)).copied().collect();
         if !gone.is_empty() {
@@ -234,13 +239,12 @@ impl World {
     }
 
     fn leave(&mut self, host: usize) {
-        let takes_part = self.hosts[host].present && !self.hosts[host].left;
         let present = self.correct().filter(|host| host.present).count();
-        if !takes_part || present <= MIN_HOSTS {
+        if !self.hosts[host].takes_part() || present <= MIN_HOSTS {
             return;
         }
         if self.random.chance(0.5) {
-            self.crash(host, None);
+            self.cut_power(host);
         } else {
             self.leave_room(host);
         }
@@ -276,7 +280,7 @@ impl World {
     /// Lets a liar do something of its own accord, and plans the next time.
     pub(crate) fn mischief(&mut self, host: usize) {
         if self.repaired {
-            // The liar still lies to peers that ask it. But the replicas cannot become equal as long as anybody writes.
+            // Mischief ends here, since the replicas cannot become equal as long as anybody writes. Lying answers go on.
             return;
         }
         let now = Timestamp::from_millis(self.hosts[host].clock(self.now).wall_ms);
@@ -336,7 +340,7 @@ impl World {
 
     fn can_connect(&self, a: ProcessId, b: ProcessId) -> bool {
         let both_run = self.runs(a) && self.runs(b);
-        both_run && self.network.joins(a.host, b.host) && !self.is_dropped(a.host, b.host)
+        both_run && self.network.is_linked(a.host, b.host) && !self.is_dropped(a.host, b.host)
     }
 
     /// Whether either host has dropped the other for breaking the protocol.

@@ -15,6 +15,7 @@ pub struct Durable {
     heads: BTreeSet<Key>,
     claims: BTreeSet<Claim>,
     authors: BTreeMap<AuthorId, AuthorLog>,
+    /// The sequence numbers of the messages that this host's author wrote.
     own: BTreeMap<Key, u64>,
 }
 

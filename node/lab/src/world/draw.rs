@@ -7,7 +7,7 @@ use std::{
 
 use super::link::SimLink;
 use super::plan::{HostPlan, NetworkFaults, PlannedAction, RunPlan};
-use super::random::Random;
+use super::random::{PLAN_STREAM, Random};
 
 const HOUR_MS: u64 = 3_600_000;
 const SECOND: Duration = Duration::from_secs(1);
@@ -15,7 +15,7 @@ const SECOND: Duration = Duration::from_secs(1);
 impl RunPlan {
     /// Draws the run of this seed.
     pub fn draw(seed: u64) -> Self {
-        let mut random = Random::new(seed, 0);
+        let mut random = Random::new(seed, PLAN_STREAM);
         let correct = match random.below(100) {
             0..75 => random.between(3, 6),
             75..93 => random.between(7, 12),

@@ -11,7 +11,7 @@ use distchat_crdt::{
 
 use super::{
     Call, REQUEST_TIME, SimEvent, SimFrame, SimPacket, World, disk::Writing, faults::Fault, host::ProcessId,
-    observe::Note,
+    network::LOST, observe::Note,
 };
 
 /// How many offences are too many, so that the peer is dropped.
@@ -26,6 +26,11 @@ const GOSSIP_FANOUT: usize = 6;
 const MAILBOX_CAPACITY: usize = 64;
 /// What the transport adds to a packet: a stream, its protocol's name, encryption.
 const FRAMING_BYTES: usize = 100;
+/// Rough sizes of the parts of sync packets.
+const HEADER_BYTES: usize = 64;
+const SMALL_PACKET_BYTES: usize = 128;
+const TREE_NODE_BYTES: usize = 200;
+const FETCH_ITEM_BYTES: usize = 120;
 
 impl World {
     /// Tells a host's replica what happened, and does what it asks for.
@@ -48,7 +53,7 @@ impl World {
         for output in outputs {
             self.output(host, output, is_say);
         }
-        self.check_receipts(host);
+        self.check_delivered(host);
         self.schedule_tick(host);
     }
 
@@ -84,6 +89,7 @@ impl World {
         }
         let now = self.now;
         let Some(process) = &mut self.hosts[at.host].process else { return };
+        // Events cannot be cancelled, so a tick that was replaced by an earlier one is ignored here.
         if process.tick_at != Some(now) {
             return;
         }
@@ -116,6 +122,7 @@ impl World {
                 self.demand(is_on_disk, || format!("h{host} acknowledged what is not on its disk"));
                 self.demand(error.is_none(), || format!("h{host} could not say something: {error:?}"));
             }
+            // `on_gossip` has acted on it.
             Output::Verdict { .. } => {}
             Output::Stored { messages, .. } => {
                 let is_on_disk = self.are_on_disk(host, &messages);
@@ -149,13 +156,13 @@ impl World {
             self.record_signed(host, &commit.messages);
         }
 
-        let writing = Writing { number, task: self.hosts[host].tasks, said: is_say, commit };
+        let writing = Writing { number, task: self.hosts[host].tasks_started, said: is_say, commit };
         let safe_at = self.hosts[host].disk.submit(now, takes, writing);
         if safe_at - now > Duration::from_secs(1) {
             self.hits.hit(Fault::SlowDisk);
         }
-        let cut = self.cuts[host];
-        self.at(safe_at, SimEvent::Written { host, cut });
+        let power_cuts = self.power_cuts[host];
+        self.at(safe_at, SimEvent::Written { host, power_cuts });
     }
 
     fn record_signed(&mut self, host: usize, messages: &[Message]) {
@@ -181,6 +188,7 @@ impl World {
             self.hosts.iter().filter(|host| host.liar.is_none()).map(|host| host.clock(self.now).wall_ms).max();
         let limit = latest.unwrap_or(0) + FUTURE_LIMIT_MS;
         let dragged = messages.iter().find(|message| message.time().millis() > limit).map(Message::time);
+        // If any clock was set, it may once have shown such a time.
         let clocks_set = self.hits.of(Fault::ClockSet) > 0;
         self.demand(dragged.is_none() || clocks_set, || format!("h{host} was made to write at {dragged:?}"));
     }
@@ -236,7 +244,7 @@ impl World {
         }
         let arrivals =
             self.network.send(self.now, (me.host, there.host), FRAMING_BYTES + request_bytes(&request), &mut self.hits);
-        if arrivals == [None; 2] {
+        if arrivals == LOST {
             return self.after(REQUEST_TIME, SimEvent::Unanswered { at: me, peer: there, id });
         }
         for at in arrivals.into_iter().flatten() {
@@ -260,7 +268,9 @@ impl World {
         let Some((response, delay)) = response else {
             return self.after(REQUEST_TIME, call.timeout());
         };
-        if delay > Duration::ZERO && self.repaired {
+        // Only a liar that drips answers late, and its answer has a new message.
+        let is_drip = delay > Duration::ZERO;
+        if is_drip && self.repaired {
             self.count_hellos();
         }
         self.trace.tell(self.now, || format!("{} answers {}: {}", me.host, call.asker.host, brief_response(&response)));
@@ -270,7 +280,7 @@ impl World {
             FRAMING_BYTES + response_bytes(&response),
             &mut self.hits,
         );
-        if arrivals == [None; 2] {
+        if arrivals == LOST {
             return self.after(REQUEST_TIME, call.timeout());
         }
         for at in arrivals.into_iter().flatten() {
@@ -296,7 +306,7 @@ impl World {
             left = left.saturating_sub(body.len());
             bodies.push((*key, body.clone()));
         }
-        let task = host.tasks;
+        let task = host.tasks_started;
         let slow = self.now < host.slow_until;
         self.demand(is_on_disk, || format!("h{} wants to read what is not on its disk", me.host));
         let takes = if slow { self.random.time_up_to(Duration::from_secs(2)) } else { Duration::from_micros(200) };
@@ -304,8 +314,8 @@ impl World {
     }
 
     /// Finishes a host's oldest commit, unless the power was cut since it was submitted.
-    pub fn written(&mut self, host: usize, cut: u32) {
-        if self.cuts[host] != cut {
+    pub fn written(&mut self, host: usize, power_cuts: u32) {
+        if self.power_cuts[host] != power_cuts {
             return;
         }
         let own = distchat_crdt::Signer::author(&self.hosts[host].author);
@@ -319,7 +329,7 @@ impl World {
                 process.said.extend(keys);
             }
         }
-        if self.hosts[host].process.is_some() && self.hosts[host].tasks == writing.task {
+        if self.hosts[host].process.is_some() && self.hosts[host].tasks_started == writing.task {
             self.input(host, Input::Committed { through: writing.number });
         }
     }
@@ -361,7 +371,7 @@ impl World {
         // A victim gives a liar a new chance every minute, on every connection, and after every restart of its task.
         let minutes = self.now.as_secs() as usize / 60;
         let meetings = self.meetings.get(&(victim, liar)).copied().unwrap_or(0);
-        let restarts = self.hosts[victim].tasks as usize - 1;
+        let restarts = self.hosts[victim].tasks_started as usize - 1;
         let chances = minutes + meetings + restarts;
         let limit = MAX_FULL_COPIES * self.ledger.bytes + chances * MAX_INVENTED_BYTES;
         self.demand(cost <= limit, || format!("liar{liar} cost h{victim} {cost} bytes, more than {limit}"));
@@ -482,10 +492,10 @@ fn packet_bytes(packet: &SimPacket) -> usize {
 
 fn request_bytes(request: &Request) -> usize {
     match request {
-        Request::Offer(offer) => 64 + offer.messages.len(),
-        Request::Nodes(nodes) => 64 + nodes.items.len() * 200,
-        Request::Fetch(fetch) => 64 + fetch.items.len() * 120,
-        _ => 128,
+        Request::Offer(offer) => HEADER_BYTES + offer.messages.len(),
+        Request::Nodes(nodes) => HEADER_BYTES + nodes.items.len() * TREE_NODE_BYTES,
+        Request::Fetch(fetch) => HEADER_BYTES + fetch.items.len() * FETCH_ITEM_BYTES,
+        _ => SMALL_PACKET_BYTES,
     }
 }
 
@@ -495,10 +505,10 @@ fn response_bytes(response: &Response) -> usize {
         _ => 0,
     };
     match response {
-        Response::Hello(greeting) => 128 + greeting.rooms.iter().map(tail).sum::<usize>(),
-        Response::Page(page) => 64 + page.messages.len(),
-        Response::Nodes(nodes) => 64 + nodes.summaries.len() * 200,
-        _ => 128,
+        Response::Hello(greeting) => SMALL_PACKET_BYTES + greeting.rooms.iter().map(tail).sum::<usize>(),
+        Response::Page(page) => HEADER_BYTES + page.messages.len(),
+        Response::Nodes(nodes) => HEADER_BYTES + nodes.summaries.len() * TREE_NODE_BYTES,
+        _ => SMALL_PACKET_BYTES,
     }
 }
 

@@ -129,6 +129,7 @@ impl Forge {
         let mut frame = Vec::new();
         let nonce: u64 = random.between(0, u64::MAX - 1_000_000);
         let mut found = 0;
+        // Twice as many attempts as are needed on average.
         for n in 0..SIMILAR_IDS as u64 * (1 << COMMON_BITS) * 2 {
             let body = (nonce + n).to_be_bytes().to_vec();
             let draft = Draft { room, seq: 0, time: now, prev: None, seen: Vec::new(), kind: kind::TEXT, body };

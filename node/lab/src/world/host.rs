@@ -38,10 +38,10 @@ pub struct SimHost {
     /// How many processes have run here.
     pub(crate) incarnation: u32,
     /// How many tasks have run here, in all processes.
-    pub(crate) tasks: u32,
+    pub(crate) tasks_started: u32,
     /// Whether it has left for good.
     pub left: bool,
-    /// Whether it takes part, even if it is down at the moment.
+    /// Whether it has joined. This stays set while it is down, and after it has left.
     pub present: bool,
     /// Whether its disk was once replaced by an older copy.
     pub restored: bool,
@@ -136,7 +136,7 @@ impl SimHost {
             copies: Vec::new(),
             process: None,
             incarnation: 0,
-            tasks: 0,
+            tasks_started: 0,
             left: false,
             present: plan.present,
             restored: false,
@@ -191,7 +191,7 @@ impl SimHost {
         let clock = self.clock(now);
         let me = self.process_id().peer();
         let Some(process) = &mut self.process else { return };
-        self.tasks += 1;
+        self.tasks_started += 1;
         process.failed = false;
         process.away = false;
         let own = self.author.author();
@@ -237,6 +237,11 @@ impl SimHost {
     /// Returns whether a process runs here without the room's task.
     pub(crate) fn is_task_down(&self) -> bool {
         self.process.is_some() && self.replica().is_none()
+    }
+
+    /// Whether it has joined, and has not left for good. It may be down at the moment.
+    pub(crate) fn takes_part(&self) -> bool {
+        self.present && !self.left
     }
 
     pub(crate) fn has_on_disk(&self, key: &Key) -> bool {

@@ -22,7 +22,7 @@ use super::{
 
 /// How many messages a liar remembers, to send them where they do not belong.
 const MAX_REMEMBERED: usize = 64;
-/// How often a liar *drips* before the repair, and again after it: it answers late, with a single new message.
+/// To *drip* is to answer late, with a single new message. A liar does so this often before the repair, and again after it.
 /// This is limited, because the replicas cannot become equal as long as anybody writes.
 const DRIPS: u32 = 6;
 
@@ -49,7 +49,7 @@ pub struct Liar {
 pub(crate) enum Mischief {
     /// To all of them.
     All(Vec<u8>),
-    /// The first one to one half of them, the second one to the other half.
+    /// The first one to one half of them, the second one to the other half. An empty frame is not sent.
     Halves(Vec<u8>, Vec<u8>),
 }
 
@@ -195,6 +195,7 @@ impl Liar {
             Response::Page(page) => Response::Page(self.twist_page(page, hits)),
             Response::Have(held) => {
                 let claims_all = self.decides_on(Fault::FalseReceipt, hits);
+                // The answer has one bit for each message that was asked about.
                 Response::Have(if claims_all { Blob::cut(vec![0xff; 128]) } else { held })
             }
             other => other,
@@ -262,7 +263,7 @@ impl Liar {
         if self.decides_on(Fault::Withheld, hits) {
             page.messages = Blob::default();
         } else if !self.memory.is_empty() && self.lies.contains(&Fault::Treadmill) {
-            // It does so every time, or the asker would get away.
+            // Unlike other lies, this one is told every time. One honest page would let the asker finish.
             hits.hit(Fault::Treadmill);
             page = Page {
                 done: 0,
@@ -273,7 +274,8 @@ impl Liar {
         } else if self.decides_on(Fault::WrongRange, hits) {
             page.messages = Blob::cut(self.memory.concat());
         } else if self.decides_on(Fault::BadSignature, hits) {
-            page.messages = Blob::cut(bad_signatures(&page.messages, self.random.chance(0.5)));
+            let spares_newest = self.random.chance(0.5);
+            page.messages = Blob::cut(bad_signatures(&page.messages, spares_newest));
         }
         page
     }

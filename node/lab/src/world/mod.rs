@@ -4,7 +4,7 @@
 //!
 //! A *host* is a simulated computer. A *correct* host follows the protocol, and a *liar* breaks it on purpose. The *weather*
 //! is how the network loses, repeats and delays packets. At the *repair* the faults of network and hosts end, and the
-//! replicas must then converge.
+//! replicas must then converge. To *demand* something is to check an invariant.
 
 mod act;
 pub mod cheap;
@@ -42,11 +42,11 @@ use self::{
     network::SimNetwork,
     observe::{Note, Switches},
     plan::RunPlan,
-    random::Random,
+    random::{FIRST_LIAR_STREAM, NETWORK_STREAM, Random, WORLD_STREAM},
     trace::Trace,
 };
 
-/// How long the transport waits for an answer before it gives up on a request.
+/// How long after a request or its answer is lost the asker is told. An answer that is only slow does not time out here.
 const REQUEST_TIME: Duration = Duration::from_secs(10);
 
 /// Something that is going to happen.
@@ -57,8 +57,8 @@ pub enum SimEvent {
     Connected { at: ProcessId, other: ProcessId, up: bool },
     /// The transport gives up on a request.
     Unanswered { at: ProcessId, peer: ProcessId, id: u64 },
-    /// The oldest commit on its way is on disk.
-    Written { host: usize, cut: u32 },
+    /// The oldest commit on its way is on disk, unless the host's count of power cuts has changed since.
+    Written { host: usize, power_cuts: u32 },
     /// Data has been read for a task.
     Read { at: ProcessId, task: u32, input: Input },
     /// A replica's deadline.
@@ -123,9 +123,8 @@ pub struct World {
     /// The last number that was given to an event or a ticket.
     last_number: u64,
     pub hosts: Vec<SimHost>,
-    /// How often each host's disk has lost its unfinished commits. This tells whether a commit is from before such a
-    /// loss.
-    pub cuts: Vec<u32>,
+    /// How often each host has lost power, and with it the unfinished commits.
+    pub power_cuts: Vec<u32>,
     pub network: SimNetwork,
     pub random: Random,
     pub calls: BTreeMap<u64, Call>,
@@ -158,20 +157,20 @@ impl World {
             .iter()
             .enumerate()
             .map(|(n, host)| {
-                let liar = host.liar.then(|| Liar::new(n, Random::new(plan.seed, 1000 + n as u64)));
+                let liar = host.liar.then(|| Liar::new(n, Random::new(plan.seed, FIRST_LIAR_STREAM + n as u64)));
                 SimHost::new(n, host, liar)
             })
             .collect();
-        let network = SimNetwork::new(plan.weather, &plan.links, Random::new(plan.seed, 1));
+        let network = SimNetwork::new(plan.weather, &plan.links, Random::new(plan.seed, NETWORK_STREAM));
         Self {
             now: Duration::ZERO,
             queue: BinaryHeap::new(),
             events: BTreeMap::new(),
             last_number: 0,
-            cuts: vec![0; hosts.len()],
+            power_cuts: vec![0; hosts.len()],
             hosts,
             network,
-            random: Random::new(plan.seed, 2),
+            random: Random::new(plan.seed, WORLD_STREAM),
             calls: BTreeMap::new(),
             ledger: Ledger::default(),
             hits: Hits::default(),
@@ -204,7 +203,8 @@ impl World {
         }
     }
 
-    /// Begins to count hellos: everything is repaired, or a liar has written something again.
+    /// Starts anew the count of the hellos that the replicas need to converge. That happens at the repair, and whenever a liar
+    /// writes a new message after it.
     pub fn count_hellos(&mut self) {
         self.hellos = self.hosts.iter().map(hellos).collect();
     }
@@ -233,6 +233,7 @@ impl World {
         Ok(())
     }
 
+    /// Schedules an event.
     pub fn at(&mut self, at: Duration, event: SimEvent) {
         self.last_number += 1;
         if let SimEvent::Arrive { from, to, packet } = &event {
@@ -252,7 +253,7 @@ impl World {
         self.last_number
     }
 
-    /// Notes a broken invariant. Only the first one counts.
+    /// Records `what` as a broken invariant, unless the condition `holds`. Only the first one is kept.
     pub(crate) fn demand(&mut self, holds: bool, what: impl FnOnce() -> String) {
         if !holds && self.broken.is_none() {
             self.broken = Some(what());
@@ -270,9 +271,9 @@ impl World {
             SimEvent::Arrive { from, to, packet } => self.arrive(from, to, packet),
             SimEvent::Connected { at, other, up } => self.connected(at, other, up),
             SimEvent::Unanswered { at, peer, id } => self.unanswered(at, peer, id),
-            SimEvent::Written { host, cut } => self.written(host, cut),
+            SimEvent::Written { host, power_cuts } => self.written(host, power_cuts),
             SimEvent::Read { at, task, input } => {
-                let is_same_task = self.runs(at) && self.hosts[at.host].tasks == task;
+                let is_same_task = self.runs(at) && self.hosts[at.host].tasks_started == task;
                 if is_same_task {
                     self.input(at.host, input);
                 }
@@ -285,8 +286,7 @@ impl World {
                 }
             }
             SimEvent::PowerOn(host) => {
-                let takes_part = self.hosts[host].present && !self.hosts[host].left;
-                if takes_part && self.hosts[host].process.is_none() {
+                if self.hosts[host].takes_part() && self.hosts[host].process.is_none() {
                     self.power_on(host);
                 }
             }

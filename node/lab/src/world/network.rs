@@ -12,11 +12,14 @@ use super::{
     random::Random,
 };
 
-/// The longest time that a packet is under way.
+/// The longest delay by the weather. Slow links add to it.
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(10);
 
 /// How long the transport waits for a packet behind slow links.
 const MAX_QUEUED: Duration = Duration::from_secs(60);
+
+/// What [`SimNetwork::send`] returns for a packet that never arrives.
+pub(super) const LOST: [Option<Duration>; 2] = [None; 2];
 
 /// The network's faults, and when its last packets arrive.
 pub struct SimNetwork {
@@ -76,7 +79,7 @@ impl SimNetwork {
     }
 
     /// Returns whether packets pass in both directions.
-    pub(crate) fn joins(&self, a: usize, b: usize) -> bool {
+    pub(crate) fn is_linked(&self, a: usize, b: usize) -> bool {
         !self.cuts.contains(&(a, b)) && !self.cuts.contains(&(b, a))
     }
 
@@ -91,11 +94,11 @@ impl SimNetwork {
         self.bytes += bytes;
         if self.cuts.contains(&(from, to)) {
             hits.hit(if self.cuts.contains(&(to, from)) { Fault::Partitioned } else { Fault::OneWay });
-            return [None; 2];
+            return LOST;
         }
         if self.random.chance(self.weather.loss) {
             hits.hit(Fault::Lost);
-            return [None; 2];
+            return LOST;
         }
 
         let mut leaves_queues_at = now;
@@ -109,7 +112,7 @@ impl SimNetwork {
             hits.hit(Fault::SlowLink);
         }
         if leaves_queues_at - now > MAX_QUEUED {
-            return [None; 2];
+            return LOST;
         }
         let first = leaves_queues_at + self.draw_latency(hits);
         let last = self.last_arrival.entry((from, to)).or_default();

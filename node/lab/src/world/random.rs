@@ -4,6 +4,13 @@ use std::time::Duration;
 
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
+/// The purposes for [`Random::new`].
+pub(crate) const PLAN_STREAM: u64 = 0;
+pub(crate) const NETWORK_STREAM: u64 = 1;
+pub(crate) const WORLD_STREAM: u64 = 2;
+/// Each liar adds its host's number.
+pub(crate) const FIRST_LIAR_STREAM: u64 = 1000;
+
 /// A stream of random decisions. A run draws everything from such streams, and the same seed gives the same ones. So it
 /// can be repeated.
 #[derive(Debug)]
@@ -39,7 +46,7 @@ impl Random {
         self.0.random_range(0. ..1.)
     }
 
-    /// Returns a time up to a limit. On a logarithmic scale, short times are as likely as long ones.
+    /// Returns a time between a ten-thousandth of `limit` and all of it. Each power of ten is equally likely.
     pub fn time_up_to(&mut self, limit: Duration) -> Duration {
         limit.mul_f64(10_f64.powf(-4. * self.share()))
     }

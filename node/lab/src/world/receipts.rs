@@ -5,7 +5,7 @@ use distchat_crdt::{AuthorId, Key, Signer, sync::Input};
 use super::{World, faults::Fault};
 
 impl World {
-    /// Lets a host's user ask where the messages are that were said there, and sometimes also about earlier ones.
+    /// Lets a host's user ask who has the messages that were said there, and up to three random ones from its disk.
     pub(crate) fn watch_receipts(&mut self, host: usize) {
         let here: Vec<Key> = self.hosts[host].disk.durable.bodies.keys().copied().collect();
         let wanted = self.random.below(4);
@@ -20,8 +20,8 @@ impl World {
 
     /// Checks that a replica is right when it believes that everything said there has arrived: it must be on another
     /// disk.
-    pub(crate) fn check_receipts(&mut self, host: usize) {
-        let nobody_lies = self.plan.correct() == self.hosts.len();
+    pub(crate) fn check_delivered(&mut self, host: usize) {
+        let nobody_lies = self.nobody_lies();
         let Some(process) = &mut self.hosts[host].process else { return };
         let Some(replica) = &process.replica else { return };
         let before = std::mem::replace(&mut process.delivered, replica.delivered());
@@ -30,7 +30,7 @@ impl World {
             return;
         }
         // The disk that confirmed it may be gone.
-        let is_a_disk_gone = self.hits.of(Fault::Restored) + self.hits.of(Fault::Left) > 0;
+        let is_a_disk_gone = self.is_a_disk_gone();
         let said = process.said.clone();
         let arrived =
             self.hosts.iter().any(|other| other.number != host && said.iter().all(|key| other.has_on_disk(key)));
@@ -44,8 +44,8 @@ impl World {
             return;
         }
         let Some(process) = &self.hosts[host].process else { return };
-        // In the order in which the messages were said. If the clock was corrected in between, the keys have another
-        // order.
+        // "Up to" means the order in which the messages were said. Their keys may have another order, if the clock was
+        // corrected in between.
         let Some(last) = process.said.iter().position(|key| *key == through) else { return };
         let said: Vec<Key> = process.said.iter().take(last + 1).copied().collect();
         let held = self.is_held_elsewhere(host, author, &said);
@@ -76,7 +76,15 @@ impl World {
 
     /// Returns whether nobody lies about what they have, and no disk was lost.
     fn receipts_are_reliable(&self) -> bool {
-        self.plan.correct() == self.hosts.len() && self.hits.of(Fault::Restored) + self.hits.of(Fault::Left) == 0
+        self.nobody_lies() && !self.is_a_disk_gone()
+    }
+
+    fn nobody_lies(&self) -> bool {
+        self.plan.correct() == self.hosts.len()
+    }
+
+    fn is_a_disk_gone(&self) -> bool {
+        self.hits.of(Fault::Restored) > 0 || self.hits.of(Fault::Left) > 0
     }
 
     /// Returns whether another host of this author has all these messages on disk.
