@@ -5,12 +5,13 @@ use std::{
     ops::RangeInclusive,
 };
 
-use distchat_crdt::{AuthorId, Key, Timestamp, kind};
+use distchat_crdt::{AuthorId, KEY_LEN, Key, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     RoomNo, Store,
     error::StoreError,
+    layout::{AUTHOR, IN_KIND_INDEX, MAX_CHECKED_BYTES, TARGET, body_start},
     query::MAX_KEY,
     rows::{RoomReader, read_key},
 };
@@ -35,7 +36,7 @@ impl Store {
         self.read_room(room, move |reader| {
             let mut found = BTreeMap::new();
             let mut next = keys.last();
-            // Few lines are targets, so this goes from one target to the next.
+            // Few lines are targets. So instead of one query for each key, this jumps down from one target to the next.
             while let Some(at_most) = next
                 && let Some(to) = last_target(reader.conn, room, kind, *at_most)?
             {
@@ -70,32 +71,33 @@ fn of_kind(kind: u32) -> String {
     match kind {
         kind::REPLY => format!("message INDEXED BY message_reply WHERE kind = {kind}"),
         kind::REACTION => format!("message INDEXED BY message_reaction WHERE kind = {kind}"),
-        _ => format!("message INDEXED BY message_kind WHERE kind > 5 AND kind = {kind}"),
+        _ => format!("message INDEXED BY message_kind WHERE {IN_KIND_INDEX} AND kind = {kind}"),
     }
 }
 
 /// Returns the greatest target of the messages of a kind, up to a key.
 pub(super) fn last_target(conn: &Connection, room: RoomNo, kind: u32, at_most: Key) -> Result<Option<Key>, StoreError> {
-    let target = "substr(bytes, body_at + 1, 40)";
     let query =
-        format!("SELECT {target} FROM {} AND room = ? AND {target} <= ? ORDER BY 1 DESC LIMIT 1", of_kind(kind));
+        format!("SELECT {TARGET} FROM {} AND room = ? AND {TARGET} <= ? ORDER BY 1 DESC LIMIT 1", of_kind(kind));
     let found = conn.prepare_cached(&query)?.query_row(params![room.0, at_most.to_bytes()], |row| Ok(key_in(row)));
     Ok(found.optional()?.flatten())
 }
 
+/// Reads a whole key from the first column. Returns `None` for a body that is too short to have one.
 pub(super) fn key_in(row: &rusqlite::Row<'_>) -> Option<Key> {
     row.get(0).ok().map(|bytes| Key::from_bytes(&bytes))
 }
 
 /// The one query for messages of a kind about a range of keys: by key, and then newest first.
 ///
-/// A message is also read whole, to check its hash, unless it is much longer than the text that is needed.
+/// A message is also read whole, to check its hash, unless it is much longer than the text that is needed: `?1` bytes.
 pub(super) fn query(kind: u32) -> String {
+    let target_and_text = body_start(format!("{KEY_LEN} + ?1"));
     format!(
-        "SELECT time, id, substr(bytes, 39, 32), substr(bytes, body_at + 1, min(length(bytes) - 66 - body_at, 40 + ?1)),
-            iif(typeof(bytes) = 'blob' AND length(bytes) > 1024 + ?1, NULL, bytes), seq
-        FROM {} AND room = ?2 AND substr(bytes, body_at + 1, 40) BETWEEN ?3 AND ?4 AND time <= ?5
-        ORDER BY substr(bytes, body_at + 1, 40) DESC, time DESC, id DESC LIMIT ?6",
+        "SELECT time, id, {AUTHOR}, {target_and_text},
+            iif(typeof(bytes) = 'blob' AND length(bytes) > {MAX_CHECKED_BYTES} + ?1, NULL, bytes), seq
+        FROM {} AND room = ?2 AND {TARGET} BETWEEN ?3 AND ?4 AND time <= ?5
+        ORDER BY {TARGET} DESC, time DESC, id DESC LIMIT ?6",
         of_kind(kind)
     )
 }

@@ -13,7 +13,7 @@ use super::{
     error::StoreError,
     keys, mail,
     repair::checksums::{self, Checksums, RowChange},
-    rows::at,
+    rows::{NO_VOUCHED_SEQ, at},
     size, tokens,
 };
 
@@ -101,13 +101,13 @@ fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<
                 row.bind(&mut statement, nth)?;
             }
             match statement.raw_execute() {
-                // One of them is there already, so the statement has inserted none.
-                Err(error) if error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation) => {}
-                inserted => {
-                    inserted?;
+                Ok(_) => {
                     new.extend(rows);
                     continue;
                 }
+                // One of them is there already, so the statement has inserted none. They are inserted one by one below.
+                Err(error) if error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation) => {}
+                Err(error) => return Err(error.into()),
             }
         }
         let mut statement = conn.prepare_cached(Row::INSERT)?;
@@ -126,8 +126,9 @@ fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<
 #[derive(Default)]
 struct MergedCommits<'a> {
     rows: Vec<Row<'a>>,
-    /// Whether the key is a head after all commits.
-    heads: BTreeMap<(RoomNo, Key), bool>,
+    /// The last change of each head.
+    heads: BTreeMap<(RoomNo, Key), RowChange>,
+    /// The messages that have arrived after others had referred to them. Their claims are deleted.
     filled: BTreeSet<(RoomNo, Key)>,
     claims: BTreeMap<(RoomNo, Key), BTreeSet<Claim>>,
     authors: BTreeMap<(RoomNo, AuthorId), &'a AuthorLog>,
@@ -149,8 +150,8 @@ impl<'a> MergedCommits<'a> {
         self.frontiers.insert(room, *frontier);
         // Within one commit, removals come after additions: a message that is referred to stays so, and is never a head
         // again.
-        self.heads.extend(commit.heads_added.iter().map(|key| ((room, *key), true)));
-        self.heads.extend(commit.heads_removed.iter().map(|key| ((room, *key), false)));
+        self.heads.extend(commit.heads_added.iter().map(|key| ((room, *key), RowChange::Added)));
+        self.heads.extend(commit.heads_removed.iter().map(|key| ((room, *key), RowChange::Removed)));
         for claim in &commit.claims_added {
             self.claims.entry((room, claim.key)).or_default().insert(*claim);
         }
@@ -163,7 +164,7 @@ impl<'a> MergedCommits<'a> {
 
     /// Returns the new sequence numbers of those authors whose ranges are stored in pages.
     fn new_numbers(&self) -> BTreeMap<(RoomNo, AuthorId), Vec<u64>> {
-        let paged_authors = self.authors.iter().filter(|(_, log)| log.range_count() > authors::FEW);
+        let paged_authors = self.authors.iter().filter(|(_, log)| log.range_count() > authors::MAX_RANGES_IN_ROW);
         let mut new: BTreeMap<_, _> = paged_authors.map(|(of, _)| (*of, Vec::new())).collect();
         if !new.is_empty() {
             for row in &self.rows {
@@ -208,6 +209,7 @@ fn write_key_pages(conn: &Connection, merged: &MergedCommits<'_>) -> Result<(), 
 fn write_frontiers(conn: &Connection, merged: &MergedCommits<'_>) -> Result<(), StoreError> {
     let mut update = conn.prepare_cached("UPDATE room SET frontier = ?1 WHERE no = ?2 AND frontier IS NOT ?1")?;
     for (room, Frontier { key, unfinished }) in &merged.frontiers {
+        // Outside a catch-up the column is null, because the frontier is then the newest message.
         update.execute(params![unfinished.then(|| key.to_bytes()), room.0])?;
     }
 
@@ -217,9 +219,11 @@ fn write_frontiers(conn: &Connection, merged: &MergedCommits<'_>) -> Result<(), 
 fn write_heads(conn: &Connection, merged: &MergedCommits<'_>, changes: &mut ChecksumChanges) -> Result<(), StoreError> {
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO head VALUES (?, ?, ?)")?;
     let mut delete = conn.prepare_cached("DELETE FROM head WHERE room = ? AND time = ? AND id = ?")?;
-    for ((room, key), is_head) in &merged.heads {
-        let statement = if *is_head { &mut insert } else { &mut delete };
-        let change = if *is_head { RowChange::Added } else { RowChange::Removed };
+    for ((room, key), &change) in &merged.heads {
+        let statement = match change {
+            RowChange::Added => &mut insert,
+            RowChange::Removed => &mut delete,
+        };
         if statement.execute(at(*room, key))? > 0 {
             changes.entry(*room).or_default().head(change, key);
         }
@@ -246,8 +250,7 @@ fn write_claims(
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO claim VALUES (?, ?, ?, ?, ?)")?;
     for ((room, key), claims) in &merged.claims {
         for claim in claims {
-            // The table stores -1 for none.
-            let seq = claim.vouched_seq.map_or(-1, u64::cast_signed);
+            let seq = claim.vouched_seq.map_or(NO_VOUCHED_SEQ, u64::cast_signed);
             if insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0, claim.author.0, seq])? > 0 {
                 changes.entry(*room).or_default().claim(RowChange::Added, claim);
             }

@@ -1,8 +1,8 @@
 //! The sequence numbers held of each author: as ranges in the author's row or, if there are many ranges, in pages.
 //!
 //! A malicious author can skip every other sequence number. It then has one range for each message, and each new
-//! message changes only one of them. Therefore only up to [`FEW`] ranges are stored in the author's row. If there are
-//! more, the row's list is empty, and the ranges are in pages: rows with up to [`MAX_PAGE`] ranges, for the numbers
+//! message changes only one of them. Therefore only up to [`MAX_RANGES_IN_ROW`] ranges are stored in the author's row. If there are
+//! more, the row's list is empty, and the ranges are in pages: rows with up to [`MAX_RANGES_IN_PAGE`] ranges, for the numbers
 //! from the page's first one up to that of the next page. The first page begins at zero. A message then changes only
 //! the page where its number belongs.
 //!
@@ -20,14 +20,14 @@ use super::{
 };
 
 /// How many ranges an author's row holds at most.
-pub(super) const FEW: usize = 64;
+pub(super) const MAX_RANGES_IN_ROW: usize = 64;
 /// How many ranges a page holds at most.
-const MAX_PAGE: usize = 128;
+const MAX_RANGES_IN_PAGE: usize = 128;
 
 /// The page where a number belongs, and the begin of the page after it.
 pub(super) const AT: &str =
     "SELECT first, ranges FROM author_page WHERE room = ? AND author = ? AND first <= ? ORDER BY first DESC LIMIT 1";
-pub(super) const BEHIND: &str =
+pub(super) const NEXT_PAGE: &str =
     "SELECT first FROM author_page WHERE room = ? AND author = ? AND first > ? ORDER BY first LIMIT 1";
 
 /// Writes an author's log, and updates the room's checksums. `new` has the numbers that were added since it was last
@@ -40,7 +40,7 @@ pub(super) fn write(
     new: &[u64],
     sums: &mut Checksums,
 ) -> Result<(), StoreError> {
-    let fits_in_row = log.range_count() <= FEW;
+    let fits_in_row = log.range_count() <= MAX_RANGES_IN_ROW;
     let mut before = conn.prepare_cached("SELECT forked, count, ranges FROM author WHERE room = ? AND author = ?")?;
     let before = before.query_row(params![room.0, author.0], |row| {
         Ok((row.get::<_, bool>(0)?, row.get::<_, i64>(1)?, row.get::<_, Vec<u8>>(2)?))
@@ -60,6 +60,7 @@ pub(super) fn write(
     if fits_in_row && !was_in_pages {
         Ok(())
     } else if fits_in_row {
+        // The pages stay in the table, but count no more.
         checksum_pages(conn, room, author, RowChange::Removed, sums)
     } else if was_in_pages {
         add(conn, room, author, new, sums)
@@ -67,7 +68,7 @@ pub(super) fn write(
         let mut delete = conn.prepare_cached("DELETE FROM author_page WHERE room = ? AND author = ?")?;
         delete.execute(params![room.0, author.0])?;
         let all: Vec<(u64, u64)> = log.ranges().collect();
-        write_pages(conn, room, author, 0, all.chunks(MAX_PAGE), sums)
+        write_pages(conn, room, author, 0, all.chunks(MAX_RANGES_IN_PAGE), sums)
     }
 }
 
@@ -99,7 +100,7 @@ fn add(
     new.sort_unstable();
     let mut new = &new[..];
     let mut at = conn.prepare_cached(AT)?;
-    let mut next_page = conn.prepare_cached(BEHIND)?;
+    let mut next_page = conn.prepare_cached(NEXT_PAGE)?;
     while let Some(first) = new.first() {
         let page = at.query_row(params![room.0, author.0, first.cast_signed()], |row| {
             Ok((row.get::<_, i64>(0)?, row.get::<_, Vec<u8>>(1)?))
@@ -118,10 +119,11 @@ fn add(
         held.extend(numbers.iter().map(|number| (*number, *number)));
         held.sort_unstable();
         join(&mut held);
-        let page_count = held.len().div_ceil(MAX_PAGE);
+        let page_count = held.len().div_ceil(MAX_RANGES_IN_PAGE);
         // Pages that will not grow any more are left full.
-        let size = if grows_up { MAX_PAGE } else { held.len().div_ceil(page_count) };
+        let size = if grows_up { MAX_RANGES_IN_PAGE } else { held.len().div_ceil(page_count) };
         write_pages(conn, room, author, begin, held.chunks(size), sums)?;
+        // Only damaged pages lead here. The loop would never end.
         if count_in_page == 0 {
             break;
         }
@@ -181,6 +183,7 @@ pub(super) fn load(
             sums.author(RowChange::Added, &author, forked, count.cast_unsigned(), list);
         }
         let ranges = match list {
+            // An empty list says that the ranges are in pages.
             Some([]) => {
                 checksum_pages(conn, room, &author, RowChange::Added, sums)?;
                 read_pages(conn, room, &author)?
@@ -253,7 +256,7 @@ mod tests {
                 let mut loaded = Checksums::default();
                 prop_assert_eq!(load(&conn, ROOM, &mut loaded).unwrap(), [(ANN, Some(now))]);
                 prop_assert_eq!(loaded, sums);
-                prop_assert!(longest(&conn) <= MAX_PAGE);
+                prop_assert!(longest(&conn) <= MAX_RANGES_IN_PAGE);
             }
         }
     }

@@ -6,8 +6,8 @@
 //!
 //! A failed write may leave pages of its transaction in the write-ahead log. The next start could take them for an
 //! unfinished change, and messages in them that were refused could come back if the history is damaged. So the log is
-//! emptied before the disk counts as working. If the process ends before that, nothing is lost either: see
-//! `salvage/log.rs`.
+//! emptied before the disk counts as working. That is skipped while somebody reads the database. Nothing is lost by
+//! skipping it, or if the process ends first: see `salvage/log.rs`.
 
 use std::{
     fs::{self, OpenOptions},
@@ -51,13 +51,13 @@ pub(super) fn try_writing(conn: &Connection, path: Option<&Path>) -> Result<(), 
         let removed = fs::remove_file(&test_file);
         written.and(removed).map_err(|error| StoreError::io(path, &error))?;
     }
-    // The log cannot be emptied while somebody reads the database. The result then says "busy", which is ignored: a long
-    // verification, or a user's own query, must not keep the rooms paused.
+    // The log cannot be emptied while somebody reads the database. SQLite then returns no error, but a row that says "busy".
+    // The row is ignored: a long verification, or a user's own query, must not keep the rooms paused.
     conn.busy_timeout(READER_TIMEOUT)?;
-    let emptied = conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()));
+    let checkpoint = conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()));
     conn.busy_timeout(schema::BUSY)?;
-    emptied?;
-    // Write the version, unchanged.
+    checkpoint?;
+    // The test write to the database: its version, unchanged.
     let version: i64 = conn.pragma_query_value(None, "user_version", |row| row.get(0))?;
     Ok(conn.pragma_update(None, "user_version", version)?)
 }

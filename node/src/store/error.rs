@@ -124,7 +124,7 @@ impl StoreError {
         matches!(self, Self::Unusable { .. } | Self::Full { .. } | Self::Busy { .. } | Self::Displaced { .. })
     }
 
-    /// Whether the history's files have lost their names. Waiting does not help then.
+    /// Whether the history's files were replaced, moved, deleted or overwritten. Waiting does not help then.
     pub(crate) fn is_displaced(&self) -> bool {
         matches!(self, Self::Displaced { .. })
     }
@@ -140,7 +140,7 @@ impl StoreError {
     }
 
     /// Turns an unreadable row into `None`. Returns all other errors.
-    pub(super) fn if_row<T>(self) -> Result<Option<T>, Self> {
+    pub(super) fn none_if_bad_row<T>(self) -> Result<Option<T>, Self> {
         if matches!(self, Self::Row { .. }) { Ok(None) } else { Err(self) }
     }
 

@@ -1,22 +1,35 @@
 //! Reading the manifests of shared files.
 
-use distchat_crdt::{Key, Timestamp, file::ContentId};
+use std::sync::LazyLock;
+
+use distchat_crdt::{Key, Timestamp, file::ContentId, kind::FILE};
 use rusqlite::{OptionalExtension, params};
 
 use super::{
     RoomNo, Store,
     error::StoreError,
+    layout::{CONTENT_ID, IN_KIND_INDEX},
     query::MAX_KEY,
     revisions,
     rows::{RoomReader, at, read_key},
 };
 use crate::model::file::SharedFile;
 
-const BEFORE: &str = "SELECT time, id FROM message INDEXED BY message_kind
-    WHERE room = ? AND kind > 5 AND kind = 10 AND (time, id) < (?, ?) ORDER BY time DESC, id DESC";
-const WITH_CONTENT: &str = "SELECT time, id FROM message INDEXED BY message_kind
-    WHERE room = ? AND kind > 5 AND kind = 10 AND substr(bytes, body_at + 1, 40) = ? ORDER BY time DESC, id DESC";
-const AT_KEY: &str = "SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ? AND kind = 10";
+static BEFORE: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT time, id FROM message INDEXED BY message_kind
+    WHERE room = ? AND {IN_KIND_INDEX} AND kind = {FILE} AND (time, id) < (?, ?) ORDER BY time DESC, id DESC"
+    )
+});
+static WITH_CONTENT: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT time, id FROM message INDEXED BY message_kind
+    WHERE room = ? AND {IN_KIND_INDEX} AND kind = {FILE} AND {CONTENT_ID} = ? ORDER BY time DESC, id DESC"
+    )
+});
+static AT_KEY: LazyLock<String> = LazyLock::new(|| {
+    format!("SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ? AND kind = {FILE}")
+});
 
 /// Which files to read.
 #[derive(Clone, Debug)]
@@ -50,12 +63,12 @@ fn read(reader: &RoomReader<'_>, selection: &Selection, horizon: Timestamp) -> R
         Selection::Keys(keys) => read_each(reader, keys.iter().copied().map(Ok), usize::MAX, horizon),
         Selection::Before(key, count) => {
             let before = at(reader.room, &key.map_or(MAX_KEY, |key| key.min(MAX_KEY)));
-            let mut statement = reader.conn.prepare_cached(BEFORE)?;
+            let mut statement = reader.conn.prepare_cached(&BEFORE)?;
             let keys = statement.query_map(before, read_key)?;
             read_each(reader, keys, *count, horizon)
         }
         Selection::Content(content) => {
-            let mut statement = reader.conn.prepare_cached(WITH_CONTENT)?;
+            let mut statement = reader.conn.prepare_cached(&WITH_CONTENT)?;
             let keys = statement.query_map(params![reader.room.0, content.to_bytes()], read_key)?;
             read_each(reader, keys, usize::MAX, horizon)
         }
@@ -85,7 +98,7 @@ fn read_each(
 /// Returns the file with this key, without regard to its revisions.
 pub(super) fn as_shared(reader: &RoomReader<'_>, key: Key) -> Result<Option<SharedFile>, StoreError> {
     let message =
-        reader.conn.prepare_cached(AT_KEY)?.query_row(at(reader.room, &key), |row| Ok(reader.message(row, 2)));
+        reader.conn.prepare_cached(&AT_KEY)?.query_row(at(reader.room, &key), |row| Ok(reader.message(row, 2)));
     Ok(message.optional()?.flatten().as_ref().and_then(SharedFile::of))
 }
 

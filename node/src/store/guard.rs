@@ -18,8 +18,8 @@ use super::error::StoreError;
 /// How long a disk may fail to read before the history counts as damaged. Unit tests and fuzzing damage many histories.
 const RETRY_DELAY: Duration = if cfg!(any(test, fuzzing)) { Duration::from_millis(20) } else { Duration::from_secs(2) };
 
-/// Whether to wait when the history looks damaged: only as long as that has not turned out to be true, because the thread
-/// that waits serves everybody.
+/// Repeats work after a pause if the history looks damaged. Once damage is confirmed, it pauses no more, because the
+/// thread serves everybody.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DamageRetry {
     is_damaged: Arc<AtomicBool>,
@@ -29,7 +29,7 @@ impl DamageRetry {
     /// Does something, and does it again a little later if the history looks damaged. SQLite reports a failed read as a
     /// corrupt file (sqlite.org/rescode.html, `SQLITE_IOERR_CORRUPTFS`), and a disk that fails for a moment is no reason
     /// to give up a room.
-    pub(super) fn again<T>(&self, work: impl Fn() -> Result<T, StoreError>) -> Result<T, StoreError> {
+    pub(super) fn run<T>(&self, work: impl Fn() -> Result<T, StoreError>) -> Result<T, StoreError> {
         let error = match work() {
             Err(error @ StoreError::Damaged { .. }) => error,
             done => return done,
@@ -71,8 +71,8 @@ fn roll_back(conn: &Connection) {
     }
 }
 
-/// Like [`guarded`], for a job without a result.
-pub(super) fn unwound(work: impl FnOnce()) {
+/// Runs a job without a result, and logs it if the job panics.
+pub(super) fn catch_panic(work: impl FnOnce()) {
     if catch_unwind(AssertUnwindSafe(work)).is_err() {
         tracing::error!("a job of the history crashed");
     }
@@ -100,7 +100,7 @@ mod tests {
                 Ok(())
             }
         };
-        assert_eq!((DamageRetry::default().again(read), tries.get()), (Ok(()), 2));
+        assert_eq!((DamageRetry::default().run(read), tries.get()), (Ok(()), 2));
     }
 
     #[test]
@@ -108,7 +108,7 @@ mod tests {
         let retry = DamageRetry::default();
         let begun = Instant::now();
         for _ in 0..1000 {
-            assert!(retry.again(|| Err::<(), _>(StoreError::damaged("for good"))).is_err());
+            assert!(retry.run(|| Err::<(), _>(StoreError::damaged("for good"))).is_err());
         }
         assert!(begun.elapsed() < 500 * RETRY_DELAY);
     }

@@ -27,13 +27,13 @@ struct KeyPage {
 /// The page where a key belongs, and the begin of the page after it.
 pub(super) const AT: &str = "SELECT time, id, keys FROM key_page
     WHERE room = ? AND (time, id) <= (?, ?) ORDER BY time DESC, id DESC LIMIT 1";
-pub(super) const BEHIND: &str = "SELECT time, id FROM key_page
+pub(super) const NEXT_PAGE: &str = "SELECT time, id FROM key_page
     WHERE room = ? AND (time, id) > (?, ?) ORDER BY time, id LIMIT 1";
 
 /// Adds the keys of messages that have just been written. They must ascend.
 pub(super) fn insert(conn: &Connection, room: RoomNo, mut new: &[Key]) -> Result<(), StoreError> {
     let mut page_at = conn.prepare_cached(AT)?;
-    let mut next_page = conn.prepare_cached(BEHIND)?;
+    let mut next_page = conn.prepare_cached(NEXT_PAGE)?;
     while let Some(first) = new.first() {
         let found = page_at.query_row(at(room, first), |row| Ok((read_key(row)?, row.get::<_, Vec<u8>>(2)?)));
         let Some((begin, bytes)) = found.optional()? else {
@@ -190,8 +190,8 @@ pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Ke
     Ok((keys, None))
 }
 
-/// Whether a room has at least `count` keys. It counts pages, which may not be full, so a room with a few thousand keys
-/// fewer may pass as well. It stops counting at the limit.
+/// Whether a room has at least `count` keys. This is an estimate from the number of pages, which may not be full, so
+/// a smaller room may pass as well. The bytes count too, because older releases wrote larger pages.
 pub(super) fn are_at_least(conn: &Connection, room: RoomNo, count: usize) -> Result<bool, StoreError> {
     let pages = count.div_ceil(MAX_KEYS) as i64;
     let mut statement = conn.prepare_cached(

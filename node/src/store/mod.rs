@@ -2,6 +2,16 @@
 //!
 //! One thread writes and commits in groups, two threads read, and one maintains the search index. All are reached
 //! through bounded queues; a caller waits while the queue is full.
+//!
+//! | Term | Means here |
+//! | --- | --- |
+//! | head | a message to which no other message refers |
+//! | tip | a message to which no other message of its author refers; only an author who has forked has several |
+//! | claim | the record that an author refers to a message that is not held |
+//! | horizon | the present time plus a margin; edits, reactions, pins and topics with a later time do not count yet |
+//! | to judge | to validate a room's stored messages by merging them into an empty room, as if a peer had sent them |
+//! | to scrub | to look for damage in the background; a room with damage is *suspect* until it has been judged |
+//! | outbox | the table of own messages that have yet to be delivered: see [`mail`] |
 
 mod about;
 mod apply;
@@ -13,6 +23,7 @@ mod error;
 mod files;
 mod guard;
 mod keys;
+mod layout;
 mod mail;
 mod periods;
 mod query;
@@ -49,7 +60,7 @@ use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 pub(crate) use self::files::{Selection, StoredFile};
-use self::repair::{anchor::Anchor, scrub::Step, suspects::SuspectRooms};
+use self::repair::{file_watch::FileWatch, scrub::Step, suspects::SuspectRooms};
 use self::rows::RoomReader;
 use crate::model::{error::SearchError, post::PostToken};
 pub(crate) use error::{Closed, StoreError};
@@ -101,8 +112,9 @@ pub(crate) struct CommitJob {
     pub(crate) done: Box<dyn FnOnce(Result<(), StoreError>) + Send>,
 }
 
-/// The newest message that users had been shown before, not counting those of an unfinished catch-up. A message that
-/// arrives now and sorts before it is late.
+/// The newest message that users have been shown. A message that arrives now and sorts before it is late.
+///
+/// The frontier stands still during a *catch-up*, in which a room fetches what it has missed, newest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Frontier {
     pub(crate) key: Key,
@@ -151,13 +163,14 @@ struct SharedStore {
     writer: mpsc::Sender<writer::WriterTask>,
     /// `None` for a period, and for a store in memory. These are read through the writer's connection.
     readers: Option<mpsc::Sender<reader::ReaderTask>>,
-    period: Option<Arc<periods::Cache>>,
+    /// Only the history of a period has a cache.
+    period_cache: Option<Arc<periods::Cache>>,
     /// One permit for each KiB of commits that may wait for the writer.
-    places: Arc<Semaphore>,
+    queue_space: Arc<Semaphore>,
     loading: tokio::sync::Mutex<()>,
     search: search::Search,
     disk: Arc<disk::Disk>,
-    anchor: Arc<Anchor>,
+    file_watch: Arc<FileWatch>,
     retry: guard::DamageRetry,
     suspects: SuspectRooms,
     filters: teams::Filters,
@@ -190,8 +203,9 @@ impl Store {
         let (search, search_thread) =
             start_search(path, &writer, pace, suspects.clone(), filters.clone(), retry.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
-        let anchor = Arc::new(Anchor::new(&conn, path, disk.clone()));
-        let work = writer::StoreWriter::new(conn, path, disk.clone(), anchor.clone(), retry.clone(), search.clone());
+        let file_watch = Arc::new(FileWatch::new(&conn, path, disk.clone()));
+        let work =
+            writer::StoreWriter::new(conn, path, disk.clone(), file_watch.clone(), retry.clone(), search.clone());
         threads.push(thread::Builder::new().name("store-writer".into()).spawn(|| work.run(queue)).map_err(failed)?);
 
         let mut readers = None;
@@ -213,12 +227,12 @@ impl Store {
         let shared = Arc::new(SharedStore {
             writer,
             readers,
-            period: None,
-            places: Arc::new(Semaphore::new(QUEUE_KIB)),
+            period_cache: None,
+            queue_space: Arc::new(Semaphore::new(QUEUE_KIB)),
             loading: tokio::sync::Mutex::new(()),
             search,
             disk,
-            anchor,
+            file_watch,
             retry,
             suspects,
             filters,
@@ -237,8 +251,8 @@ impl Store {
         if self.shared.has_reports.swap(false, Ordering::Relaxed) {
             let forget = Box::new(move |_: &Connection| repair::salvage::clear_reports(&path));
             // If the writer's queue is full, the next delivery removes them, or the next start repeats them.
-            let forgotten = self.shared.writer.try_send(writer::WriterTask::Run(forget));
-            self.shared.has_reports.store(forgotten.is_err(), Ordering::Relaxed);
+            let is_queued = self.shared.writer.try_send(writer::WriterTask::Run(forget)).is_ok();
+            self.shared.has_reports.store(!is_queued, Ordering::Relaxed);
         }
     }
 
@@ -323,7 +337,8 @@ impl Store {
 
     /// Checks all of the room's messages in the background, slowly enough not to disturb anything else.
     async fn scrub(&self, room: RoomNo, own: AuthorId) -> Result<(), StoreError> {
-        if self.shared.path.is_none() {
+        let is_in_memory = self.shared.path.is_none();
+        if is_in_memory {
             return Ok(());
         }
         let mut from = Key::MIN;
@@ -336,7 +351,7 @@ impl Store {
                         has_warned = true;
                         tracing::warn!(room = room.0, %error, "part of the history cannot be read: trying again");
                     }
-                    tokio::time::sleep(repair::scrub::UNREADABLE).await;
+                    tokio::time::sleep(repair::scrub::RETRY_DELAY).await;
                 }
                 done => return done,
             }
@@ -365,7 +380,7 @@ impl Store {
                     self.shared.suspects.add(room, key.as_ref());
                 }
             }
-            tokio::time::sleep(begun.elapsed() * repair::scrub::REST).await;
+            tokio::time::sleep(begun.elapsed() * repair::scrub::PAUSE_FACTOR).await;
         }
         Ok(())
     }
@@ -377,7 +392,7 @@ impl Store {
             size::Size::Counted(counted) => counted,
         };
         // If the count cannot be saved now, it is repeated next time.
-        match self.on_writer(move |conn| size::keep(conn, room)).await {
+        match self.on_writer(move |conn| size::count_and_save(conn, room)).await {
             Err(error) if !error.is_of_disk() => Err(error),
             _ => Ok(counted.into_values().sum()),
         }
@@ -389,17 +404,17 @@ impl Store {
     }
 
     /// Watches whether the disk takes writes: the reason why not, or `None`.
-    pub(crate) fn disk(&self) -> watch::Receiver<Option<StoreError>> {
+    pub(crate) fn disk_error(&self) -> watch::Receiver<Option<StoreError>> {
         self.shared.disk.subscribe()
     }
 
     /// Tests whether the disk takes writes, and clears the failure if it does.
     pub(crate) async fn try_disk(&self) -> Result<(), StoreError> {
         let disk = self.shared.disk.clone();
-        let anchor = self.shared.anchor.clone();
+        let file_watch = self.shared.file_watch.clone();
         let path = self.shared.path.clone();
         self.on_writer(move |conn| {
-            anchor.check(conn)?;
+            file_watch.check(conn)?;
             disk::try_writing(conn, path.as_deref())?;
             disk.send_replace(None);
             Ok(())
@@ -409,16 +424,22 @@ impl Store {
 
     /// Gives a period its folder, which it otherwise gets with its first commit.
     pub(crate) async fn create(&self) -> Result<(), StoreError> {
-        if self.shared.period.is_some() { self.on_writer_once(|_| Ok(())).await } else { Ok(()) }
+        // Any change creates the folder, even an empty one.
+        if self.is_period() { self.on_writer_once(|_| Ok(())).await } else { Ok(()) }
+    }
+
+    /// Whether this is the history of a period. It is closed when idle, so a cached answer spares opening it.
+    fn is_period(&self) -> bool {
+        self.shared.period_cache.is_some()
     }
 
     /// Queues a commit; waits while the queue is full. Once queued, a commit is carried out whatever happens. If the
     /// future is dropped before that, or the store is closed, the job is dropped together with its `done`.
     pub(crate) async fn submit(&self, job: CommitJob) -> Result<(), Closed> {
         let weight = weight(&job.commit);
-        let places = u32::try_from(weight.div_ceil(1024).clamp(1, QUEUE_KIB)).unwrap_or(1);
-        let place = Arc::clone(&self.shared.places).acquire_many_owned(places).await.map_err(|_| Closed)?;
-        let queued = writer::Queued { job, weight, _place: place };
+        let kib = u32::try_from(weight.div_ceil(1024).clamp(1, QUEUE_KIB)).unwrap_or(1);
+        let space = Arc::clone(&self.shared.queue_space).acquire_many_owned(kib).await.map_err(|_| Closed)?;
+        let queued = writer::Queued { job, weight, _queue_space: space };
         self.shared.writer.send(writer::WriterTask::Commit(queued)).await.map_err(|_| Closed)
     }
 
@@ -523,9 +544,10 @@ impl Store {
     /// Wraps work so that it runs a second time if the history looks damaged.
     fn with_retry<T>(&self, work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static) -> Work<T> {
         let retry = self.shared.retry.clone();
-        Box::new(move |conn| retry.again(|| work(conn)))
+        Box::new(move |conn| retry.run(|| work(conn)))
     }
 
+    /// Runs work on the writer's connection, after everything that is queued there.
     async fn in_order<T: Send + 'static>(
         &self,
         task: fn(Job) -> writer::WriterTask,
@@ -550,7 +572,7 @@ impl Store {
 
     /// The writer drops a job if it has ended, or cannot open the history of a period.
     fn why_unanswered(&self) -> StoreError {
-        let failure_to_open = self.shared.period.as_ref().and_then(|period| period.lock().failure.clone());
+        let failure_to_open = self.shared.period_cache.as_ref().and_then(|cache| cache.lock().failure.clone());
         failure_to_open.unwrap_or(StoreError::Closed)
     }
 
@@ -610,7 +632,7 @@ fn start_search(
     let source = match path {
         Some(path) => {
             let conn = schema::open_reader(path)?;
-            // The indexer reads almost everything only once, so a small cache will do.
+            // The indexer reads almost everything only once, so a small cache will do. A negative size is in KiB.
             conn.pragma_update(None, "cache_size", -1024)?;
             search::HistoryConnection::Own(conn)
         }
@@ -645,7 +667,7 @@ fn weight(commit: &Commit) -> usize {
     const CLAIM_BYTES: usize = 88;
 
     let messages: usize = commit.messages.iter().map(|message| message.bytes().len()).sum();
-    let ranges: usize = commit.authors.iter().map(|(_, log)| log.range_count().min(authors::FEW)).sum();
+    let ranges: usize = commit.authors.iter().map(|(_, log)| log.range_count().min(authors::MAX_RANGES_IN_ROW)).sum();
     let keys = commit.heads_added.len() + commit.heads_removed.len() + commit.holes_filled.len();
     messages + RANGE_BYTES * ranges + KEY_BYTES * keys + CLAIM_BYTES * commit.claims_added.len()
 }

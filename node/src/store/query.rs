@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::LazyLock};
 
 use distchat_crdt::{
     AuthorId, Claim, KEY_LEN, Key, MAX_OWN_TIPS, Message, MessageId, RoomId, RoomName, Snapshot, Timestamp,
+    kind::{NICK, TOPIC},
 };
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
@@ -11,6 +12,7 @@ use super::{
     LoadedRoom, RoomNo, Store, StoredMessage, about, authors,
     error::StoreError,
     keys,
+    layout::{AUTHOR, MAX_CHECKED_BYTES, body_start},
     repair::checksums::{self, Checksums, RowChange},
     rows::{RoomReader, at, collect, read_key, read_tip},
 };
@@ -29,14 +31,16 @@ const MAX_PINNED: usize = 256;
 /// The fault code of a message with only a wrong column. Such a message is corrected, not set aside.
 pub(super) const BAD_COLUMN: &str = "column";
 
-const _: () = assert!(NICK_BYTES == 512, "as the queries have it");
-
 /// The greatest key that a message can have. A peer may ask for greater ones, which the tables cannot express.
 pub(super) const MAX_KEY: Key = Key { time: Timestamp::MAX, id: MessageId([0xff; 32]) };
 
 /// The node's own newest messages. Without `INDEXED BY`, SQLite would walk down the whole room to find them.
-pub(super) const OWN: &str = "SELECT time, id, seq FROM message INDEXED BY message_own
-    WHERE room = ? AND own = 1 AND substr(bytes, 39, 32) = ? ORDER BY time DESC, id DESC LIMIT ?";
+pub(super) static OWN: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT time, id, seq FROM message INDEXED BY message_own
+    WHERE room = ? AND own = 1 AND {AUTHOR} = ? ORDER BY time DESC, id DESC LIMIT ?"
+    )
+});
 /// All messages from a key downwards.
 pub(super) const DOWN: &str = "SELECT time, id, bytes FROM message
     WHERE room = ? AND (time, id) <= (?, ?) ORDER BY time DESC, id DESC";
@@ -47,16 +51,25 @@ pub(super) const BELOW: &str = "SELECT time, id, bytes FROM message
 /// from before these names are shown without a name, rather than with one that the author chose later.
 pub(crate) const MAX_NAMES: usize = 32;
 /// The next author, after this one, who has set a nick.
-pub(super) const NAMED: &str = "SELECT substr(bytes, 39, 32) FROM message INDEXED BY message_nick
-    WHERE room = ? AND kind = 1 AND substr(bytes, 39, 32) > ? ORDER BY substr(bytes, 39, 32) LIMIT 1";
+pub(super) static NAMED: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT {AUTHOR} FROM message INDEXED BY message_nick
+    WHERE room = ? AND kind = {NICK} AND {AUTHOR} > ? ORDER BY {AUTHOR} LIMIT 1"
+    )
+});
 /// The messages in which an author sets a nick, newest first. Withheld ones are left out. Only the first [`NICK_BYTES`]
 /// of the nick are read, because no more is shown. Short messages are also read whole, so that their hash can be checked.
-pub(super) const NICKS: &str = "SELECT time, id, substr(bytes, body_at + 1, min(length(bytes) - 66 - body_at, 512)),
-        iif(typeof(bytes) = 'blob' AND length(bytes) > 1024, NULL, bytes)
+pub(super) static NICKS: LazyLock<String> = LazyLock::new(|| {
+    let nick = body_start(NICK_BYTES);
+    format!(
+        "SELECT time, id, {nick},
+        iif(typeof(bytes) = 'blob' AND length(bytes) > {MAX_CHECKED_BYTES}, NULL, bytes)
     FROM message AS m INDEXED BY message_nick
-    WHERE room = ? AND kind = 1 AND substr(bytes, 39, 32) = ?
+    WHERE room = ? AND kind = {NICK} AND {AUTHOR} = ?
         AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)
-    ORDER BY time DESC, id DESC LIMIT ?";
+    ORDER BY time DESC, id DESC LIMIT ?"
+    )
+});
 
 /// The condition for the kinds that are lines.
 pub(super) static IS_LINE: LazyLock<String> = LazyLock::new(|| {
@@ -67,10 +80,13 @@ pub(super) static IS_LINE: LazyLock<String> = LazyLock::new(|| {
 pub(super) const BEFORE: &str = "(time, id) < (?, ?) ORDER BY time DESC, id DESC";
 pub(super) const AFTER: &str = "(time, id) > (?, ?) ORDER BY time, id";
 pub(super) const AT: &str = "time = ? AND id = ?";
-/// The room's topics, newest first. There are several in case the newest are unreadable, but few ever are.
-pub(super) const TOPICS: &str =
-    "SELECT time, id, bytes FROM message INDEXED BY message_topic WHERE room = ? AND kind = 5 AND time <= ?
-    ORDER BY time DESC, id DESC LIMIT 100";
+/// The room's newest topics. The first one that is readable and has an effect holds.
+pub(super) static TOPICS: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT time, id, bytes FROM message INDEXED BY message_topic WHERE room = ? AND kind = {TOPIC} AND time <= ?
+    ORDER BY time DESC, id DESC LIMIT 100"
+    )
+});
 
 /// A name that an author has taken.
 #[derive(Debug)]
@@ -162,10 +178,11 @@ impl Store {
         room: RoomNo,
         kind: u32,
         after: Key,
-        oldest: usize,
+        limit: usize,
     ) -> Result<Vec<StoredMessage>, StoreError> {
         self.read_room(room, move |reader| {
-            page(reader, &format!("+kind = {kind}"), &Page::After(after, oldest), Timestamp::MAX)
+            // The `+` keeps SQLite from using an index on the kind, which is not in the transcript's order.
+            page(reader, &format!("+kind = {kind}"), &Page::After(after, limit), Timestamp::MAX)
         })
         .await
     }
@@ -205,10 +222,10 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
             let tx = conn.unchecked_transaction()?;
             conn.execute("INSERT INTO room (name, id) VALUES (?, ?)", params![name.as_str(), id])?;
             let no = conn.last_insert_rowid();
-            // There can only be messages under this number if another row with it was lost. Then the room has to be
-            // judged.
-            let known = conn.prepare_cached("SELECT 1 FROM message WHERE room = ?")?.exists([no])?;
-            if !known {
+            // Messages under a new number are left from a room whose row was lost. The room then gets no checksums, and so
+            // is judged when it is opened.
+            let has_leftovers = conn.prepare_cached("SELECT 1 FROM message WHERE room = ?")?.exists([no])?;
+            if !has_leftovers {
                 checksums::write(conn, RoomNo(no), Checksums::default())?;
                 keys::rebuild(conn, RoomNo(no))?;
             }
@@ -243,7 +260,7 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
         return Ok(None);
     }
 
-    snapshot.own = collect(&tx, OWN, params![room.0, own.0, MAX_OWN_TIPS as i64], read_tip)?;
+    snapshot.own = collect(&tx, &OWN, params![room.0, own.0, MAX_OWN_TIPS as i64], read_tip)?;
     // The node's next own message builds on these, so they must be intact.
     for (key, seq) in &snapshot.own {
         let Some(stored) = bytes(&tx, room, key)? else { return Ok(None) };
@@ -277,8 +294,8 @@ pub(super) fn claims(conn: &Connection, room: RoomNo) -> Result<Vec<Claim>, Stor
     })
 }
 
-/// Whether the room has messages of `own` that are not marked as the node's own. That happens if they were written
-/// under another key, and this key was restored later.
+/// Whether the room has messages of `own` that are not marked as the node's own. That happens if they arrived
+/// while the profile had another key, and this key was restored later.
 pub(super) fn misses_own(snapshot: &Snapshot, own: AuthorId) -> bool {
     let held = snapshot.authors.iter().find(|(author, _)| *author == own).map_or(0, |(_, log)| log.count());
     (snapshot.own.len() as u64) < held.min(MAX_OWN_TIPS as u64)
@@ -286,9 +303,11 @@ pub(super) fn misses_own(snapshot: &Snapshot, own: AuthorId) -> bool {
 
 /// Marks all messages of this author as the node's own, and no others.
 pub(super) fn mark_own(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<(), StoreError> {
-    let mark = "UPDATE message SET own = (substr(bytes, 39, 32) = ?2)
-        WHERE room = ?1 AND own IS NOT (substr(bytes, 39, 32) = ?2)";
-    conn.execute(mark, params![room.0, own.0])?;
+    let mark = format!(
+        "UPDATE message SET own = ({AUTHOR} = ?2)
+        WHERE room = ?1 AND own IS NOT ({AUTHOR} = ?2)"
+    );
+    conn.execute(&mark, params![room.0, own.0])?;
     Ok(())
 }
 
@@ -438,7 +457,7 @@ pub(super) fn line(reader: &RoomReader<'_>, row: &Row<'_>) -> Result<Option<Stor
 }
 
 fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic>, StoreError> {
-    let mut statement = reader.conn.prepare_cached(TOPICS)?;
+    let mut statement = reader.conn.prepare_cached(&TOPICS)?;
     let mut rows = statement.query(params![reader.room.0, horizon.min(Timestamp::MAX).0.cast_signed()])?;
     while let Some(row) = rows.next()? {
         let Some(message) = reader.message(row, 2) else { continue };
@@ -455,7 +474,7 @@ fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic
 
 /// Returns the newest names of each author, by author and then in the transcript's order, see [`nicks_of`].
 fn nicks(reader: &RoomReader<'_>) -> Result<Vec<StoredNick>, StoreError> {
-    let mut named = reader.conn.prepare_cached(NAMED)?;
+    let mut named = reader.conn.prepare_cached(&NAMED)?;
     let mut nicks = Vec::new();
     let mut last = Vec::new();
     let read = |row: &Row<'_>| Ok(row.get_ref(0)?.as_blob().unwrap_or_default().to_vec());
@@ -476,7 +495,7 @@ fn nicks(reader: &RoomReader<'_>) -> Result<Vec<StoredNick>, StoreError> {
 
 /// Returns the newest [`MAX_NAMES`] names of an author, newest first, each with the key of the message that sets it.
 pub(super) fn nicks_of(reader: &RoomReader<'_>, author: &AuthorId) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
-    let mut statement = reader.conn.prepare_cached(NICKS)?;
+    let mut statement = reader.conn.prepare_cached(&NICKS)?;
     let mut rows = statement.query(params![reader.room.0, author.0, MAX_NAMES as i64])?;
     let mut nicks = Vec::new();
     while let Some(row) = rows.next()? {

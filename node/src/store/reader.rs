@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use rusqlite::Connection;
 use tokio::sync::mpsc;
 
-use super::{Job, guard::unwound};
+use super::{Job, guard::catch_panic};
 
 /// A task for a reader.
 pub(super) enum ReaderTask {
@@ -31,7 +31,7 @@ pub(super) fn run(conn: &Connection, queue: &Queue) {
             task
         };
         match task {
-            Some(ReaderTask::Run(job)) => unwound(|| job(conn)),
+            Some(ReaderTask::Run(job)) => catch_panic(|| job(conn)),
             Some(ReaderTask::Close) => {}
             None => return,
         }

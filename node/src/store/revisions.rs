@@ -5,13 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{Key, MAX_BODY, Timestamp, kind};
+use distchat_crdt::{
+    Key, MAX_BODY, Timestamp,
+    kind::{self, EDIT},
+};
 use rusqlite::OptionalExtension;
 
 use super::{
     RoomNo, Store,
     about::{Scan, key_in},
     error::StoreError,
+    layout::{AUTHOR, TARGET},
     query::IS_LINE,
     rows::{RoomReader, at},
 };
@@ -28,7 +32,7 @@ impl Store {
         self.read_room(room, move |reader| read(reader, &line_keys, horizon)).await
     }
 
-    /// The same, if only some edits count.
+    /// Like [`Self::revisions`], but ignores the edits that `counts` rejects. It is not asked about retractions.
     pub(crate) async fn revisions_within(
         &self,
         room: RoomNo,
@@ -57,18 +61,17 @@ fn read_within(
     let mut found = BTreeMap::<Key, Revision>::new();
     let Some(&first) = line_keys.first() else { return Ok(found) };
     let Some(&last) = line_keys.last() else { return Ok(found) };
-    let author_query =
-        format!("SELECT substr(bytes, 39, 32) FROM message WHERE room = ? AND time = ? AND id = ? AND {}", *IS_LINE);
+    let author_query = format!("SELECT {AUTHOR} FROM message WHERE room = ? AND time = ? AND id = ? AND {}", *IS_LINE);
     let mut author_of = reader.conn.prepare_cached(&author_query)?;
-    for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (kind::EDIT, horizon)] {
+    for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (EDIT, horizon)] {
         // Without a limit on rows, or others could bury an author's retraction.
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
         scan.run(reader, |revision @ Annotation { key, author, to, text, .. }| {
             // Rows come newest first. So a retraction replaces the one found before, and an edit replaces nothing.
             let text = match kind {
                 kind::RETRACTION => Some(""),
-                _ if !counts(&revision) => None,
-                _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty() && !found.contains_key(&to)),
+                _ if !counts(&revision) || found.contains_key(&to) => None,
+                _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty()),
             };
             let Some(text) = text else { return Ok(()) };
             if !line_keys.contains(&to) {
@@ -88,8 +91,8 @@ fn read_within(
 
 /// Returns the line that a message edits, if it is an edit.
 pub(super) fn edited_by(reader: &RoomReader<'_>, key: Key) -> Result<Option<Key>, StoreError> {
-    let mut statement = reader.conn.prepare_cached(
-        "SELECT substr(bytes, body_at + 1, 40) FROM message WHERE room = ? AND time = ? AND id = ? AND kind = 6",
-    )?;
+    let mut statement = reader.conn.prepare_cached(&format!(
+        "SELECT {TARGET} FROM message WHERE room = ? AND time = ? AND id = ? AND kind = {EDIT}"
+    ))?;
     Ok(statement.query_row(at(reader.room, &key), |row| Ok(key_in(row))).optional()?.flatten())
 }

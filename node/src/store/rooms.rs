@@ -1,14 +1,24 @@
 //! Whole rooms: their lines and authors, and deleting them.
 
-use distchat_crdt::{AuthorId, KEY_LEN, Key, MessageId, RoomName, Timestamp, kind};
+use std::sync::LazyLock;
+
+use distchat_crdt::{
+    AuthorId, KEY_LEN, Key, MessageId, RoomName, Timestamp,
+    kind::{NICK, REACTION, RETIRED, TOPIC},
+};
 use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
 use super::{
     RoomNo, Store,
     error::StoreError,
+    layout::{AUTHOR, IN_KIND_INDEX, body_start},
     query::IS_LINE,
     rows::{collect, read_key, read_tip},
 };
+use crate::model::limits::NICK_BYTES;
+
+/// How many of an author's retirements stay when their messages are deleted.
+const KEPT_RETIREMENTS: usize = 8;
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
 const TABLES: [&str; 16] = [
@@ -30,28 +40,38 @@ const TABLES: [&str; 16] = [
     "message",
 ];
 
-/// A room without checksums has to be counted. The key pages are much shorter than the messages.
+/// The number of messages in each room, from the cheapest source that it has: checksums, key pages, or the messages.
 const SIZES: &str = "SELECT name, coalesce(
         (SELECT messages FROM sums WHERE sums.room = no),
         (SELECT sum(length(keys)) / ?1 FROM key_page WHERE key_page.room = no),
         (SELECT count(*) FROM message WHERE message.room = no))
     FROM room ORDER BY name";
 
-/// All kinds but texts, actions and replies have indexes, so subtracting them spares reading all messages.
-const LINES: &str = "WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR name = ?1)
+/// The number of lines of each author: all their messages, less one for each that is no line. Those are all in indexes,
+/// so this need not read the whole room.
+static LINES: LazyLock<String> = LazyLock::new(|| {
+    let is_line = &*IS_LINE;
+    format!("WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR name = ?1)
     SELECT name, author, sum(count) FROM (
         SELECT room, author, count FROM author WHERE room IN chosen
-        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_nick WHERE room IN chosen AND kind = 1
-        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_reaction WHERE room IN chosen AND kind = 4
-        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_topic WHERE room IN chosen AND kind = 5
-        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND kind > 5 AND NOT {is_line}
-    ) JOIN room ON no = room GROUP BY no, author";
+        UNION ALL SELECT room, {AUTHOR}, -1 FROM message INDEXED BY message_nick WHERE room IN chosen AND kind = {NICK}
+        UNION ALL SELECT room, {AUTHOR}, -1 FROM message INDEXED BY message_reaction WHERE room IN chosen AND kind = {REACTION}
+        UNION ALL SELECT room, {AUTHOR}, -1 FROM message INDEXED BY message_topic WHERE room IN chosen AND kind = {TOPIC}
+        UNION ALL SELECT room, {AUTHOR}, -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND {IN_KIND_INDEX} AND NOT {is_line}
+    ) JOIN room ON no = room GROUP BY no, author")
+});
 
 /// Each room with each of its authors, and the author's last nick there.
-const AUTHORS: &str = "SELECT name, a.author, (
-        SELECT substr(m.bytes, body_at + 1, min(length(m.bytes) - 66 - body_at, 512)) FROM message AS m INDEXED BY message_nick
-        WHERE m.room = no AND kind = 1 AND substr(m.bytes, 39, 32) = a.author ORDER BY time DESC, m.id DESC LIMIT 1
-    ) FROM room CROSS JOIN author AS a ON a.room = no";
+static AUTHORS: LazyLock<String> = LazyLock::new(|| {
+    // Both tables have a column `bytes`. In the inner query, it is that of the message.
+    let nick = body_start(NICK_BYTES);
+    format!(
+        "SELECT name, a.author, (
+        SELECT {nick} FROM message AS m INDEXED BY message_nick
+        WHERE m.room = no AND kind = {NICK} AND {AUTHOR} = a.author ORDER BY time DESC, m.id DESC LIMIT 1
+    ) FROM room CROSS JOIN author AS a ON a.room = no"
+    )
+});
 
 /// How much of a room one author has written.
 #[derive(Debug)]
@@ -120,8 +140,9 @@ impl Store {
     /// Returns who has written in which room, and under which name last: all authors, or only one.
     pub(crate) async fn authors(&self, only: Option<AuthorId>) -> Result<Vec<RoomAuthor>, StoreError> {
         self.on_reader(move |conn| {
+            // `? IS NULL` is true, and uses up the parameter.
             let filter = if only.is_some() { "a.author = ?" } else { "? IS NULL" };
-            let mut statement = conn.prepare_cached(&format!("{AUTHORS} WHERE {filter}"))?;
+            let mut statement = conn.prepare_cached(&format!("{} WHERE {filter}", *AUTHORS))?;
             let mut rows = statement.query([only.map(|author| author.0)])?;
             let mut authors = Vec::new();
             while let Some(row) = rows.next()? {
@@ -147,7 +168,7 @@ impl Store {
         is_wanted: impl Fn(AuthorId, &[u8]) -> bool + Send + Sync + 'static,
     ) -> Result<bool, StoreError> {
         self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(&format!("{AUTHORS} WHERE no = ?"))?;
+            let mut statement = conn.prepare_cached(&format!("{} WHERE no = ?", *AUTHORS))?;
             let mut rows = statement.query([room.0])?;
             while let Some(row) = rows.next()? {
                 if is_wanted(AuthorId(row.get(1)?), row.get_ref(2)?.as_blob().unwrap_or_default()) {
@@ -159,14 +180,15 @@ impl Store {
         .await
     }
 
-    /// Returns the key and sequence number of an author's last message. It reads all messages after that.
+    /// Returns the key and sequence number of an author's last message. This reads all newer messages of the room.
     pub(crate) async fn tip(&self, room: RoomNo, author: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
         self.on_reader(move |conn| {
             if !has_author(conn, room, author)? {
                 return Ok(None);
             }
-            let last = "SELECT time, id, seq FROM message WHERE room = ? AND substr(bytes, 39, 32) = ? ORDER BY time DESC LIMIT 1";
-            Ok(conn.query_row(last, params![room.0, author.0], read_tip).optional()?)
+            let last =
+                format!("SELECT time, id, seq FROM message WHERE room = ? AND {AUTHOR} = ? ORDER BY time DESC LIMIT 1");
+            Ok(conn.query_row(&last, params![room.0, author.0], read_tip).optional()?)
         })
         .await
     }
@@ -197,7 +219,7 @@ impl Store {
     /// Returns how many lines each author has written in a room, or in each room.
     pub(crate) async fn line_counts(&self, room: Option<RoomName>) -> Result<Vec<AuthorLines>, StoreError> {
         self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(&LINES.replace("{is_line}", &IS_LINE))?;
+            let mut statement = conn.prepare_cached(&LINES)?;
             let mut rows = statement.query([room.as_ref().map(RoomName::as_str)])?;
             let mut counts = Vec::new();
             while let Some(row) = rows.next()? {
@@ -215,7 +237,7 @@ impl Store {
     /// Deletes a room, which must not be open, and frees its space. Returns whether there was such a room.
     pub(crate) async fn forget(&self, name: RoomName) -> Result<bool, StoreError> {
         let Some(room) = self.on_writer(move |conn| delete(conn, &name)).await? else { return Ok(false) };
-        // The next new room may get this number.
+        // The next new room may get this number, and must not inherit a failed commit or a suspicion.
         self.reload(room).await?;
         self.shared.suspects.remove(room);
         self.free_space().await;
@@ -225,11 +247,12 @@ impl Store {
     /// Deletes an author's messages in a room, which must not be open, and frees their space. Returns how many they were.
     /// The first retirements stay, or the key would count as good again.
     pub(crate) async fn thin(&self, room: RoomNo, author: AuthorId, own: AuthorId) -> Result<u64, StoreError> {
-        let delete =
-            "DELETE FROM message WHERE room = ?1 AND substr(bytes, 39, 32) = ?2 AND id NOT IN (SELECT id FROM message
-            WHERE room = ?1 AND substr(bytes, 39, 32) = ?2 AND kind = ?3 ORDER BY time LIMIT 8)";
+        let delete = format!(
+            "DELETE FROM message WHERE room = ?1 AND {AUTHOR} = ?2 AND id NOT IN (SELECT id FROM message
+            WHERE room = ?1 AND {AUTHOR} = ?2 AND kind = ?3 ORDER BY time LIMIT {KEPT_RETIREMENTS})"
+        );
         let deleted =
-            self.on_writer(move |conn| Ok(conn.execute(delete, params![room.0, author.0, kind::RETIRED])?)).await?;
+            self.on_writer(move |conn| Ok(conn.execute(&delete, params![room.0, author.0, RETIRED])?)).await?;
         // The triggers have discarded the room's checksums, so loading it derives everything from the rest.
         self.load(room, own).await?;
         self.free_space().await;
@@ -239,8 +262,8 @@ impl Store {
     /// Rewrites the history's file, and discards the search index.
     async fn free_space(&self) {
         self.shared.search.reset().await;
-        let anchor = self.shared.anchor.clone();
-        if let Err(error) = self.on_writer_once(move |conn| anchor.shrinking(conn, shrink)).await {
+        let file_watch = self.shared.file_watch.clone();
+        if let Err(error) = self.on_writer_once(move |conn| file_watch.shrinking(conn, shrink)).await {
             tracing::warn!(%error, "the messages are deleted, but the history's file keeps its size; new ones reuse the space");
         }
     }

@@ -5,6 +5,9 @@ use rusqlite::{Connection, Params, Row, types::ValueRef};
 
 use super::{RoomNo, error::StoreError, repair::suspects::SuspectRooms};
 
+/// What the table `claim` stores for a claim that vouches for no sequence number.
+pub(super) const NO_VOUCHED_SEQ: i64 = -1;
+
 /// Returns the parameters for the columns `room`, `time` and `id`.
 pub(super) fn at(room: RoomNo, key: &Key) -> (i64, i64, [u8; 32]) {
     (room.0, key.time.0.cast_signed(), key.id.0)
@@ -39,6 +42,8 @@ pub(super) struct RoomReader<'a> {
 }
 
 impl RoomReader<'_> {
+    /// Whether an edit, a retraction, a reaction, a pin or a topic counts. In a team's room, that of a non-member does
+    /// not.
     pub(super) fn has_effect(&self, author: distchat_crdt::AuthorId, key: Key, seq: u64) -> bool {
         self.filter.as_ref().is_none_or(|filter| filter(author, key.time, seq))
     }

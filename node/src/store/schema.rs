@@ -25,8 +25,8 @@ const NEWEST: i32 = VERSIONS.len() as i32;
 ///
 /// Messages are in a table WITHOUT ROWID, which reads ranges three times as fast as a rowid and an index.
 ///
-/// In a message's bytes the author is at a fixed place, and the body ends 66 bytes before the end. An author's ranges
-/// are encoded as in `ranges.rs`. `vouched_seq` is -1 if there is none.
+/// [`layout`](super::layout) explains the offsets into a message's bytes, and [`distchat_crdt::kind`] the numbers of kinds.
+/// An author's ranges are encoded as in `ranges.rs`. `vouched_seq` is -1 if there is none.
 const V1: &str = "
 CREATE TABLE room (
     no INTEGER PRIMARY KEY,
@@ -236,8 +236,8 @@ CREATE TABLE unopened (
 INSERT INTO unopened SELECT room, time, id FROM message INDEXED BY message_kind WHERE kind > 5 AND kind = 8;
 ";
 
-/// Adds the replies by their target, and the tokens of posts, see `tokens.rs`. The number 9 differs from 8 in one bit, so
-/// this must be harmless if it runs again.
+/// Adds the replies by their target, and the tokens of posts, see `tokens.rs`. This script must be harmless if it
+/// runs again: one changed bit turns the stored version 9 into 8, and [`version_of`] allows additional tables.
 const V9: &str = "
 CREATE INDEX IF NOT EXISTS message_reply ON message (room, substr(bytes, body_at + 1, 40), time, id) WHERE kind = 3;
 CREATE TABLE IF NOT EXISTS post_token (
@@ -338,7 +338,7 @@ pub(super) fn reopen(path: &Path) -> Result<Connection, StoreError> {
         configure(&conn, Some(path))?;
         fix_query_plans(&conn).map(|()| conn)
     };
-    // Sharing the file takes space on the disk, and a full disk must stay readable.
+    // Normal locking needs a `-shm` file, for which a full disk has no space. The history must stay readable then.
     open("NORMAL").or_else(|error| if error.is_of_disk() { open("EXCLUSIVE") } else { Err(error) })
 }
 
@@ -367,7 +367,7 @@ fn configure(conn: &Connection, path: Option<&Path>) -> Result<(), StoreError> {
         // Checkpoint every 16 MiB, and truncate a log that has grown beyond 64 MiB.
         conn.execute_batch("PRAGMA checkpoint_fullfsync = ON; PRAGMA journal_size_limit = 67108864;")?;
         conn.pragma_update(None, "wal_autocheckpoint", (16 << 20) / number("page_size")?)?;
-        // A room that forgets has six logs, which would take far more than its lines.
+        // Each period of a room that forgets has a log. At the sizes above, these would take far more than the lines.
         if path.is_some_and(|path| path.ends_with(super::periods::HISTORY)) {
             conn.execute_batch("PRAGMA wal_autocheckpoint = 256; PRAGMA journal_size_limit = 1048576;")?;
         }
@@ -378,7 +378,7 @@ fn configure(conn: &Connection, path: Option<&Path>) -> Result<(), StoreError> {
 /// Opens a read-only connection. The writer must be open already.
 pub(super) fn open_reader(path: &Path) -> Result<Connection, StoreError> {
     let conn = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
-    conn.busy_timeout(Duration::from_secs(10))?;
+    conn.busy_timeout(BUSY)?;
     conn.execute_batch(
         "PRAGMA query_only = ON;
          PRAGMA cache_size = -8192;
@@ -414,8 +414,8 @@ pub(super) fn version_of(conn: &Connection, path: Option<&Path>) -> Result<usize
         return Err(StoreError::damaged("it is a database of another program"));
     }
     // Users may add tables.
-    let has = |made: Objects| made.into_iter().all(|(name, made)| found_objects.get(&name) == Some(&made));
-    if (1..=NEWEST).contains(&number) && has(objects_of_version(number)?) {
+    let has_all = |expected: Objects| expected.iter().all(|(name, object)| found_objects.get(name) == Some(object));
+    if (1..=NEWEST).contains(&number) && has_all(objects_of_version(number)?) {
         return Ok(number as usize);
     }
     for version in (1..=NEWEST).filter(|version| (version ^ number).count_ones() == 1) {

@@ -10,7 +10,11 @@ use std::collections::BTreeMap;
 use distchat_crdt::AuthorId;
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::{RoomNo, error::StoreError};
+use super::{
+    RoomNo,
+    error::StoreError,
+    layout::{AUTHOR, AUTHOR_END},
+};
 
 /// The size of a room, stored or just counted.
 pub(super) enum Size {
@@ -30,11 +34,13 @@ pub(super) fn of(conn: &Connection, room: RoomNo) -> Result<Size, StoreError> {
     {
         return Ok(Size::Known(bytes.cast_unsigned()));
     }
-    // `substr(bytes, 39, 32)` is the author, who ends at byte 70. The lengths are added up here, because
-    // SQLite would group the rows by sorting them with their messages, which takes ten times as long and much memory.
-    let lengths_query = "SELECT substr(bytes, 39, 32), length(bytes) FROM message
-        WHERE room = ? AND typeof(bytes) = 'blob' AND length(bytes) >= 70";
-    let mut statement = tx.prepare(lengths_query)?;
+    // The lengths are added up here, because SQLite would group the rows by sorting them with their messages, which takes
+    // ten times as long and much memory.
+    let lengths_query = format!(
+        "SELECT {AUTHOR}, length(bytes) FROM message
+        WHERE room = ? AND typeof(bytes) = 'blob' AND length(bytes) >= {AUTHOR_END}"
+    );
+    let mut statement = tx.prepare(&lengths_query)?;
     let mut rows = statement.query([room.0])?;
     let mut counted: BTreeMap<AuthorId, u64> = BTreeMap::new();
     while let Some(row) = rows.next()? {
@@ -62,7 +68,7 @@ pub(super) fn forget(conn: &Connection, room: RoomNo) -> Result<(), StoreError> 
 }
 
 /// Counts the room's messages, and saves the sizes.
-pub(super) fn keep(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
+pub(super) fn count_and_save(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
     let Size::Counted(counted) = of(conn, room)? else { return Ok(()) };
     let tx = conn.unchecked_transaction()?;
     // Authors whose messages are all gone still have a row.

@@ -1,6 +1,6 @@
 //! What the history does for teams: it keeps a copy of each roster, finds tips, and ignores what non-members add to lines.
 //!
-//! With the copy, a history is never ahead of the roster, even if the account is lost or older.
+//! If the account's file is lost, or older than the history, the copy still has every entry that the history has seen.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -11,7 +11,7 @@ use distchat_crdt::{
 use rusqlite::{Transaction, TransactionBehavior, params};
 use tokio::sync::watch;
 
-use super::{RoomNo, Store, StoreError, rows::collect};
+use super::{RoomNo, Store, StoreError, layout::AUTHOR, rows::collect};
 
 /// Whether an author's message with this time and sequence number has an effect.
 pub(crate) type Filter = Arc<dyn Fn(AuthorId, Timestamp, u64) -> bool + Send + Sync>;
@@ -57,11 +57,10 @@ impl Store {
         if !self.has_author(room, author).await? {
             return Ok(None);
         }
-        let query =
-            "SELECT max(time), max(seq) FROM message WHERE room = ? AND time <= ? AND substr(bytes, 39, 32) = ?";
+        let query = format!("SELECT max(time), max(seq) FROM message WHERE room = ? AND time <= ? AND {AUTHOR} = ?");
         self.on_reader(move |conn| {
             let parameters = params![room.0, until.0.cast_signed(), author.0];
-            let (time, seq): (Option<i64>, Option<i64>) = conn.query_row(query, parameters, |row| row.try_into())?;
+            let (time, seq): (Option<i64>, Option<i64>) = conn.query_row(&query, parameters, |row| row.try_into())?;
             match (time, seq) {
                 (Some(time), Some(seq)) => Ok(Some((Timestamp(time.cast_unsigned()), seq.cast_unsigned()))),
                 _ => Ok(None),

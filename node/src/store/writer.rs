@@ -15,8 +15,8 @@ use super::{
     CommitJob, Job, RoomNo, apply,
     disk::{self, Disk},
     error::StoreError,
-    guard::{DamageRetry, guarded, unwound},
-    repair::{anchor::Anchor, salvage},
+    guard::{DamageRetry, catch_panic, guarded},
+    repair::{file_watch::FileWatch, salvage},
     search::Search,
 };
 
@@ -24,7 +24,7 @@ use super::{
 /// first caller wait longer.
 pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
 /// A commit of this many live messages is part of a burst. The writer waits for more, because each transaction
-/// rewrites the same few pages. A catch-up, or a larger commit, would only lose time.
+/// rewrites the same few pages. During a catch-up, or after a larger commit, waiting gains nothing.
 const BURST: std::ops::Range<usize> = 48..512;
 /// How long the writer waits for more commits of a burst.
 const GATHER: std::time::Duration = std::time::Duration::from_millis(12);
@@ -48,14 +48,15 @@ pub(super) enum WriterTask {
 /// A commit with its share of the queue's capacity.
 pub(super) struct Queued {
     pub(super) job: CommitJob,
+    /// The commit's approximate size in bytes.
     pub(super) weight: usize,
     /// Released when the commit is done.
-    pub(super) _place: OwnedSemaphorePermit,
+    pub(super) _queue_space: OwnedSemaphorePermit,
 }
 
 impl Queued {
     pub(super) fn finish(self, result: Result<(), StoreError>) {
-        unwound(move || (self.job.done)(result));
+        catch_panic(move || (self.job.done)(result));
     }
 }
 
@@ -68,7 +69,7 @@ pub(super) struct StoreWriter {
     /// of the room is written until it is loaded again.
     stale: HashMap<RoomNo, StoreError>,
     disk: Arc<Disk>,
-    anchor: Arc<Anchor>,
+    file_watch: Arc<FileWatch>,
     retry: DamageRetry,
     /// Told of every commit that is on disk.
     search: Search,
@@ -79,11 +80,11 @@ impl StoreWriter {
         conn: Connection,
         path: Option<&Path>,
         disk: Arc<Disk>,
-        anchor: Arc<Anchor>,
+        file_watch: Arc<FileWatch>,
         retry: DamageRetry,
         search: Search,
     ) -> Self {
-        Self { conn, path: path.map(Path::to_owned), stale: HashMap::new(), disk, anchor, retry, search }
+        Self { conn, path: path.map(Path::to_owned), stale: HashMap::new(), disk, file_watch, retry, search }
     }
 
     /// Works until the queue is closed and empty.
@@ -138,7 +139,7 @@ impl StoreWriter {
     }
 
     pub(super) fn run_job(&self, job: Job) {
-        unwound(|| job(&self.conn));
+        catch_panic(|| job(&self.conn));
     }
 
     /// Returns and forgets the error of a room's failed commit. The caller must then refuse the later commits itself.
@@ -156,7 +157,7 @@ impl StoreWriter {
         if group.is_empty() {
             return;
         }
-        match self.retry.again(|| self.write(&group)) {
+        match self.retry.run(|| self.write(&group)) {
             Ok(()) => {
                 for queued in group {
                     queued.finish(Ok(()));
@@ -199,6 +200,8 @@ impl StoreWriter {
                 if of_disk {
                     disk::refused(&self.disk, error);
                 }
+                // A failing disk also explains why the room's later commits fail. Any other error concerns only this
+                // one.
                 self.stale.entry(room).or_insert_with(|| if of_disk { error.clone() } else { StoreError::Stale });
             }
             queued.finish(result);
@@ -211,9 +214,9 @@ impl StoreWriter {
             apply::apply(&tx, group.iter().map(|queued| &queued.job))?;
             Ok(tx.commit()?)
         };
-        self.anchor.check(&self.conn)?;
+        self.file_watch.check(&self.conn)?;
         guarded(&self.conn, write).map_err(|error| error.at(self.path.as_deref()))?;
-        match self.anchor.check(&self.conn) {
+        match self.file_watch.check(&self.conn) {
             // The copy was made after the transaction, and has it.
             Err(StoreError::Displaced { copy: Ok(_), .. }) => {}
             checked => checked?,
@@ -227,10 +230,11 @@ impl StoreWriter {
 
     /// Moves the log into the database file, so that users can copy a single file.
     pub(super) fn finish(self) {
-        if let Err(error) = self.anchor.check_at_close(&self.conn) {
+        if let Err(error) = self.file_watch.check_at_close(&self.conn) {
             tracing::warn!(%error, "the history is closed");
-            if matches!(error, StoreError::Displaced { copy: Err(_), .. }) && self.anchor.is_history_displaced() {
-                // The log may still be in the directory. A checkpoint would move its messages into a file that is not.
+            if matches!(error, StoreError::Displaced { copy: Err(_), .. }) && self.file_watch.is_history_displaced() {
+                // The log may still be in the directory. A checkpoint would move its messages into a file that has
+                // lost its name.
                 return;
             }
         }

@@ -41,7 +41,8 @@ impl InboxEntry {
     pub(crate) fn is_unread(&self, position: Option<Key>) -> bool {
         match self.mark {
             Mark::None => position.is_some_and(|read| self.key > read),
-            mark => mark != Mark::Read,
+            Mark::Read => false,
+            Mark::Missed | Mark::Unread | Mark::Pending => true,
         }
     }
 }
@@ -71,7 +72,9 @@ impl Store {
         .await
     }
 
-    /// Adds what the log has up to a position, and replaces the pending entries. Of the others, returns the keys that are new.
+    /// Adds the entries that were found in the arrival log up to `end`. All earlier pending entries are deleted.
+    ///
+    /// Returns the keys of the new entries that are not pending.
     pub(crate) async fn extend_inbox(
         &self,
         room: RoomNo,
@@ -81,8 +84,8 @@ impl Store {
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
             let mut new = BTreeSet::new();
-            // In these statements, the mark 4 is `Mark::Pending`.
-tx.execute("DELETE FROM inbox WHERE room = ? AND mark = 4", [room.0])?;
+            let pending = Mark::Pending as i64;
+            tx.execute("DELETE FROM inbox WHERE room = ? AND mark = ?", [room.0, pending])?;
             for InboxEntry { key, at_ms, mark } in &entries {
                 let (room, time, id) = at(room, key);
                 let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO inbox VALUES (?, ?, ?, ?, ?)")?;
@@ -92,8 +95,8 @@ tx.execute("DELETE FROM inbox WHERE room = ? AND mark = 4", [room.0])?;
                 }
             }
             let prune = "DELETE FROM inbox WHERE room = ?1 AND (time, id) IN
-                (SELECT time, id FROM inbox WHERE room = ?1 AND mark <> 4 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";
-            tx.execute(prune, [room.0, MAX_ENTRIES as i64])?;
+                (SELECT time, id FROM inbox WHERE room = ?1 AND mark <> ?3 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";
+            tx.execute(prune, [room.0, MAX_ENTRIES as i64, pending])?;
             tx.execute("INSERT OR REPLACE INTO inbox_scan VALUES (?, ?, ?)", [room.0, end.number, end.stamp])?;
             tx.commit()?;
             Ok(new)

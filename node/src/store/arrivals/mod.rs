@@ -4,7 +4,7 @@
 //! row with the number 0 has none, and says when the room was added.
 //!
 //! The invariant: a [`Position`] is accepted only by a log that has the same entry, with the same time of arrival, at that number.
-//! So one from before a repair, or from after the backup that was restored, is known to be stale.
+//! So a position is known to be stale after a repair has rewritten the log, or an older backup was restored.
 
 pub(crate) mod inbox;
 
@@ -16,13 +16,15 @@ use rusqlite::{Connection, OptionalExtension, Row, params};
 use super::{
     RoomNo, Store, apply,
     error::StoreError,
+    layout::{AUTHOR_START, TRAILER_LEN},
     rows::{at, read_key},
 };
 pub(crate) use crate::model::cursor::Position;
 use crate::util::time::now_ms;
 
 /// An entry is the start of a key: its time, and 8 bytes of its id.
-type KeyPrefix = [u8; 16];
+type KeyPrefix = [u8; KEY_PREFIX_LEN];
+const KEY_PREFIX_LEN: usize = 16;
 /// A row with more entries would need an overflow page.
 const ENTRIES_PER_ROW: usize = 60;
 /// How many other messages are stepped over before the next entry is looked up.
@@ -30,12 +32,8 @@ const MAX_STEPS: usize = 8;
 /// The columns of a [`Logged`].
 const COLUMNS: &str = "time, id, kind, own, arrived, body_at, bytes";
 
-/// Where the author's key begins in an encoded message.
-const AUTHOR_OFFSET: usize = 38;
-/// How many bytes follow the body of an encoded message: the signature and its CBOR header.
-const TRAILER_LEN: usize = 66;
-
 impl Position {
+    /// The position after an entry. Its stamp tells the entry from any that another log has at this number.
     fn after(number: i64, arrived_ms: i64, entry: &KeyPrefix) -> Self {
         let id_prefix = entry.last_chunk().copied().map_or(0, i64::from_be_bytes);
         Self { number, stamp: arrived_ms ^ id_prefix }
@@ -59,7 +57,7 @@ impl<'a> Logged<'a> {
         let body_end = bytes.len().checked_sub(TRAILER_LEN)?;
         Some(Self {
             key: read_key(row).ok()?,
-            author: AuthorId(*bytes.get(AUTHOR_OFFSET..)?.first_chunk()?),
+            author: AuthorId(*bytes.get(AUTHOR_START..)?.first_chunk()?),
             kind: row.get(2).ok()?,
             own: row.get(3).ok()?,
             arrived_ms: row.get::<_, i64>(4).ok()?.cast_unsigned(),
@@ -76,6 +74,7 @@ pub(crate) struct Stretch<T> {
     pub(crate) has_more: bool,
 }
 
+/// Writes the row with the number 0.
 pub(super) fn begin(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
     conn.execute("INSERT OR IGNORE INTO arrival VALUES (?, 0, ?, x'')", [room.0, now_ms().cast_signed()])?;
     Ok(())
@@ -123,7 +122,7 @@ impl Store {
         count: usize,
         choose: impl Fn(&Logged<'_>) -> Option<T> + Send + 'static,
     ) -> Result<Option<Stretch<T>>, StoreError> {
-        if self.shared.period.is_some() && self.last_arrival(room).await? == after {
+        if self.is_period() && self.last_arrival(room).await? == after {
             return Ok(Some(Stretch { chosen: Vec::new(), end: after, has_more: false }));
         }
         self.on_reader(move |conn| {
@@ -186,12 +185,13 @@ impl Store {
 }
 
 fn last_number(conn: &Connection, room: RoomNo) -> Result<i64, StoreError> {
-    // A damaged number must not make all commits fail.
+    // A huge number is damaged, and is skipped. Counting on from it could overflow, and make all commits fail.
     let mut last = conn.prepare_cached("SELECT no FROM arrival WHERE room = ? AND no < 1 << 62 ORDER BY no DESC")?;
     Ok(last.query_row([room.0], |row| Ok(row.get(0).unwrap_or(0))).optional()?.unwrap_or(0))
 }
 
 fn entry_at(conn: &Connection, room: RoomNo, number: i64) -> Result<Option<(KeyPrefix, Position)>, StoreError> {
+    // The stamp does not matter, because the result of its check is not used.
     let (mut next, _) = entries(conn, room, Position { number: number.saturating_sub(1), stamp: 0 }, 1)?;
     Ok(next.pop().filter(|(_, position)| position.number == number))
 }
@@ -213,7 +213,7 @@ fn entries(
     {
         let last: i64 = row.get(0).unwrap_or(0);
         let arrived_ms: i64 = row.get(1).unwrap_or(0);
-        let (entries, _) = row.get_ref(2)?.as_blob().unwrap_or_default().as_chunks();
+        let (entries, _) = row.get_ref(2)?.as_blob().unwrap_or_default().as_chunks::<KEY_PREFIX_LEN>();
         for (entry, distance_from_last) in entries.iter().zip((0..entries.len() as i64).rev()) {
             let position = Position::after(last.saturating_sub(distance_from_last), arrived_ms, entry);
             is_known |= position == after;
@@ -239,6 +239,7 @@ fn look_up<T>(
     let mut wanted = entries.iter().peekable();
     let mut chosen = Vec::new();
     while let Some((start, _)) = wanted.peek().copied() {
+        // The least key with this prefix.
         let from: [u8; KEY_LEN] = std::array::from_fn(|at| start.get(at).copied().unwrap_or(0));
         let mut rows = statement.query(at(room, &Key::from_bytes(&from)))?;
         let mut steps = 0;

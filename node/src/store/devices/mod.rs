@@ -8,6 +8,7 @@ use rusqlite::params;
 use super::{
     RoomNo, Store,
     error::StoreError,
+    layout::IN_KIND_INDEX,
     rows::{RoomReader, at},
 };
 
@@ -17,9 +18,10 @@ const MAX_RETIREMENTS: i64 = 4096;
 impl Store {
     /// Returns how many decisions a room has up to a key.
     pub(crate) async fn count_decisions(&self, room: RoomNo, up_to: Key) -> Result<u64, StoreError> {
+        // A `+` keeps SQLite from using that column to search an index.
         let query = format!(
             "SELECT count(*) FROM message INDEXED BY message_kind
-            WHERE room = ? AND kind > 5 AND kind = {} AND (+time, +id) <= (?, ?)",
+            WHERE room = ? AND {IN_KIND_INDEX} AND kind = {} AND (+time, +id) <= (?, ?)",
             kind::DECISION
         );
         self.on_reader(move |conn| {
@@ -39,7 +41,7 @@ impl Store {
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(&format!(
                 "SELECT time, m.id, bytes, no FROM room CROSS JOIN message AS m INDEXED BY message_kind
-                WHERE no BETWEEN ? AND ? AND m.room = no AND kind > 5 AND kind = {} LIMIT ?",
+                WHERE no BETWEEN ? AND ? AND m.room = no AND {IN_KIND_INDEX} AND kind = {} LIMIT ?",
                 kind::RETIRED
             ))?;
             let first = room.map_or(i64::MIN, |room| room.0);
@@ -55,8 +57,9 @@ impl Store {
         .await
     }
 
-    /// Returns these keys, and all that an author's messages among them refer to, also what is not held. The walk ends at keys
-    /// that are `known`.
+    /// Returns the keys in `from` and their ancestors, whether or not these are held.
+    ///
+    /// Only the references in this author's messages are followed, and none that leads to a `known` key.
     pub(crate) async fn ancestry(
         &self,
         room: RoomNo,

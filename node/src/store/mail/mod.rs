@@ -22,18 +22,20 @@ use super::{
 /// Where a message is stored.
 pub(crate) type MessageLocation = (RoomNo, Key);
 
+/// Conditions on the full name of a room, in which a secret follows a `~`.
+const ROOMS_WITH_SECRET: &str = "name GLOB '*~*'";
 const CONVERSATIONS: &str = "name GLOB 'dm~*'";
 /// How many envelopes are read at once, if they are short.
 const MAX_ENVELOPES_PER_READ: usize = 4096;
 
-/// How far a message in the outbox has come.
+/// How far a message in the outbox has come. The column `stage` has these numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
-    Waiting,
+    Waiting = 0,
     /// It is in an envelope, which may be on this node only.
-    Sealed,
+    Sealed = 1,
     /// Another node has the envelope.
-    Carried,
+    Carried = 2,
 }
 
 /// A message in the outbox.
@@ -82,11 +84,12 @@ impl Store {
         stages: RangeInclusive<Stage>,
         at_most: usize,
     ) -> Result<Vec<Letter>, StoreError> {
-        if self.shared.period.is_some() && !self.mail_state(room).await?.has_outbox {
+        if self.is_period() && !self.mail_state(room).await?.has_outbox {
             return Ok(Vec::new());
         }
         let from = *stages.start() as u8;
         let to = *stages.end() as u8;
+        // To SQLite, a limit of -1 means none.
         let limit = i64::try_from(at_most).unwrap_or(-1);
         self.on_reader(move |conn| {
             let query = "SELECT time, outbox.id, name, envelope FROM outbox LEFT JOIN room ON no = carrier
@@ -107,13 +110,18 @@ impl Store {
         letters: Vec<MessageLocation>,
         (carrier, envelope): MessageLocation,
     ) -> Result<(), StoreError> {
-        let change = "UPDATE outbox SET stage = 1, carrier = ?, envelope = ?";
-        self.on_writer(move |conn| execute_at_each(conn, change, params![carrier.0, envelope.to_bytes()], &letters))
-            .await
+        let change = "UPDATE outbox SET stage = ?, carrier = ?, envelope = ?";
+        self.on_writer(move |conn| {
+            execute_at_each(conn, change, params![Stage::Sealed as u8, carrier.0, envelope.to_bytes()], &letters)
+        })
+        .await
     }
 
     pub(crate) async fn mark_carried(&self, letters: Vec<MessageLocation>) -> Result<(), StoreError> {
-        self.on_writer(move |conn| execute_at_each(conn, "UPDATE outbox SET stage = 2", &[], &letters)).await
+        self.on_writer(move |conn| {
+            execute_at_each(conn, "UPDATE outbox SET stage = ?", params![Stage::Carried as u8], &letters)
+        })
+        .await
     }
 
     pub(crate) async fn mark_delivered(&self, letters: Vec<MessageLocation>) -> Result<(), StoreError> {

@@ -1,30 +1,35 @@
-//! The queries for invitations, moves and cuts.
+//! The queries for invitations, moves, cuts, and *vias*: the messages that name a room's relay.
 
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
-use distchat_crdt::{AuthorId, Message, RoomName, Timestamp, kind};
+use distchat_crdt::{
+    AuthorId, Message, RoomName, Timestamp,
+    kind::{self, NICK},
+};
 use rusqlite::params;
 
-use super::{CONVERSATIONS, enqueue, rooms};
+use super::{CONVERSATIONS, ROOMS_WITH_SECRET, enqueue, rooms};
 use crate::{
     model::kinds::{AuthorTip, CUT},
     store::{
         RoomNo, Store,
         error::StoreError,
+        layout::{AUTHOR, IN_KIND_INDEX},
         rooms::name_in,
         rows::{RoomReader, collect, read_key},
     },
 };
 
-/// How many invitations and vias count in a conversation, of each side, and how many moves and vias in a room: the newest.
+/// How many of a room's newest invitations, moves or vias are read. The user's own are counted apart from those of others.
 const MAX_NEWEST: usize = 64;
 /// How many envelopes of a room are deposited again: the first ones after the move.
 const MAX_RENEWED: usize = 2048;
 
-/// Returns the first intact messages of a kind above 5. `selection` follows the conditions for room and kind.
+/// Returns the first intact messages of a kind in the index `message_kind`.
+/// `selection` follows the conditions for room and kind.
 fn of_kind(reader: &RoomReader<'_>, kind: u32, selection: &str, at_most: usize) -> Result<Vec<Message>, StoreError> {
     let query = format!(
-        "SELECT time, id, bytes FROM message INDEXED BY message_kind WHERE room = ? AND kind > 5 AND kind = {kind} {selection} LIMIT ?"
+        "SELECT time, id, bytes FROM message INDEXED BY message_kind WHERE room = ? AND {IN_KIND_INDEX} AND kind = {kind} {selection} LIMIT ?"
     );
     let all: Vec<_> = collect(reader.conn, &query, [reader.room.0, at_most as i64], |row| Ok(reader.message(row, 2)))?;
     Ok(all.into_iter().flatten().collect())
@@ -44,11 +49,11 @@ impl Store {
         let suspects = self.shared.suspects.clone();
         self.on_reader(move |conn| {
             let mut found = Vec::new();
-            for (kind, condition) in
-                [(kind::INVITATION, CONVERSATIONS), (kind::VIA, "name GLOB '*~*'"), (kind::MOVED, "true")]
-            {
+            let all_rooms = "true";
+            let kinds = [(kind::INVITATION, CONVERSATIONS), (kind::VIA, ROOMS_WITH_SECRET), (kind::MOVED, all_rooms)];
+            for (kind, condition) in kinds {
                 let has_any = format!(
-                    "SELECT 1 FROM message INDEXED BY message_kind WHERE room = no AND kind > 5 AND kind = {kind}"
+                    "SELECT 1 FROM message INDEXED BY message_kind WHERE room = no AND {IN_KIND_INDEX} AND kind = {kind}"
                 );
                 for (room, _) in rooms(conn, &format!("{condition} AND EXISTS ({has_any})"))? {
                     let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
@@ -64,10 +69,14 @@ impl Store {
 
     /// Returns when each author has first and last written their name in a private room, or in each.
     pub(crate) async fn named(&self, room: Option<RoomName>) -> Result<Vec<NickTimes>, StoreError> {
-        let rooms = if room.is_some() { "name = ?" } else { "? IS NULL AND name GLOB '*~*' AND NOT name GLOB 'dm~*'" };
+        let rooms = match room {
+            Some(_) => "name = ?".to_owned(),
+            // `? IS NULL` is true, and uses up the parameter.
+            None => format!("? IS NULL AND {ROOMS_WITH_SECRET} AND NOT {CONVERSATIONS}"),
+        };
         let query = format!(
-            "SELECT name, substr(bytes, 39, 32), min(time), max(time) FROM room CROSS JOIN message INDEXED BY message_nick
-            WHERE {rooms} AND message.room = no AND kind = 1 GROUP BY no, 2"
+            "SELECT name, {AUTHOR}, min(time), max(time) FROM room CROSS JOIN message INDEXED BY message_nick
+            WHERE {rooms} AND message.room = no AND kind = {NICK} GROUP BY no, 2"
         );
         self.on_reader(move |conn| {
             let all: Vec<_> = collect(conn, &query, [room.as_ref().map(RoomName::as_str)], |row| {
@@ -102,9 +111,9 @@ impl Store {
     pub(crate) async fn tips(&self, room: RoomNo, until: Timestamp) -> Result<Vec<AuthorTip>, StoreError> {
         let forked: BTreeSet<AuthorId> = self.forked(room).await?.into_iter().map(|(author, _)| author).collect();
         self.read_room(room, move |reader| {
-            let mut statement = reader.conn.prepare_cached(
-                "SELECT time, id, bytes, substr(bytes, 39, 32) FROM message WHERE room = ? AND time <= ? ORDER BY time DESC, id DESC",
-            )?;
+            let mut statement = reader.conn.prepare_cached(&format!(
+                "SELECT time, id, bytes, {AUTHOR} FROM message WHERE room = ? AND time <= ? ORDER BY time DESC, id DESC"
+            ))?;
             let mut rows = statement.query(params![room.0, until.0.cast_signed()])?;
             let mut tips = Vec::new();
             let mut finished_authors = BTreeSet::new();
@@ -121,7 +130,7 @@ impl Store {
                     tips.push(AuthorTip { author, key, seq: message.seq() });
                 }
                 // The rows descend, so references from here upwards are not needed any more.
-referred.split_off(&(key, author));
+                referred.split_off(&(key, author));
                 referred.extend(message.refs().map(|key| (key, author)));
                 if !forked.contains(&author) {
                     finished_authors.insert(author);
@@ -132,7 +141,8 @@ referred.split_off(&(key, author));
         .await
     }
 
-    /// Puts a room's moves into its outbox, and those own envelopes since a time whose bodies are wanted.
+    /// Queues a move for the relay again: puts into the outbox the room's moves, and the wanted ones of the own envelopes
+    /// since a time.
     pub(crate) async fn renew_move(
         &self,
         room: RoomNo,

@@ -34,6 +34,7 @@ pub(super) struct MailState {
 /// A room's row in the table `mailbox`.
 #[derive(Clone, Copy)]
 struct MailboxRow {
+    /// Tells this mailbox from any that the room has had before.
     id: i64,
     /// The position after which to fetch next.
     position: i64,
@@ -126,7 +127,8 @@ impl Store {
         Ok(state.mailbox.is_some() && !state.has_outbox)
     }
 
-    /// Whether a mailbox has taken each of these own messages.
+    /// Whether a mailbox has taken each of these own messages: the room has one, and the message is recent and not in the
+    /// outbox. That also holds for a key that the room does not have.
     pub(crate) async fn are_deposited(&self, room: RoomNo, keys: Vec<Key>) -> Result<Vec<bool>, StoreError> {
         self.on_reader(move |conn| {
             let has_mailbox = has_mailbox(conn, room)?;

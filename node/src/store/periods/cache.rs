@@ -21,7 +21,7 @@ pub(in crate::store) struct Cache(Mutex<CachedAnswers>);
 
 #[derive(Default)]
 pub(in crate::store) struct CachedAnswers {
-    /// By the type of the query's closure.
+    /// Each closure in the source has a type of its own, so that type identifies the query.
     pub(super) answers: BTreeMap<TypeId, Box<dyn Any + Send>>,
     /// Why the last job was dropped.
     pub(in crate::store) failure: Option<StoreError>,
@@ -47,7 +47,7 @@ impl Store {
         is_valid: impl Fn(&T) -> bool,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let Some(cache) = self.shared.period.clone() else { return self.on_reader(work).await };
+        let Some(cache) = self.shared.period_cache.clone() else { return self.on_reader(work).await };
         let query = work.type_id();
         let cached: Option<T> = cache.lock().answers.get(&query).and_then(|answer| answer.downcast_ref().cloned());
         if let Some(answer) = cached.filter(is_valid) {
@@ -73,6 +73,8 @@ impl Store {
             let end = next.unwrap_or(Key::last_of(Timestamp::MAX));
             Ok(after..end)
         };
-        Ok(self.cached_if(|gap: &std::ops::Range<Key>| gap.contains(&after), find).await?.end)
+        // The stretch without lines is cached, because the answer is the same for every place in it.
+        let gap = self.cached_if(|gap: &std::ops::Range<Key>| gap.contains(&after), find).await?;
+        Ok(gap.end)
     }
 }

@@ -1,5 +1,7 @@
 //! The task that works off a period's queue. It creates the history for the first change, opens it for a job, and closes it when idle.
 //!
+//! An open history takes one of the [`Pool`]'s *places*.
+//!
 //! The invariant: a history that has changed while it was closed is examined as at a start, and its room is loaded again before it commits.
 
 use std::{
@@ -19,7 +21,7 @@ use crate::{
         disk::{self, Disk},
         guard::DamageRetry,
         query,
-        repair::{anchor::Anchor, salvage, suspects::SuspectRooms},
+        repair::{file_watch::FileWatch, salvage, suspects::SuspectRooms},
         schema,
         search::Search,
         writer::{MAX_GROUP_BYTES, Queued, StoreWriter, WriterTask},
@@ -35,14 +37,16 @@ const IDLE_AFTER_COMMIT: Duration = Duration::from_secs(300);
 const TIME_SLICE: Duration = Duration::from_secs(1);
 
 /// The length of a closed history, and the time of its last change.
-type Stamp = Option<(u64, SystemTime)>;
+type Stamp = (u64, SystemTime);
 
 pub(super) enum HistoryState {
     /// Nothing was ever written, so there is no file.
     Blank,
+    /// The period has a folder, which this process has not checked yet.
     Unexamined,
     Open(Box<StoreWriter>),
-    Closed(Stamp),
+    /// Without a stamp, the file counts as changed.
+    Closed(Option<Stamp>),
 }
 
 pub(super) struct Driver {
@@ -69,7 +73,8 @@ impl Driver {
         let mut idle_timeout = IDLE_AFTER_LOAD;
         let mut next = None;
         loop {
-            let must_yield = place.as_ref().is_some_and(|(_, since)| since.elapsed() > TIME_SLICE && pool.is_crowded());
+            let must_yield =
+                place.as_ref().is_some_and(|(_, since)| since.elapsed() > TIME_SLICE && pool.is_place_awaited());
             if next.is_none() && !must_yield {
                 tokio::select! {
                     biased;
@@ -81,30 +86,33 @@ impl Driver {
                 }
             }
             let task = if must_yield { None } else { next.take() };
+            let Some(task) = task else {
+                // The period is idle, or another one needs its place.
+                self = self.blocking(Self::close).await?;
+                place = None;
+                idle_timeout = IDLE_AFTER_QUERY;
+                continue;
+            };
+            // These tasks need no open history.
             let task = match task {
-                Some(WriterTask::Close) => {
+                WriterTask::Close => {
                     queue.close();
                     continue;
                 }
-                Some(WriterTask::Reload(_, done)) => {
+                WriterTask::Reload(_, done) => {
                     self.stale = None;
                     done.send(()).ok();
                     continue;
                 }
-                Some(WriterTask::Settle(done)) => {
+                WriterTask::Settle(done) => {
                     done.send(()).ok();
                     continue;
                 }
-                Some(task) => task,
-                None => {
-                    self = self.blocking(Self::close).await?;
-                    place = None;
-                    idle_timeout = IDLE_AFTER_QUERY;
-                    continue;
-                }
+                task => task,
             };
             let reads_blank = matches!((&self.state, &task), (HistoryState::Blank, WriterTask::Run(_)));
-            if place.is_none() && self.path.is_some() && !reads_blank {
+            let needs_file = self.path.is_some() && !reads_blank;
+            if needs_file && place.is_none() {
                 place = Some((pool.place().await?, Instant::now()));
             }
             match task {
@@ -114,6 +122,7 @@ impl Driver {
                     idle_timeout = IDLE_AFTER_COMMIT;
                     self = self.blocking(|driver| driver.commit(group)).await?;
                 }
+                // This takes microseconds, and so needs no thread.
                 task if reads_blank && pool.has_blank() => self.work(task),
                 task => self = self.blocking(|driver| driver.work(task)).await?,
             }
@@ -181,7 +190,9 @@ impl Driver {
         let path = self.path.as_deref();
         let conn = match (&self.state, path) {
             (HistoryState::Open(_), _) => return Ok(()),
-            (HistoryState::Closed(closed @ Some(_)), Some(path)) if stamp(path) == *closed => schema::reopen(path),
+            (HistoryState::Closed(Some(at_close)), Some(path)) if stamp(path) == Some(*at_close) => {
+                schema::reopen(path)
+            }
             // The file may come back. Otherwise the next start fetches its messages again.
             (HistoryState::Closed(_), Some(path)) if !path.exists() => {
                 Err(StoreError::io(path, &std::io::Error::other("it was moved or deleted; put it back, or restart")))
@@ -190,7 +201,8 @@ impl Driver {
                 if let Some(path) = path {
                     examine(path, self.own)?;
                 }
-                if matches!(state, HistoryState::Closed(_)) {
+                let has_changed_while_closed = matches!(state, HistoryState::Closed(_));
+                if has_changed_while_closed {
                     self.cache.lock().answers.clear();
                     self.suspects.add(ROOM, None);
                     self.stale = Some(StoreError::Stale);
@@ -199,8 +211,9 @@ impl Driver {
             }
         };
         let conn = conn.map_err(|error| error.at(path))?;
-        let anchor = Anchor::new(&conn, path, self.disk.clone()).into();
-        let writer = StoreWriter::new(conn, path, self.disk.clone(), anchor, self.retry.clone(), self.search.clone());
+        let file_watch = FileWatch::new(&conn, path, self.disk.clone()).into();
+        let writer =
+            StoreWriter::new(conn, path, self.disk.clone(), file_watch, self.retry.clone(), self.search.clone());
         self.state = HistoryState::Open(writer.into());
         Ok(())
     }
@@ -251,13 +264,14 @@ fn gather(first: Queued, queue: &mut mpsc::Receiver<WriterTask>) -> (Vec<Queued>
     }
 }
 
-fn stamp(path: &Path) -> Stamp {
+fn stamp(path: &Path) -> Option<Stamp> {
     let metadata = fs::metadata(path).ok()?;
     let modified = metadata.modified().ok()?;
     Some((metadata.len(), modified))
 }
 
 /// Creates a period's folder durably.
+/// It is `<profile>/periods/<period>`.
 fn create_folder(folder: &Path) -> std::io::Result<()> {
     // Fail if the profile was moved away. Otherwise its directory would be created again, without its key.
     let profile = folder.ancestors().nth(2).unwrap_or(folder);

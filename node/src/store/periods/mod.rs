@@ -1,8 +1,8 @@
 //! The periods of rooms that forget, each in a history of its own.
 //!
 //! The invariant: all that a period's history writes to disk is in one folder, whose name says when it expires. SQLite leaves
-//! parts of deleted rows in pages that stay in use, so only removing files erases for certain. That also takes no turn on the
-//! writer of other rooms, can be repeated after a kill, and needs no other file of the profile.
+//! parts of deleted rows in pages that stay in use, so only removing files erases for certain. Removing a folder has further
+//! advantages: it does not hold up the writer of other rooms, can be repeated after a kill, and needs no other file.
 
 mod cache;
 mod driver;
@@ -26,7 +26,7 @@ use tokio::{
 pub(super) use self::cache::Cache;
 use self::{driver::Driver, pool::Pool};
 use super::{
-    Closed, QUEUE, QUEUE_KIB, RoomNo, SharedStore, Store, StoreError, disk::Disk, repair::anchor::Anchor, search,
+    Closed, QUEUE, QUEUE_KIB, RoomNo, SharedStore, Store, StoreError, disk::Disk, repair::file_watch::FileWatch, search,
 };
 use crate::util::durable;
 
@@ -74,6 +74,7 @@ enum PeriodSlot {
     /// The period has a folder, and was not asked for yet.
     #[default]
     Stored,
+    /// It has no folder yet.
     New,
     Running(Store, JoinHandle<Result<(), Closed>>),
     /// It is being erased, or the node has shut down.
@@ -144,11 +145,11 @@ impl PeriodStores {
         let inner = SharedStore {
             writer,
             readers: None,
-            period: Some(cache.clone()),
-            places: Semaphore::new(QUEUE_KIB).into(),
+            period_cache: Some(cache.clone()),
+            queue_space: Semaphore::new(QUEUE_KIB).into(),
             loading: Default::default(),
             disk: disk.clone(),
-            anchor: Anchor::without_files(disk.clone()).into(),
+            file_watch: FileWatch::without_files(disk.clone()).into(),
             retry: history.retry.clone(),
             suspects: history.suspects.clone(),
             filters: history.filters.clone(),
@@ -190,16 +191,17 @@ impl PeriodStores {
         end(&state).await;
         let erased = match self.path(id) {
             Some(folder) => {
-                spawn_blocking(move || remove(&folder).map_err(|error| StoreError::io(&folder, &error))).await
+                let removal = spawn_blocking(move || remove(&folder).map_err(|error| StoreError::io(&folder, &error)));
+                removal.await.unwrap_or(Err(StoreError::Closed))
             }
-            None => Ok(Ok(())),
+            None => Ok(()),
         };
-        let erased = erased.unwrap_or(Err(Closed.into()));
         if let Some(known) = self.known().as_mut() {
-            // A corrected clock may open it again. If it could not be removed, that is tried again.
+            // The entry must not stay `Ended`: after the clock is corrected, the period may be needed again.
             known.remove(&id);
             if erased.is_err() {
-                known.insert(id, Arc::default());
+                // It stays listed, so that erasing is tried again.
+                known.insert(id, Arc::new(PeriodSlot::Stored.into()));
             }
         }
         erased

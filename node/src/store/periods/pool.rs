@@ -12,7 +12,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::store::{Closed, Job, StoreError, guard::unwound, query, schema};
+use crate::store::{Closed, Job, StoreError, guard::catch_panic, query, schema};
 
 /// How many periods work at once.
 const THREADS: usize = 3;
@@ -64,7 +64,7 @@ impl Pool {
         }
     }
 
-    pub(super) fn is_crowded(&self) -> bool {
+    pub(super) fn is_place_awaited(&self) -> bool {
         self.places.available_permits() == 0 && self.turn.try_lock().is_err()
     }
 
@@ -82,11 +82,12 @@ impl Pool {
             None => {
                 let conn = schema::open_writer(None)?;
                 query::room(&conn, room)?;
+                // All periods without a file share this history, so it must not keep the name of the first.
                 conn.execute_batch("UPDATE room SET name = 'blank', id = x''; PRAGMA query_only = ON")?;
                 blank.insert(conn)
             }
         };
-        unwound(|| job(conn));
+        catch_panic(|| job(conn));
         Ok(())
     }
 

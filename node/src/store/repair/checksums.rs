@@ -56,18 +56,18 @@ impl Checksums {
 
     pub(crate) fn claim(&mut self, change: RowChange, claim: &Claim) {
         let vouched = claim.vouched_seq.unwrap_or(u64::MAX);
-        change.apply_to(&mut self.claims, mix(hash_key(&claim.key) ^ mix(number(&claim.author.0) ^ vouched)));
+        change.apply_to(&mut self.claims, mix(hash_key(&claim.key) ^ mix(hash_bytes(&claim.author.0) ^ vouched)));
     }
 
     /// Adds or removes an author's row, as it stands in the table.
     pub(crate) fn author(&mut self, change: RowChange, author: &AuthorId, forked: bool, count: u64, ranges: &[u8]) {
-        let row = number(&author.0) ^ mix(count ^ u64::from(forked) << 63) ^ number(ranges).rotate_left(17);
+        let row = hash_bytes(&author.0) ^ mix(count ^ u64::from(forked) << 63) ^ hash_bytes(ranges).rotate_left(17);
         change.apply_to(&mut self.authors, mix(row));
     }
 
     /// Adds or removes a page of an author's ranges, as it stands in the table.
     pub(crate) fn page(&mut self, change: RowChange, author: &AuthorId, first: i64, ranges: &[u8]) {
-        let row = number(&author.0) ^ mix(first.cast_unsigned()) ^ number(ranges).rotate_left(29);
+        let row = hash_bytes(&author.0) ^ mix(first.cast_unsigned()) ^ hash_bytes(ranges).rotate_left(29);
         change.apply_to(&mut self.authors, mix(row));
     }
 
@@ -135,7 +135,7 @@ const ODD_FACTORS: [u64; 5] =
     [0x9e37_79b9_7f4a_7c15, 0xbf58_476d_1ce4_e5b9, 0x94d0_49bb_1331_11eb, 0xd6e8_feb8_6659_fd93, 0x517c_c1b7_2722_0a95];
 
 /// Hashes bytes. A change of any byte changes the result.
-fn number(bytes: &[u8]) -> u64 {
+fn hash_bytes(bytes: &[u8]) -> u64 {
     let (words, rest) = bytes.as_chunks::<8>();
     let last = rest.iter().fold(bytes.len() as u64, |last, byte| last << 8 | u64::from(*byte));
     let words = words.iter().map(|word| u64::from_le_bytes(*word));
@@ -160,7 +160,7 @@ mod tests {
         fn any_flipped_bit_gives_another_sum(bytes in prop::collection::vec(any::<u8>(), 1..60), at: prop::sample::Index, bit in 0..8_u8) {
             let mut flipped = bytes.clone();
             flipped[at.index(bytes.len())] ^= 1 << bit;
-            prop_assert_ne!(number(&bytes), number(&flipped));
+            prop_assert_ne!(hash_bytes(&bytes), hash_bytes(&flipped));
         }
 
         #[test]

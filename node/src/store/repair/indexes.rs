@@ -22,7 +22,7 @@ const SAME_TARGET: &str = "substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, 
 /// A partial index of the message table.
 struct MessageIndex {
     name: &'static str,
-    /// The condition for the rows that the index covers.
+    /// The condition for the rows that the index covers, exactly as the schema has it.
     covers: &'static str,
     /// What an entry `i` shares with its row `m`, besides the room and the key.
     shared: &'static [&'static str],
@@ -66,6 +66,7 @@ pub(crate) fn lacking(
     };
 
     let mut statement = conn.prepare_cached(&LACKING)?;
+    // A column is null if the index covers none of these rows.
     let lacks: Vec<Option<bool>> = statement.query_row(params![room.0, from_time, from_id, to_time, to_id], |row| {
         (0..INDEXES.len()).map(|column| row.get(column)).collect()
     })?;

@@ -12,11 +12,11 @@
 
 use std::sync::Arc;
 
-use distchat_crdt::{AuthorId, Key, Message, MessageId, RoomName, Verifier, Zip215};
+use distchat_crdt::{AuthorId, KEY_LEN, Key, Message, MessageId, RoomName, Verifier, Zip215};
 use rusqlite::{Connection, params};
 
 use super::{
-    audit::{Walk, all},
+    audit::{Walk, all_keys},
     checksums::{self, Checksums, RowChange},
 };
 use crate::store::{
@@ -24,7 +24,7 @@ use crate::store::{
     error::StoreError,
     keys,
     query::{self, BAD_COLUMN, mark_own},
-    rows::at,
+    rows::{NO_VOUCHED_SEQ, at},
     size,
 };
 use crate::util::time::now_ms;
@@ -64,14 +64,14 @@ pub(crate) fn judge(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Ju
         return Err(error);
     }
 
-    let stored_sums = checksums::read(&tx, room).or_else(StoreError::if_row)?;
+    let stored_sums = checksums::read(&tx, room).or_else(StoreError::none_if_bad_row)?;
     let mut read = Checksums::default();
     walk.each_read(|key| read.message(key));
     // If the checksums match, no message is missing. Otherwise compare with the list of keys. The checksums come first,
     // because a damaged list may have keys that never existed.
     if !stored_sums.is_some_and(|stored_sums| stored_sums.same_messages(&read)) {
-        let listed = keys::load(&tx, room).or_else(StoreError::if_row)?;
-        let lost = listed.iter().flat_map(|(index, _)| all(index)).filter(|key| !walk.has_read(key)).count();
+        let listed = keys::load(&tx, room).or_else(StoreError::none_if_bad_row)?;
+        let lost = listed.iter().flat_map(|(index, _)| all_keys(index)).filter(|key| !walk.has_read(key)).count();
         if lost > 0 {
             return Err(StoreError::damaged(format!("{lost} messages of room `{}` are missing", walk.name)));
         }
@@ -108,7 +108,7 @@ pub(crate) fn rewrite(
             }
         }
     }
-    for (time, id) in &walk.odd {
+    for (time, id) in &walk.unreadable_rows {
         tx.execute(aside, params!["row", now_seconds, room.0, time, id])?;
         tx.execute(delete, params![room.0, time, id])?;
         mended.aside += 1;
@@ -119,8 +119,8 @@ pub(crate) fn rewrite(
     mended.differed |= stored_sums.as_ref().is_some_and(|stored_sums| *stored_sums != sums);
     tx.execute(
         "UPDATE room SET frontier = NULL WHERE no = ? AND frontier IS NOT NULL
-            AND NOT (typeof(frontier) = 'blob' AND length(frontier) = 40)",
-        [room.0],
+            AND NOT (typeof(frontier) = 'blob' AND length(frontier) = ?)",
+        [room.0, KEY_LEN as i64],
     )?;
     tx.commit()?;
     Ok(mended)
@@ -158,7 +158,7 @@ fn derive(conn: &Connection, room: RoomNo, walk: &Walk) -> Result<Checksums, Sto
     }
     let mut insert = conn.prepare_cached("INSERT INTO claim VALUES (?, ?, ?, ?, ?)")?;
     for claim in walk.room.holes() {
-        let vouched_seq = claim.vouched_seq.map_or(-1, u64::cast_signed);
+        let vouched_seq = claim.vouched_seq.map_or(NO_VOUCHED_SEQ, u64::cast_signed);
         let time = claim.key.time.0.cast_signed();
         let id = claim.key.id.0;
         insert.execute(params![room.0, time, id, claim.author.0, vouched_seq])?;

@@ -1,10 +1,10 @@
 //! Finding damage in a history, and repairing it.
 
-pub(super) mod anchor;
 pub(super) mod audit;
 pub(super) mod check;
 pub(super) mod checksums;
 pub(super) mod copy;
+pub(super) mod file_watch;
 pub(super) mod indexes;
 pub(super) mod mend;
 pub(super) mod salvage;

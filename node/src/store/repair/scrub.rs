@@ -12,10 +12,10 @@ use super::{audit::StoredRow, indexes};
 use crate::store::{RoomNo, error::StoreError, keys, query::MAX_KEY};
 
 /// How long to pause after a step, as a multiple of the time that the step took.
-pub(crate) const REST: u32 = 19;
+pub(crate) const PAUSE_FACTOR: u32 = 19;
 
 /// How long to wait before retrying a part that could not be read.
-pub(crate) const UNREADABLE: Duration = Duration::from_secs(60);
+pub(crate) const RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// The result of a step.
 pub(crate) enum Step {
@@ -53,9 +53,12 @@ pub(crate) fn step(conn: &Connection, room: RoomNo, own: AuthorId, from: Key) ->
     let bytes: Vec<&[u8]> = held.iter().map(|(stored, _)| &stored.bytes[..]).collect();
     for ((stored, is_own), message) in held.iter().zip(Message::decode_each(&bytes)) {
         let is_sound = |message: Message| {
-            stored.wrong_column(&message).is_none()
-                && matches!(is_own, Some(0 | 1))
-                && (message.author() != own || *is_own == Some(1))
+            let is_own_column_sound = match is_own {
+                Some(1) => true,
+                Some(0) => message.author() != own,
+                _ => false,
+            };
+            stored.wrong_column(&message).is_none() && is_own_column_sound
         };
         if !message.is_ok_and(is_sound) {
             return Ok(Step::Wrong(Some(stored.key)));

@@ -1,7 +1,8 @@
 //! Finds the newest lines that match a query.
 //!
-//! For a prefix, FTS5 first merges all lines that have it, which takes long if it is common. But then it is also among the
-//! newest lines. So these are read first, for as long as enough of them match.
+//! For a prefix, FTS5 first merges all lines that have it, which takes long if it is common. But a common prefix also
+//! occurs among the newest lines. So a search begins by *scanning*: it asks the index without the prefix, and checks the
+//! lines itself. Once too few of them match, it leaves the prefix to the index.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use super::{
     history::{History, StoredHit},
     index::{Index, IndexEntry},
     tokens,
-    words::ParsedQuery,
+    words::{ParsedQuery, Prefixes},
     work::IndexError,
 };
 use crate::store::RoomNo;
@@ -20,7 +21,7 @@ const ENTRIES_PER_ROUND: usize = if cfg!(test) { 3 } else { 256 };
 const MAX_LINES_PER_HIT: usize = if cfg!(test) { 2 } else { 40 };
 /// After this many messages of a damaged room that could not be read, a search leaves the rest of the room out. There may
 /// be hundreds of thousands.
-const MAX_UNREAD: usize = 32;
+const MAX_UNREADABLE: usize = 32;
 
 /// Returns the hits, the newest first.
 pub(super) fn find(
@@ -31,7 +32,7 @@ pub(super) fn find(
 ) -> Result<Vec<StoredHit>, IndexError> {
     let Some(filters) = filters(history, question)? else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
-    let mut unread = BTreeMap::<RoomNo, usize>::new();
+    let mut unreadable = BTreeMap::<RoomNo, usize>::new();
     let mut is_scanning = question.has_prefix();
     let mut scanned = 0;
     let (first, last) = question.places;
@@ -41,14 +42,18 @@ pub(super) fn find(
     {
         is_scanning &= scanned <= MAX_LINES_PER_HIT * hits.len();
         let round = if is_scanning { ENTRIES_PER_ROUND } else { (limit - hits.len()).min(ENTRIES_PER_ROUND) };
-        let terms: Vec<String> = question.terms(!is_scanning).chain(filters.iter().cloned()).collect();
+        let prefixes = if is_scanning { Prefixes::Omitted } else { Prefixes::Included };
+        let terms: Vec<String> = question.terms(prefixes).chain(filters.iter().cloned()).collect();
         let entries = index.find(&terms.join(" AND "), (first, place), round)?;
         // Continue below the last entry, if there may be more.
         from = entries.get(round - 1).and_then(|last| last.place.checked_sub(1));
         scanned += round;
         for entry in entries.into_iter().filter(|entry| question.before.is_none_or(|before| entry.key < before)) {
-            let missed = unread.entry(entry.room).or_default();
-            if hits.len() == limit || *missed == MAX_UNREAD || (is_scanning && is_mismatch(history, question, entry)?) {
+            let missed = unreadable.entry(entry.room).or_default();
+            if hits.len() == limit
+                || *missed == MAX_UNREADABLE
+                || (is_scanning && is_mismatch(history, question, entry)?)
+            {
                 continue;
             }
             // Entries whose messages are no longer in the history are left out.
@@ -65,8 +70,7 @@ pub(super) fn find(
 
 /// Whether the message can be read, and does not match.
 fn is_mismatch(history: &History, question: &ParsedQuery, entry: IndexEntry) -> Result<bool, IndexError> {
-    let read = history.texts(entry.room, vec![entry.key], 0)?.unwrap_or_default();
-    let Some(text) = read.first() else { return Ok(false) };
+    let Some(text) = history.text(entry.room, entry.key)? else { return Ok(false) };
     let is_match = text.document.as_ref().is_some_and(|document| question.matches(document));
     Ok(!is_match)
 }
@@ -82,6 +86,9 @@ fn filters(history: &History, question: &ParsedQuery) -> Result<Option<Vec<Strin
     if let Some(who) = &question.author {
         filters.push(history.authors(who)?.iter().map(tokens::of_author).collect());
     }
-    let any_of = |tokens: &Vec<String>| (!tokens.is_empty()).then(|| format!("(\"{}\")", tokens.join("\" OR \"")));
-    Ok(filters.iter().map(any_of).collect())
+    if filters.iter().any(Vec::is_empty) {
+        return Ok(None);
+    }
+    let any_of = |tokens: &Vec<String>| format!("(\"{}\")", tokens.join("\" OR \""));
+    Ok(Some(filters.iter().map(any_of).collect()))
 }

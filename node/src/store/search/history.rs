@@ -10,7 +10,10 @@ use std::{
 };
 
 use distchat_crdt::{
-    AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp, clock::FUTURE_LIMIT_MS, file::Manifest, kind,
+    AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp,
+    clock::FUTURE_LIMIT_MS,
+    file::Manifest,
+    kind::{self, NICK},
 };
 use rusqlite::Connection;
 use tokio::sync::{mpsc, oneshot};
@@ -25,13 +28,20 @@ use crate::store::{
     error::Closed,
     files,
     guard::DamageRetry,
-    keys, query,
+    keys,
+    layout::{AUTHOR, body_start},
+    query,
     repair::{salvage, suspects::SuspectRooms},
     revisions,
     rows::{RoomReader, at, collect},
     writer,
 };
 use crate::util::time::now_ms;
+
+/// How many bytes of a stored name are compared with the one in a query.
+const COMPARED_NICK_BYTES: usize = 256;
+/// With fewer digits, a query does not name an author by their key.
+const MIN_KEY_DIGITS: usize = 4;
 
 /// A line that was found, with everything needed to show it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,7 +100,7 @@ impl History {
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
         match &self.source {
-            HistoryConnection::Own(conn) => self.retry.again(|| work(conn)),
+            HistoryConnection::Own(conn) => self.retry.run(|| work(conn)),
             HistoryConnection::Writer(writer) => {
                 let (sender, answer) = oneshot::channel();
                 let job = Box::new(move |conn: &Connection| {
@@ -147,18 +157,9 @@ impl History {
     pub(super) fn authors(&self, who: &str) -> Result<BTreeSet<AuthorId>, StoreError> {
         let who = fold(who.trim());
         self.read(move |conn| {
-            let mut statement = conn.prepare_cached(
-                "SELECT substr(bytes, 39, 32), substr(bytes, body_at + 1, min(length(bytes) - 66 - body_at, 256))
-                FROM message INDEXED BY message_nick WHERE kind = 1
-                UNION SELECT author, NULL FROM author WHERE length(?1) >= 4 AND instr(lower(hex(author)), ?1) = 1",
-            )?;
-            let mut rows = statement.query([&who])?;
-            let mut authors = BTreeSet::new();
-            while let Some(row) = rows.next()? {
-                let nick: Option<Vec<u8>> = row.get(1)?;
-                if nick.is_none_or(|nick| fold(&String::from_utf8_lossy(&nick)) == who) {
-                    authors.insert(AuthorId(row.get(0)?));
-                }
+            let mut authors = authors_by_nick(conn, &who)?;
+            if who.len() >= MIN_KEY_DIGITS {
+                authors.extend(authors_by_key(conn, &who)?);
             }
             Ok(authors)
         })
@@ -207,16 +208,29 @@ impl History {
         })
     }
 
+    /// Returns a message's text, or `None` if it cannot be read.
+    pub(super) fn text(&self, room: RoomNo, key: Key) -> Result<Option<Text>, StoreError> {
+        // The first message is returned whatever its size.
+        let max_bytes = 0;
+        let mut texts = self.texts(room, vec![key], max_bytes)?.unwrap_or_default();
+        Ok(texts.pop())
+    }
+
     /// Returns the [superseded] messages among these, and among those that they revise.
     pub(super) fn superseded(&self, room: RoomNo, texts: &[Text]) -> Result<BTreeSet<Key>, StoreError> {
-        // Revisions are read by ranges of keys, and a revised line may be far from the others.
-        let revised = texts.iter().filter_map(|text| Some([text.revises?].into()));
-        let groups: BTreeSet<BTreeSet<Key>> = revised.chain([texts.iter().map(|text| text.key).collect()]).collect();
+        // One read covers the whole range of its keys. The texts are close together, but a revised line may be far from
+        // them, and so is read alone.
+        let text_keys: BTreeSet<Key> = texts.iter().map(|text| text.key).collect();
+        let revised_lines: BTreeSet<Key> = texts.iter().filter_map(|text| text.revises).collect();
         let horizon = horizon();
         let found = self.read_room(room, move |reader| {
-            groups.iter().map(|lines| superseded::read(reader, lines, horizon)).collect()
+            let mut found = superseded::read(reader, &text_keys, horizon)?;
+            for line in &revised_lines {
+                found.extend(superseded::read(reader, &BTreeSet::from([*line]), horizon)?);
+            }
+            Ok(found)
         })?;
-        Ok(found.into_iter().flat_map(Vec::into_iter).flatten().collect())
+        Ok(found.unwrap_or_default())
     }
 
     /// Returns the edit or retraction that holds for a line.
@@ -232,6 +246,29 @@ impl History {
     }
 }
 
+/// Returns the authors who have had a name that [`fold()`] turns into this one.
+fn authors_by_nick(conn: &Connection, folded_nick: &str) -> Result<BTreeSet<AuthorId>, StoreError> {
+    let nick = body_start(COMPARED_NICK_BYTES);
+    let query = format!("SELECT DISTINCT {AUTHOR}, {nick} FROM message INDEXED BY message_nick WHERE kind = {NICK}");
+    let mut statement = conn.prepare_cached(&query)?;
+    let mut rows = statement.query([])?;
+    let mut authors = BTreeSet::new();
+    while let Some(row) = rows.next()? {
+        let Some(stored) = row.get::<_, Option<Vec<u8>>>(1)? else { continue };
+        if fold(&String::from_utf8_lossy(&stored)) == folded_nick {
+            authors.insert(AuthorId(row.get(0)?));
+        }
+    }
+    Ok(authors)
+}
+
+/// Returns the authors whose key begins with these lowercase hex digits.
+fn authors_by_key(conn: &Connection, digits: &str) -> Result<BTreeSet<AuthorId>, StoreError> {
+    let query = "SELECT author FROM author WHERE instr(lower(hex(author)), ?) = 1";
+    collect(conn, query, [digits], |row| row.get(0).map(AuthorId))
+}
+
+/// Edits with a later time than this are dated in the future, and do not count yet. Retractions count at any time.
 fn horizon() -> Timestamp {
     Timestamp::from_millis(now_ms().saturating_add(FUTURE_LIMIT_MS))
 }
@@ -251,30 +288,41 @@ fn searchable_text(kind: u32, body: &[u8]) -> Option<Cow<'_, str>> {
 
 /// `found` is a line or an edit. It counts only if it has the line's current text.
 fn hit(reader: &RoomReader<'_>, found: Key) -> Result<Option<StoredHit>, StoreError> {
-    let key = revisions::edited_by(reader, found)?.unwrap_or(found);
-    let revision = revisions::read(reader, &[key].into(), horizon())?.remove(&key);
-    if revision.as_ref().map_or(key, |revision| revision.key) != found {
+    let line_key = revisions::edited_by(reader, found)?.unwrap_or(found);
+    let revision = revisions::read(reader, &[line_key].into(), horizon())?.remove(&line_key);
+    let current_text_key = revision.as_ref().map_or(line_key, |revision| revision.key);
+    if found != current_text_key {
         return Ok(None);
     }
     let mut statement = reader.conn.prepare_cached(&hit_query())?;
-    let mut rows = statement.query(at(reader.room, &key))?;
+    let mut rows = statement.query(at(reader.room, &line_key))?;
     let Some(row) = rows.next()? else { return Ok(None) };
     let Some(mut message) = query::line(reader, row)? else { return Ok(None) };
     if let Some(revision) = revision {
-        let prefix_len = match message.kind {
-            kind::REPLY => KEY_LEN,
-            // The caption is the end of a manifest.
-            kind::FILE => Manifest::read(&message.body).map_or(0, |file| message.body.len() - file.caption.len()),
-            _ => 0,
-        };
-        if message.kind == kind::FILE && prefix_len == 0 {
-            message.kind = kind::TEXT;
-        }
-        message.body.truncate(prefix_len);
-        message.body.extend(revision.text.bytes());
+        replace_text(&mut message, &revision.text);
     }
     // Skip a room with an invalid name: nobody could open it.
     let Ok(name) = RoomName::parse(row.get_ref(5)?.as_str().unwrap_or_default()) else { return Ok(None) };
-    let nick = query::nicks_of(reader, &message.author)?.into_iter().find(|(nick, _)| *nick < key);
+    let nick = query::nicks_of(reader, &message.author)?.into_iter().find(|(named_at, _)| *named_at < line_key);
     Ok(Some(StoredHit { room: name, nick, message }))
+}
+
+/// Puts the text of an edit into a line's body, and keeps what comes before the text.
+fn replace_text(line: &mut StoredMessage, text: &str) {
+    match line.kind {
+        kind::REPLY => line.body.truncate(KEY_LEN),
+        kind::FILE => {
+            // The caption is the end of a manifest.
+            let caption_start = Manifest::read(&line.body).map(|file| line.body.len() - file.caption.len());
+            if let Some(start) = caption_start {
+                line.body.truncate(start);
+            } else {
+                // As in the room, an edit turns an unreadable file into a text.
+                line.kind = kind::TEXT;
+                line.body.clear();
+            }
+        }
+        _ => line.body.clear(),
+    }
+    line.body.extend(text.bytes());
 }

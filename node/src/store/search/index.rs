@@ -20,8 +20,10 @@ const APPLICATION: i64 = 0x4443_6873;
 /// An index of any other version is built anew.
 pub(super) const VERSION: i64 = 4;
 
-/// An entry's time is null if it equals its place, so the index `moved` only has entries that were moved elsewhere. The
-/// texts are in the history, and results are not ranked, so FTS5 stores neither texts nor their lengths. It does store
+/// An entry's [place](super::places) is its time, unless that was taken. Only then is its column `time` set, and the entry
+/// in the index `moved`.
+///
+/// The texts are in the history, and results are not ranked, so FTS5 stores neither texts nor their lengths. It does store
 /// the position of each word: `don't` is two adjacent words. It gets text that is split into tokens already.
 const SCHEMA: &str = "
 CREATE TABLE room (
@@ -103,7 +105,8 @@ impl Index {
                 conn
             }
             Some(path) => open_file(path).or_else(|error| {
-                if error.sqlite_error_code() != Some(ErrorCode::SchemaChanged) {
+                let is_earlier_version = error.sqlite_error_code() == Some(ErrorCode::SchemaChanged);
+                if !is_earlier_version {
                     tracing::warn!(path = %path.display(), %error, "the search index cannot be used: rebuilding it");
                 }
                 remove(path);
@@ -129,16 +132,17 @@ impl Index {
         let mut missing = Vec::new();
         for key in keys {
             let time = key.time.0.cast_signed();
-            let holder = at
-                .query_row([time], |row| {
-                    let moved_there = row.get_ref(1)? != rusqlite::types::ValueRef::Null;
-                    Ok((row.get(0)?, moved_there, row.get(2)?))
-                })
-                .optional()?;
-            let taken_in = match holder {
+            let is_this_message = |row: &Row<'_>| -> rusqlite::Result<bool> {
+                let entry_room = RoomNo(row.get(0)?);
+                let was_moved_here = row.get_ref(1)? != rusqlite::types::ValueRef::Null;
+                let entry_id = MessageId(row.get(2)?);
+                Ok(entry_room == room && entry_id == key.id && !was_moved_here)
+            };
+            let taken_in = match at.query_row([time], is_this_message).optional()? {
+                // Its place is free, so it cannot have been moved either.
                 None => false,
-                Some(holder) if holder == (room.0, false, key.id.0) => true,
-                Some(_) => moved.exists(params![room.0, time, key.id.0])?,
+                Some(true) => true,
+                Some(false) => moved.exists(params![room.0, time, key.id.0])?,
             };
             if !taken_in {
                 missing.push(key);
@@ -159,7 +163,8 @@ impl Index {
         let mut insert_moved = tx.prepare_cached("INSERT INTO entry VALUES (?, ?, ?, ?)")?;
         for Text { key: Key { time, id }, document, .. } in messages {
             let mut place = time.0.cast_signed();
-            if insert_at_time.execute(params![place, room.0, id.0])? == 0 {
+            let is_place_taken = insert_at_time.execute(params![place, room.0, id.0])? == 0;
+            if is_place_taken {
                 place = self.runs.take(&tx, place)?;
                 insert_moved.execute(params![place, room.0, time.0.cast_signed(), id.0])?;
             }
@@ -188,6 +193,7 @@ impl Index {
         let time = key.time.0.cast_signed();
         let moved = self.conn.prepare_cached(MOVED)?.query_row(params![room.0, time, key.id.0], |row| row.get(0));
         let place = moved.optional()?.unwrap_or(time);
+        // Every document has its room's token, so this finds any entry that has words.
         let there = self.find(&format!("\"{}\"", tokens::of_room(room)), (place, place), 1)?;
         Ok(there.iter().any(|entry| entry.key == key).then_some(place))
     }
@@ -208,7 +214,7 @@ impl Index {
         tx.commit()
     }
 
-    /// Returns the document without the name of its file, if the index has it so.
+    /// Returns the document without the name of its file, if it was taken in without the name.
     fn without_name<'a>(&self, place: i64, document: &'a str) -> rusqlite::Result<Option<&'a str>> {
         let Some(caption) = tokens::without_name(document) else { return Ok(None) };
         let with_name = self.find(&format!("\"{}\"", tokens::NAME), (place, place), 1)?;

@@ -39,10 +39,10 @@ pub(super) struct Indexer {
     marks: Arc<Marks>,
     pace: Pace,
     /// `None` before the start and after a failure. Comparing tallies finds whatever was lost with it.
-    work: Option<IndexBuilder>,
+    builder: Option<IndexBuilder>,
     /// Messages that the indexer was told of and has not taken in.
     waiting: BTreeMap<RoomNo, BTreeSet<Key>>,
-    /// Since when the waiting messages are a full batch, or have a revision, which must erase words.
+    /// Since when the waiting messages should be taken in: they fill a batch, or one is a revision, which must erase words.
     ready_since: Option<Instant>,
     /// When there was last nothing to catch up with.
     behind_since: Instant,
@@ -61,7 +61,7 @@ impl Indexer {
             history,
             marks,
             pace,
-            work: None,
+            builder: None,
             waiting: BTreeMap::new(),
             ready_since: None,
             behind_since: Instant::now(),
@@ -80,7 +80,7 @@ impl Indexer {
         };
         loop {
             let step_due = self.step_due();
-            let due = [self.live_due(), step_due].into_iter().flatten().min();
+            let due = [self.take_in_due(), step_due].into_iter().flatten().min();
             // Queued tasks come before work that is due.
             let received = runtime.block_on(async {
                 match due {
@@ -92,7 +92,7 @@ impl Indexer {
                 self.behind_since = Instant::now();
             }
             match received {
-                Err(_) => self.work(),
+                Err(_timed_out) => self.work(),
                 Ok(Some(IndexerTask::Committed { room, keys, revises })) => self.committed(room, keys, revises),
                 // The marks are checked when the next step is due.
                 Ok(Some(IndexerTask::Marked)) => {}
@@ -103,7 +103,7 @@ impl Indexer {
                     }
                 }
                 Ok(Some(IndexerTask::Reset(done))) => {
-                    self.drop_work();
+                    self.close_index();
                     if let Some(path) = &self.path {
                         index::remove(path);
                     }
@@ -143,14 +143,14 @@ impl Indexer {
     }
 
     /// Returns when the waiting messages are to be taken in.
-    fn live_due(&self) -> Option<Instant> {
+    fn take_in_due(&self) -> Option<Instant> {
         let due = self.pace.after_burst(self.marks.last_commit(), self.ready_since?);
         Some(self.pause_until.map_or(due, |until| due.max(until)))
     }
 
     /// Returns when the next step is due, if there is anything to catch up with.
     fn step_due(&self) -> Option<Instant> {
-        let behind = self.work.as_ref().is_none_or(IndexBuilder::is_walking) || !self.marks.rooms().is_empty();
+        let behind = self.builder.as_ref().is_none_or(IndexBuilder::is_walking) || !self.marks.rooms().is_empty();
         if !behind {
             return None;
         }
@@ -164,8 +164,9 @@ impl Indexer {
     fn work(&mut self) {
         let now = Instant::now();
         let is_due = |due: Option<Instant>| due.is_some_and(|due| due <= now);
-        // A walk would look for the waiting messages down to the room's first one.
-        if is_due(self.live_due()) || (is_due(self.step_due()) && !self.waiting.is_empty()) {
+        // The waiting messages go before a step. Otherwise the tally would stay short, and the walk would go on to the
+        // room's first message.
+        if is_due(self.take_in_due()) || (is_due(self.step_due()) && !self.waiting.is_empty()) {
             self.attempt(Self::take_in);
         }
         if is_due(self.step_due()) {
@@ -214,24 +215,24 @@ impl Indexer {
         self.take_up_marks()?;
         #[cfg_attr(test, expect(clippy::reversed_empty_ranges, reason = "unit tests take the steps themselves"))]
         for _ in 0..QUICK_STEPS {
-            if self.pause_until.is_none() && self.work.as_ref().is_some_and(IndexBuilder::is_nearly_complete) {
+            if self.pause_until.is_none() && self.builder.as_ref().is_some_and(IndexBuilder::is_nearly_complete) {
                 self.attempt(Self::step);
             }
         }
 
         self.open()?;
-        let work = self.work.as_mut().ok_or(StoreError::Closed)?;
-        work.find(&self.history, question, limit)
+        let builder = self.builder.as_mut().ok_or(StoreError::Closed)?;
+        builder.find(&self.history, question, limit)
     }
 
     /// Opens the index, if it is not open.
     fn open(&mut self) -> Result<&mut IndexBuilder, IndexError> {
-        if self.work.is_none() {
+        if self.builder.is_none() {
             // Opening the index compares the tallies of all rooms, so the marks are not needed any more.
             self.marks.take_rooms();
-            self.work = Some(IndexBuilder::begin(Index::open(self.path.as_deref())?, &self.history)?);
+            self.builder = Some(IndexBuilder::begin(Index::open(self.path.as_deref())?, &self.history)?);
         }
-        self.work.as_mut().ok_or(IndexError::Misfit)
+        self.builder.as_mut().ok_or(IndexError::Misfit)
     }
 
     /// Takes in the waiting messages.
@@ -239,9 +240,9 @@ impl Indexer {
         self.open()?;
         self.ready_since = None;
         let waiting = std::mem::take(&mut self.waiting);
-        let Some(work) = &mut self.work else { return Ok(()) };
+        let Some(builder) = &mut self.builder else { return Ok(()) };
         for (room, keys) in &waiting {
-            if let Err(error) = work.take_in(&self.history, *room, keys) {
+            if let Err(error) = builder.take_in(&self.history, *room, keys) {
                 self.marks.rooms().extend(waiting.keys().copied());
                 return Err(error);
             }
@@ -252,17 +253,17 @@ impl Indexer {
     fn take_up_marks(&mut self) -> Result<(), IndexError> {
         self.open()?;
         let marked = self.marks.take_rooms();
-        let Some(work) = &mut self.work else { return Ok(()) };
+        let Some(builder) = &mut self.builder else { return Ok(()) };
         for room in marked {
-            work.note_unreported_commits(&self.history, room)?;
+            builder.note_unreported_commits(&self.history, room)?;
         }
         Ok(())
     }
 
     fn step(&mut self) -> Result<(), IndexError> {
         self.take_up_marks()?;
-        let Some(work) = &mut self.work else { return Ok(()) };
-        work.step(&self.history)
+        let Some(builder) = &mut self.builder else { return Ok(()) };
+        builder.step(&self.history)
     }
 
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Result<(), IndexError>) {
@@ -272,8 +273,8 @@ impl Indexer {
     }
 
     /// Closes the index. Opening it again finds the messages that were waiting.
-    fn drop_work(&mut self) {
-        self.work = None;
+    fn close_index(&mut self) {
+        self.builder = None;
         self.waiting.clear();
         self.ready_since = None;
     }
@@ -287,7 +288,7 @@ impl Indexer {
             self.pause_until = Some(Instant::now() + PAUSE);
             return false;
         }
-        self.drop_work();
+        self.close_index();
         if matches!(trouble, IndexError::History(StoreError::Closed)) {
             self.pause_until = Some(Instant::now() + PAUSE);
             return false;
@@ -330,7 +331,7 @@ mod tests {
             let mut indexer = Indexer::new(None, history, Arc::new(Marks::new()), Pace::default());
             let keys = (0..count as u64).map(|time| Key::last_of(Timestamp(time)));
             indexer.committed(RoomNo(1), keys.collect(), revises);
-            assert_eq!(indexer.live_due().is_some(), is_due, "{count}");
+            assert_eq!(indexer.take_in_due().is_some(), is_due, "{count}");
         }
     }
 }

@@ -44,7 +44,8 @@ pub(crate) use words::ParsedQuery;
 
 /// How many commits and searches may wait for the indexer.
 const QUEUE: usize = 256;
-/// A commit with more messages than this is part of a catch-up. Its room is walked later instead.
+/// A commit with more messages than this is part of a catch-up. Its room is *marked* instead: the indexer later
+/// looks there for what it lacks.
 const MAX_LIVE: usize = 64;
 
 /// The result of a search.
@@ -93,7 +94,7 @@ pub(super) struct Search {
 /// What the indexer learns without using up space in its queue.
 struct Marks {
     epoch: Instant,
-    /// When the last commit was written, in milliseconds since the epoch.
+    /// When the last commit was written, in milliseconds since `epoch`.
     last_commit: AtomicU64,
     /// Rooms with messages that the indexer was not told of.
     rooms: Mutex<BTreeSet<RoomNo>>,

@@ -65,6 +65,7 @@ fn kind_of(c: char) -> Option<Kind> {
     }
 }
 
+/// The emoji of a country's flag is two of these letters.
 fn is_half_flag(c: char) -> bool {
     ('🇦'..='🇿').contains(&c)
 }

@@ -20,6 +20,13 @@ pub(crate) struct ParsedQuery {
     pub(super) before: Option<distchat_crdt::Key>,
 }
 
+/// Whether the index is also asked for the tokens that may be the beginning of longer ones.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Prefixes {
+    Included,
+    Omitted,
+}
+
 /// Tokens that must be adjacent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Phrase {
@@ -34,7 +41,8 @@ impl ParsedQuery {
     pub(crate) fn new(query: &Query) -> Result<Self, SearchError> {
         let words = query.words.split(|c: char| c.is_whitespace() || c == '\0');
         let words: Vec<&str> = words.filter(|word| !tokens(word).is_empty()).take(MAX_WORDS + 1).collect();
-        if words.is_empty() && !(query.has_filter() && query.words.trim().is_empty()) {
+        let has_only_filters = query.has_filter() && query.words.trim().is_empty();
+        if words.is_empty() && !has_only_filters {
             return Err(SearchError::Empty);
         }
         if words.len() > MAX_WORDS {
@@ -46,12 +54,15 @@ impl ParsedQuery {
             let closing =
                 if first.starts_with(QUOTES) { rest.iter().position(|word| word.ends_with(QUOTES)) } else { None };
             let (phrase, after) = rest.split_at(closing.unwrap_or(0) + 1);
-            phrases.push(Phrase::new(&phrase.join(" "), closing.is_none() && after.is_empty()));
+            // The last word may be unfinished, unless it is in quotes.
+            let may_go_on = closing.is_none() && after.is_empty();
+            phrases.push(Phrase::new(&phrase.join(" "), may_go_on));
             rest = after;
         }
         let place = |millis| Timestamp::from_millis(millis).min(Timestamp::MAX).0.cast_signed();
-        // A message whose place was taken has a later one.
-        let until_ms = query.before.map(|key| key.time.millis() + 1).into_iter().chain(query.until_ms).min();
+        // A message whose place was taken has a later one, so the whole millisecond of `before` is searched.
+        let before_ms = query.before.map(|key| key.time.millis() + 1);
+        let until_ms = [before_ms, query.until_ms].into_iter().flatten().min();
         let first_place = query.since_ms.map_or(i64::MIN, place);
         let last_place = until_ms.map_or(i64::MAX, |until| place(until) - 1);
         let places = (first_place, last_place);
@@ -63,7 +74,8 @@ impl ParsedQuery {
     }
 
     /// Returns the phrases in the syntax of FTS5.
-    pub(super) fn terms(&self, with_prefixes: bool) -> impl Iterator<Item = String> {
+    pub(super) fn terms(&self, prefixes: Prefixes) -> impl Iterator<Item = String> {
+        let with_prefixes = prefixes == Prefixes::Included;
         self.phrases.iter().filter_map(move |Phrase { tokens, is_prefix }| {
             let omits_prefix = *is_prefix && !with_prefixes;
             let count = if omits_prefix { tokens.len() - 1 } else { tokens.len() };
@@ -89,7 +101,7 @@ impl Phrase {
     fn new(text: &str, may_go_on: bool) -> Self {
         let mut tokens = tokens(text);
         let is_prefix = match tokens.as_slice() {
-            // In the message, more letters may follow.
+            // The last pair has the last letter already. That letter's own token would match only where a text ends.
             [.., (Kind::Pair, _), _] => {
                 tokens.pop();
                 false
@@ -121,7 +133,10 @@ mod tests {
             ("nul\0byte ?!", r#""nul" "byte"*"#),
             ("東京都 京 C++", r#""東京 京都" "京"* "c + +""#),
         ] {
-            assert_eq!(ParsedQuery::parse(words).unwrap().terms(true).collect::<Vec<_>>().join(" "), expect);
+            assert_eq!(
+                ParsedQuery::parse(words).unwrap().terms(Prefixes::Included).collect::<Vec<_>>().join(" "),
+                expect
+            );
         }
     }
 

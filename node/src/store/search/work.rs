@@ -124,6 +124,7 @@ impl IndexBuilder {
             work.rooms.insert(number, RoomProgress::new(name, taken_in));
             work.recount(history, number)?;
         }
+        // A room that is left over is in the index, but not in the history.
         if indexed.is_empty() { Ok(work) } else { Err(IndexError::Misfit) }
     }
 
@@ -299,7 +300,10 @@ impl IndexBuilder {
         let unreadable = room.unreadable;
         self.recount(history, number)?;
         let Some(room) = self.rooms.get_mut(&number) else { return Ok(()) };
-        if room.walk.is_none() || walked.taken_in > 0 || walked.needs_recount {
+        // If messages are still missing, the recount has begun another walk.
+        let is_walking_again = room.walk.is_some();
+        let may_find_more = walked.taken_in > 0 || walked.needs_recount;
+        if !is_walking_again || may_find_more {
             return Ok(());
         }
         // All keys have entries, but the tally is smaller.
@@ -343,6 +347,7 @@ impl IndexBuilder {
                 self.index.erase(place, &old)?;
             }
         }
+        // A new caption that arrived before its file was taken in without the file's name.
         for file in texts.iter().filter(|text| text.is_file && superseded.contains(&text.key)) {
             if let Some(edit) = history.revision(number, file.key)?
                 && let Some(place) = self.index.place_of_words(number, edit)?
@@ -360,10 +365,7 @@ impl IndexBuilder {
 
 /// Returns a message's text as the index takes it, or `None` if it has none or cannot be read.
 fn read_document(history: &History, number: RoomNo, key: Key) -> Result<Option<String>, StoreError> {
-    // The first message is returned whatever its size.
-    let max_bytes = 0;
-    let Some(texts) = history.texts(number, vec![key], max_bytes)? else { return Ok(None) };
-    Ok(texts.into_iter().find_map(|text| text.document))
+    Ok(history.text(number, key)?.and_then(|text| text.document))
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ async fn disk_failure_persists_until_a_write_succeeds() {
         let file = path.as_ref().map(|dir| dir.path().join("h"));
         let store = Store::open(file.as_deref()).unwrap();
         let room = store.room(&name("general")).await.unwrap();
-        let disk = store.disk();
+        let disk = store.disk_error();
         store.sql(FULL).await;
         let error = save(&store, room, large(1)).await.unwrap_err();
         assert!(matches!(error, StoreError::Full { .. }), "{error:?}");

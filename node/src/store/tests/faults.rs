@@ -223,7 +223,7 @@ async fn the_queue_is_bounded_by_bytes_too() {
     for done in waiting {
         done.await.unwrap().unwrap();
     }
-    assert_eq!(store.shared.places.available_permits(), QUEUE_KIB);
+    assert_eq!(store.shared.queue_space.available_permits(), QUEUE_KIB);
 }
 
 #[tokio::test]
@@ -386,11 +386,11 @@ async fn history_is_readable_with_plain_sql() {
 fn the_indexes_are_used() {
     let conn = schema::open_writer(None).unwrap();
     for (query, index) in [
-        (query::OWN, "USING COVERING INDEX message_own (room=? AND own=? AND <expr>=?)"),
-        (query::NAMED, "USING INDEX message_nick (room=? AND <expr>>?)"),
-        (query::NICKS, "USING INDEX message_nick (room=? AND <expr>=?)"),
+        (query::OWN.as_str(), "USING COVERING INDEX message_own (room=? AND own=? AND <expr>=?)"),
+        (query::NAMED.as_str(), "USING INDEX message_nick (room=? AND <expr>>?)"),
+        (query::NICKS.as_str(), "USING INDEX message_nick (room=? AND <expr>=?)"),
         (keys::AT, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
-        (keys::BEHIND, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
+        (keys::NEXT_PAGE, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
         (query::DOWN, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (query::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (audit::DOWN, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
@@ -418,7 +418,7 @@ fn the_indexes_are_used() {
             indexes::LACKING.as_str(),
             "USING COVERING INDEX message_kind (room=? AND kind=? AND <expr>=? AND time=? AND id=?)",
         ),
-        (query::TOPICS, "USING INDEX message_topic (room=? AND time<?)"),
+        (query::TOPICS.as_str(), "USING INDEX message_topic (room=? AND time<?)"),
         (keys::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::BELOW_UNPAGED, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (&super::super::search::hit_query(), "USING PRIMARY KEY (room=? AND time=? AND id=?)"),
@@ -439,7 +439,7 @@ fn the_indexes_are_used() {
 #[test]
 fn plans_are_made_once() {
     let conn = schema::open_writer(None).unwrap();
-    for query in [keys::AT, keys::BEHIND, query::DOWN, query::BELOW, audit::DOWN] {
+    for query in [keys::AT, keys::NEXT_PAGE, query::DOWN, query::BELOW, audit::DOWN] {
         let mut statement = conn.prepare(query).unwrap();
         for time in 0..5 {
             let mut rows = statement.query(params![1, time, [time as u8; 32]]).unwrap();

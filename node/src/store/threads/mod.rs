@@ -4,24 +4,36 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, LazyLock},
 };
 
-use distchat_crdt::{AuthorId, Key, kind};
+use distchat_crdt::{AuthorId, Key, kind::REPLY};
 use rusqlite::{OptionalExtension, Row, params};
 
 use super::{
     RoomNo, Store, StoreError, about,
+    layout::{AUTHOR, TARGET},
     query::MAX_KEY,
     rows::{at, read_key},
 };
 use crate::model::text::bot::BotName;
 
-const LINE: &str = "SELECT time, id, substr(bytes, 39, 32), seq, kind, substr(bytes, body_at + 1, 256),
-    iif(kind = 3, substr(bytes, body_at + 1, 40), NULL) FROM message WHERE room = ? AND time = ? AND id = ?";
-const REPLIES: &str = "SELECT time, id, substr(bytes, 39, 32), seq, kind, substr(bytes, body_at + 1, 256)
+/// As much of a body as [`BotName::is_in`] needs.
+const BOT_PREFIX: &str = "substr(bytes, body_at + 1, 256)";
+/// One line. Its last column has the key of the line that it answers, if it is a reply.
+static LINE: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT time, id, {AUTHOR}, seq, kind, {BOT_PREFIX},
+    iif(kind = {REPLY}, {TARGET}, NULL) FROM message WHERE room = ? AND time = ? AND id = ?"
+    )
+});
+static REPLIES: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT time, id, {AUTHOR}, seq, kind, {BOT_PREFIX}
     FROM message INDEXED BY message_reply
-    WHERE kind = 3 AND room = ? AND substr(bytes, body_at + 1, 40) = ? ORDER BY time, id LIMIT ?";
+    WHERE kind = {REPLY} AND room = ? AND {TARGET} = ? ORDER BY time, id LIMIT ?"
+    )
+});
 
 /// Whether an author's message with this key and sequence number is shown.
 pub(crate) type Shown = Arc<dyn Fn(AuthorId, Key, u64) -> bool + Send + Sync>;
@@ -72,8 +84,9 @@ impl Store {
             let mut forest = known.clone();
             let mut root_of_visited = BTreeMap::new();
             let tx = conn.unchecked_transaction()?;
-            let mut statement = tx.prepare_cached(LINE)?;
+            let mut statement = tx.prepare_cached(&LINE)?;
             let read = |row: &Row<'_>| Ok(line(row, &shown).map(|(_, author)| (author, row.get(6).ok())));
+            // A line that is its own root is no reply, and needs no walk.
             for (_, root) in forest.roots.iter_mut().filter(|(line, root)| line != root) {
                 // The lines on the way up. They all have the same root, so later walks can stop at them.
                 let mut path = Vec::new();
@@ -101,13 +114,13 @@ impl Store {
         self.on_reader(move |conn| {
             let mut forest = known.clone();
             let tx = conn.unchecked_transaction()?;
-            let mut statement = tx.prepare_cached(REPLIES)?;
+            let mut statement = tx.prepare_cached(&REPLIES)?;
             let mut last_target = Some(MAX_KEY);
             let roots: BTreeSet<Key> = known.roots.values().copied().collect();
             for root in roots.into_iter().rev() {
                 // Few lines have replies, so one query finds the next line that has any, and the roots between need none.
-                if last_target > Some(root) {
-                    last_target = about::last_target(&tx, room, kind::REPLY, root)?;
+                if last_target.is_some_and(|target| target > root) {
+                    last_target = about::last_target(&tx, room, REPLY, root)?;
                 }
                 let mut replies = forest.replies.remove(&root).unwrap_or_default();
                 let mut unvisited = replies.clone();
@@ -141,7 +154,7 @@ impl Store {
     }
 }
 
-/// Reads a row that begins with time, id, author, sequence number, kind and the body's start, unless it is hidden or damaged.
+/// Reads the key and the author from a row of [`LINE`] or [`REPLIES`]. Returns `None` if it is hidden or damaged.
 /// A bot's line has no author here: the line does not make the bot's owner a participant of the thread.
 fn line(row: &Row<'_>, shown: &Shown) -> Option<(Key, Option<AuthorId>)> {
     let key = read_key(row).ok()?;

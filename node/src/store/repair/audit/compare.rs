@@ -13,13 +13,13 @@ use crate::{
     store::{authors, error::StoreError, keys, query, repair::checksums::Checksums},
 };
 
-/// How many keys [`all`] takes from an index at once.
+/// How many keys [`all_keys`] takes from an index at once.
 const KEYS_PER_BATCH: usize = 4096;
 
 impl Walk {
     pub(super) fn compare(&mut self, conn: &Connection) -> Result<(), StoreError> {
         let no = self.no;
-        // Without a list there is nothing to compare: it is built when the room is next opened.
+        // The *list* is the room's key pages. Without it there is nothing to compare: it is built when the room is next opened.
         let listed = keys::load(conn, no)?.map(|(index, _)| index).filter(|index| !index.is_empty());
         let differs = listed.as_ref().is_some_and(|index| index.root() != self.room.fingerprint());
         if let Some(index) = &listed
@@ -37,6 +37,7 @@ impl Walk {
         let heads = query::heads(conn, no)?;
         missing.extend(heads.iter().copied().filter(|key| is_lost(self, key)));
         let claims: BTreeSet<Claim> = query::claims(conn, no)?.into_iter().collect();
+        // A reference without a stored claim means that its target was held when the claims were written.
         let gone = self.room.holes().filter(|claim| !claims.contains(claim)).map(|claim| claim.key);
         let gone: Vec<Key> = gone.filter(|key| is_lost(self, key)).collect();
         missing.extend(gone);
@@ -63,33 +64,34 @@ impl Walk {
 
     /// Reports the keys that are only in the list, or only among the messages.
     fn compare_keys(&mut self, listed: &Index, missing: &BTreeSet<Key>) {
-        for key in all(listed) {
+        for key in all_keys(listed) {
             if !self.room.index().contains(&key) && !self.bad.contains_key(&key) && !missing.contains(&key) {
                 self.report(Some(key), Fault::Listed);
             }
         }
-        let unlisted: Vec<Key> = all(self.room.index()).filter(|key| !listed.contains(key)).collect();
+        let unlisted: Vec<Key> = all_keys(self.room.index()).filter(|key| !listed.contains(key)).collect();
         for key in unlisted {
             self.report(Some(key), Fault::Unlisted);
         }
     }
 
-    fn compare_heads(&mut self, kept: &[Key]) {
+    fn compare_heads(&mut self, stored: &[Key]) {
         // If the judged room has forgotten claims, some of its heads may be wrong.
         if self.room.claims_forgotten() > 0 {
             return;
         }
-        let kept: BTreeSet<Key> = kept.iter().copied().collect();
-        let wrong: Vec<Key> = self.room.heads().symmetric_difference(&kept).copied().collect();
+        let stored: BTreeSet<Key> = stored.iter().copied().collect();
+        let wrong: Vec<Key> = self.room.heads().symmetric_difference(&stored).copied().collect();
         for key in wrong {
             self.report(Some(key), Fault::Head);
         }
     }
 
-    fn compare_claims(&mut self, kept: &BTreeSet<Claim>) {
+    fn compare_claims(&mut self, stored: &BTreeSet<Claim>) {
         let forgotten = self.room.claims_forgotten() > 0;
         let holes: BTreeSet<Claim> = self.room.holes().collect();
-        for claim in holes.symmetric_difference(kept) {
+        for claim in holes.symmetric_difference(stored) {
+            // A room forgets only claims that vouch for nothing.
             if claim.vouched_seq.is_some() || !forgotten {
                 self.report(Some(claim.key), Fault::Claim);
             }
@@ -97,15 +99,15 @@ impl Walk {
     }
 
     fn compare_authors(&mut self, conn: &Connection) -> Result<(), StoreError> {
-        let mut kept: BTreeMap<AuthorId, Option<AuthorLog>> =
+        let mut stored: BTreeMap<AuthorId, Option<AuthorLog>> =
             authors::load(conn, self.no, &mut Checksums::default())?.into_iter().collect();
         let mut wrong = Vec::new();
         for (author, log) in self.room.authors() {
-            if kept.remove(author).flatten().as_ref() != Some(log) {
+            if stored.remove(author).flatten().as_ref() != Some(log) {
                 wrong.push(*author);
             }
         }
-        wrong.extend(kept.into_keys());
+        wrong.extend(stored.into_keys());
         for author in wrong {
             self.report(None, Fault::Author(author));
         }
@@ -114,7 +116,7 @@ impl Walk {
 }
 
 /// Iterates over all keys of an index, in descending order.
-pub(in crate::store) fn all(index: &Index) -> impl Iterator<Item = Key> + '_ {
+pub(in crate::store) fn all_keys(index: &Index) -> impl Iterator<Item = Key> + '_ {
     let mut below = Some(Key { time: distchat_crdt::Timestamp(u64::MAX), id: distchat_crdt::MessageId([0xff; 32]) });
     std::iter::from_fn(move || {
         let keys = index.newest(&Key::MIN, &below?, KEYS_PER_BATCH);

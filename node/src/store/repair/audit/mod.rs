@@ -13,13 +13,14 @@ use crate::{
     model::verify::{Fault, MAX_PROBLEMS, Problem, Verified, VerifyError},
     store::{RoomNo, Store, error::StoreError, rows::read_key, schema},
 };
-pub(super) use compare::all;
+pub(super) use compare::all_keys;
 #[cfg(test)]
 pub(in crate::store) use walk::DOWN;
 pub(super) use walk::{StoredRow, Walk};
 
 /// A verification in progress.
 pub(crate) struct Audit {
+    /// Taken out while a step runs. It stays `None` if that step is cancelled.
     state: Option<Box<Auditor>>,
     source: AuditConnection,
 }
@@ -66,6 +67,7 @@ impl Store {
                 let opened = tokio::task::spawn_blocking(move || {
                     let open = || {
                         let conn = schema::open_reader(&path)?;
+                        // A transaction fixes its snapshot only with its first read.
                         conn.execute_batch("BEGIN; SELECT count(*) FROM sqlite_schema;")?;
                         Ok(conn)
                     };
@@ -85,13 +87,13 @@ impl Audit {
         let mut state = self.state.take().ok_or(VerifyError::Interrupted)?;
         let (state, verified) = match &mut self.source {
             AuditConnection::Own(conn) => {
-                let own = conn.take().ok_or(VerifyError::Interrupted)?;
+                let taken = conn.take().ok_or(VerifyError::Interrupted)?;
                 let step = tokio::task::spawn_blocking(move || {
-                    let verified = state.step(&own);
-                    (own, state, verified)
+                    let verified = state.step(&taken);
+                    (taken, state, verified)
                 });
-                let (own, state, verified) = step.await.map_err(|_| VerifyError::Interrupted)?;
-                *conn = Some(own);
+                let (taken, state, verified) = step.await.map_err(|_| VerifyError::Interrupted)?;
+                *conn = Some(taken);
                 (state, verified)
             }
             AuditConnection::Shared(store) => {
@@ -122,7 +124,8 @@ impl Auditor {
             self.walk = Some(Walk::begin(conn, no, name, self.own, self.verifier.clone())?);
         }
         let Some(walk) = &mut self.walk else { return Ok(None) };
-        if walk.judge_page(conn)? {
+        let may_have_more = walk.judge_page(conn)?;
+        if may_have_more {
             return Ok(Some(walk.progress()));
         }
         let Some(walk) = self.walk.take() else { return Ok(None) };
@@ -227,6 +230,7 @@ fn report_hidden(conn: &Connection, problems: &mut Vec<Problem>) -> Result<(), S
     let mut rows = statement.query([MAX_PROBLEMS as i64])?;
     while let Some(row) = rows.next()? {
         let Ok(room) = RoomName::parse(&row.get::<_, String>(3)?) else { continue };
+        // Only the rows of `set_aside` come with a reason.
         let fault = match row.get(2)? {
             Some(why) => Fault::SetAside { room, why },
             None => Fault::Withheld(room),

@@ -24,7 +24,7 @@ pub(in crate::store) struct Walk {
     /// The room that merges the messages, as if a peer had sent them.
     pub(in crate::store) room: Room,
     /// How many messages there are, and how many have been judged.
-    of: u64,
+    total: u64,
     done: u64,
     /// The last row's time and id, from which to continue downwards. In a damaged database they may have any type.
     below: (Value, Value),
@@ -32,12 +32,13 @@ pub(in crate::store) struct Walk {
     /// Messages with a readable key in which something is wrong, and the code of the fault.
     pub(in crate::store) bad: BTreeMap<Key, &'static str>,
     /// The time and id of rows whose key or bytes cannot be read.
-    pub(in crate::store) odd: Vec<(Value, Value)>,
+    pub(in crate::store) unreadable_rows: Vec<(Value, Value)>,
     /// Why the messages could not be read to the end.
     pub(in crate::store) broken: Option<StoreError>,
     /// How many rows in `bad` have valid messages, and only a wrong column.
-    misplaced: u64,
+    with_wrong_column: u64,
     problems: Vec<Problem>,
+    /// How many more problems there were than are listed.
     untold: u64,
 }
 
@@ -56,21 +57,21 @@ impl Walk {
         own: AuthorId,
         verifier: Arc<dyn Verifier>,
     ) -> Result<Self, StoreError> {
-        let of = conn.query_row("SELECT count(*) FROM message WHERE room = ?", [no.0], |row| row.get::<_, i64>(0));
+        let total = conn.query_row("SELECT count(*) FROM message WHERE room = ?", [no.0], |row| row.get::<_, i64>(0));
         Ok(Self {
             no,
             room: Room::new(RoomId::of(&name), own, verifier),
             name,
             // If the database is damaged, the messages may not be countable, but some may be readable.
-            of: of.unwrap_or_default().cast_unsigned(),
+            total: total.unwrap_or_default().cast_unsigned(),
             done: 0,
             // Above all rows: SQLite sorts text and blobs after numbers.
             below: (Value::Blob(Vec::new()), Value::Blob(Vec::new())),
             ended: false,
             bad: BTreeMap::new(),
-            odd: Vec::new(),
+            unreadable_rows: Vec::new(),
             broken: None,
-            misplaced: 0,
+            with_wrong_column: 0,
             problems: Vec::new(),
             untold: 0,
         })
@@ -85,7 +86,7 @@ impl Walk {
     }
 
     pub(super) fn progress(&self) -> Verified {
-        Verified::Progress { room: self.name.clone(), done: self.done, of: self.of.max(self.done) }
+        Verified::Progress { room: self.name.clone(), done: self.done, of: self.total.max(self.done) }
     }
 
     /// Judges more messages. Returns false if there are none left.
@@ -145,7 +146,7 @@ impl Walk {
                     page.push(stored_row);
                 }
                 Err(error) => {
-                    self.odd.push(self.below.clone());
+                    self.unreadable_rows.push(self.below.clone());
                     self.report(None, Fault::Row(error.to_string()));
                 }
             }
@@ -170,18 +171,18 @@ impl Walk {
         // If the row's key is not that of its message, either of them was changed. If it was the message, its signature is
         // wrong, and nobody vouches for it.
         let all_authentic = self.room.merge(candidates).unauthentic == 0;
-        for (row, key, wrong_column) in rows {
+        for (row_key, key, wrong_column) in rows {
             let is_refused = !all_authentic && !self.room.index().contains(&key);
             let fault = match wrong_column {
-                _ if is_refused && row == key => Fault::Unauthentic,
+                _ if is_refused && row_key == key => Fault::Unauthentic,
                 _ if is_refused => Fault::Changed,
                 Some(column) => {
-                    self.misplaced += 1;
+                    self.with_wrong_column += 1;
                     Fault::Column(column)
                 }
                 None => continue,
             };
-            self.fault(row, fault);
+            self.fault(row_key, fault);
         }
     }
 
@@ -209,16 +210,16 @@ impl Walk {
 
     /// Compares the stored derived data, and returns the report. All messages must have been judged.
     pub(super) fn finish(mut self, conn: &Connection) -> Result<RoomReport, StoreError> {
-        if self.of > self.done {
-            self.report(None, Fault::Unread(self.of - self.done));
+        if self.total > self.done {
+            self.report(None, Fault::Unread(self.total - self.done));
         }
         if let Err(error) = self.compare(conn) {
             self.report(None, Fault::Row(error.to_string()));
         }
         Ok(RoomReport {
             room: self.name,
-            messages: self.of.max(self.done),
-            fine: self.room.index().len() - self.misplaced,
+            messages: self.total.max(self.done),
+            fine: self.room.index().len() - self.with_wrong_column,
             fingerprint: self.room.fingerprint(),
             problems: self.problems,
             untold: self.untold,

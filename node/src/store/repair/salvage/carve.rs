@@ -47,6 +47,9 @@ const ID_COLUMN: usize = 2;
 const ARRIVED_COLUMN: usize = 7;
 const BYTES_COLUMN: usize = 8;
 const LATE_COLUMN: usize = 9;
+/// Columns of a room's row.
+const ROOM_NAME_COLUMN: usize = 1;
+const ROOM_ID_COLUMN: usize = 2;
 
 /// Something that was found in the files.
 pub(super) enum Carved {
@@ -69,9 +72,9 @@ type Take<'a, E> = dyn FnMut(Carved) -> Result<(), E> + 'a;
 /// If more than half of the pages cannot be read, or the file cannot be opened.
 pub(super) fn carve<E: From<io::Error>>(path: &Path, log: &Path, take: &mut Take<'_, E>) -> Result<(), E> {
     let mut pages = Pages::open(path, log)?;
-    for no in 0..pages.count {
-        let page = pages.at(no);
-        scan(&mut pages, &page, no == 0, take)?;
+    for nth in 0..pages.count {
+        let page = pages.at(nth);
+        scan(&mut pages, &page, nth + 1, take)?;
     }
     let frames = scan_log(&mut pages, 0, take)?;
     let count = pages.count + frames;
@@ -121,7 +124,10 @@ impl UnreliableFile {
             // The header is damaged. Count the page headers that are found in steps of each size. If the pages are small,
             // the small steps find twice as many. Otherwise both find about the same number.
             let [small, large] = [PAGE, OLD_PAGE].map(|size| {
-                (first..disk.length).step_by(size + gap).filter(|at| begins_page(&disk.read(*at, 8), size)).count()
+                (first..disk.length)
+                    .step_by(size + gap)
+                    .filter(|at| begins_page(&disk.read(*at, LEAF_HEADER), size))
+                    .count()
             });
             if small > large + large / 8 { PAGE } else { OLD_PAGE }
         });
@@ -173,6 +179,7 @@ impl Log {
         Ok(log)
     }
 
+    /// Returns the number and the content of the page in a frame.
     fn frame(&mut self, n: u64) -> (u32, Vec<u8>) {
         let length = FRAME_HEADER + self.file.page;
         let mut frame = self.file.read(LOG_HEADER + n * length as u64, length);
@@ -222,13 +229,14 @@ fn scan_log<E>(pages: &mut Pages, skipped: u64, take: &mut Take<'_, E>) -> Resul
     for frame in skipped..frames {
         let Some(log) = &mut pages.log else { break };
         let (no, page) = log.frame(frame);
-        scan(pages, &page, no == 1, take)?;
+        scan(pages, &page, u64::from(no), take)?;
     }
     Ok(frames)
 }
 
-fn scan<E>(pages: &mut Pages, page: &[u8], first: bool, take: &mut Take<'_, E>) -> Result<(), E> {
-    let header_at = if first { FILE_HEADER } else { 0 };
+/// Searches a page. SQLite numbers them from 1.
+fn scan<E>(pages: &mut Pages, page: &[u8], page_no: u64, take: &mut Take<'_, E>) -> Result<(), E> {
+    let header_at = if page_no == 1 { FILE_HEADER } else { 0 };
     if page.get(header_at) == Some(&TABLE_LEAF) {
         for cell in cells(page, header_at) {
             if let Some(name) = page.get(cell..).and_then(room) {
@@ -257,6 +265,7 @@ fn next_message(page: &[u8], from: usize) -> Option<usize> {
     loop {
         at += page.get(at..)?.iter().position(|byte| *byte == MESSAGE_START[0])?;
         let rest = page.get(at..)?;
+        // The author has the same two bytes of CBOR header as the room's id.
         if rest.starts_with(&MESSAGE_START) && rest.get(AUTHOR_AT..AUTHOR_AT + 2) == Some(&MESSAGE_START[2..]) {
             return Some(at);
         }
@@ -264,22 +273,31 @@ fn next_message(page: &[u8], from: usize) -> Option<usize> {
     }
 }
 
+/// The first byte of a page's header. SQLite stores a table without row ids, such as that of messages, as an index.
 const INDEX_INTERIOR: u8 = 0x02;
 const INDEX_LEAF: u8 = 0x0a;
 const TABLE_LEAF: u8 = 0x0d;
+/// Where a page's header has the number of its cells, and the offset at which they begin.
+const CELL_COUNT_AT: usize = 3;
+const CONTENT_START_AT: usize = 5;
+/// The sizes of a page's header. It is followed by the offset of each cell.
+const LEAF_HEADER: usize = 8;
+const INTERIOR_HEADER: usize = 12;
+const CELL_OFFSET_LEN: usize = 2;
 
 /// Whether these bytes could be the header of a page with rows: its cells begin after their offsets, and within the page.
 fn begins_page(bytes: &[u8], size: usize) -> bool {
-    let count = be16(bytes, 3).unwrap_or(0);
-    let content = be16(bytes, 5).unwrap_or(0);
-    matches!(bytes, [INDEX_INTERIOR | INDEX_LEAF | TABLE_LEAF, ..]) && (8 + 2 * count..=size).contains(&content)
+    let count = be16(bytes, CELL_COUNT_AT).unwrap_or(0);
+    let content = be16(bytes, CONTENT_START_AT).unwrap_or(0);
+    matches!(bytes, [INDEX_INTERIOR | INDEX_LEAF | TABLE_LEAF, ..])
+        && (LEAF_HEADER + CELL_OFFSET_LEN * count..=size).contains(&content)
 }
 
 /// Returns the offsets of a page's cells.
 fn cells(page: &[u8], header_at: usize) -> impl Iterator<Item = usize> + '_ {
-    let count = be16(page, header_at + 3).unwrap_or(0);
-    let pointers = header_at + if page.get(header_at) == Some(&INDEX_INTERIOR) { 12 } else { 8 };
-    (0..count).filter_map(move |n| be16(page, pointers + 2 * n))
+    let count = be16(page, header_at + CELL_COUNT_AT).unwrap_or(0);
+    let pointers = header_at + if page.get(header_at) == Some(&INDEX_INTERIOR) { INTERIOR_HEADER } else { LEAF_HEADER };
+    (0..count).filter_map(move |n| be16(page, pointers + CELL_OFFSET_LEN * n))
 }
 
 /// Reads the message that begins at `at` through the row that it is in. Returns `None` if that is not possible.
@@ -309,7 +327,8 @@ fn in_row(pages: &mut Pages, row: &[u8], length: usize, next: u32) -> Option<Car
     while !matches!(found, Some(Carved::Message { .. }))
         && let Some(page) = pages.copy(next, nth)
     {
-        let (next, rest) = page.split_first_chunk()?;
+        // An overflow page begins with the number of the next one.
+        let (next, rest) = page.split_first_chunk::<4>()?;
         found = in_row(pages, &[row, rest].concat(), length, u32::from_be_bytes(*next)).or(found);
         nth += 1;
     }
@@ -334,14 +353,14 @@ fn message(pages: &Pages, row: &[u8]) -> Option<Carved> {
 /// Reads the name in a room's row. Returns `None` if the row's id is not that of the name.
 fn room(cell: &[u8]) -> Option<RoomName> {
     let (length, at) = varint(cell, 0)?;
-    let (_, at) = varint(cell, at)?;
+    let (_row_id, at) = varint(cell, at)?;
     let length = usize::try_from(length).ok()?;
     let end = at.checked_add(length)?;
     let row = cell.get(at..end)?;
     let columns = columns(row)?;
-    let text = std::str::from_utf8(columns.get(1)?.bytes(row)?).ok()?;
+    let text = std::str::from_utf8(columns.get(ROOM_NAME_COLUMN)?.bytes(row)?).ok()?;
     let name = RoomName::parse(text).ok().filter(|name| name.as_str() == text)?;
-    let id = columns.get(2)?.bytes(row)?;
+    let id = columns.get(ROOM_ID_COLUMN)?.bytes(row)?;
     (id == RoomId::of(&name).0).then_some(name)
 }
 
@@ -381,28 +400,28 @@ fn columns(row: &[u8]) -> Option<Vec<Column>> {
     let mut columns = Vec::new();
     let mut value = header;
     while at < header {
-        let (kind, next) = varint(row, at)?;
+        let (serial_type, next) = varint(row, at)?;
         at = next;
         // SQLite's serial types: 0 is null, 1 to 6 are integers, 7 is a float, 8 and 9 are the constants 0 and 1,
         // 10 and 11 are reserved, and the rest are blobs and texts.
-        let length = match kind {
+        let length = match serial_type {
             0 | 8 | 9 => 0,
-            1..=4 => kind,
+            1..=4 => serial_type,
             5 => 6,
             6 | 7 => 8,
             10 | 11 => return None,
-            _ => (kind - 12) / 2,
+            _ => (serial_type - 12) / 2,
         };
         let length = usize::try_from(length).ok()?;
         let end = value.checked_add(length)?;
-        columns.push(Column { serial_type: kind, range: value..end });
+        columns.push(Column { serial_type, range: value..end });
         value = end;
     }
     Some(columns)
 }
 
-fn integer(kind: u64, bytes: &[u8]) -> Option<i64> {
-    match kind {
+fn integer(serial_type: u64, bytes: &[u8]) -> Option<i64> {
+    match serial_type {
         8 => Some(0),
         9 => Some(1),
         1..=6 => {

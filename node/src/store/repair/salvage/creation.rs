@@ -47,18 +47,20 @@ pub(in crate::store) enum FileState {
 /// # Errors
 /// If the files exist and cannot be examined. A journal that the disk cannot read is damage, not an error.
 pub(in crate::store) fn state(path: &Path) -> io::Result<FileState> {
-    let file = length(path)?;
-    let log = length(&beside(path, "-wal"))?;
+    let file_len = length(path)?;
+    let log_len = length(&beside(path, "-wal"))?;
     let lost = |what: &str| Ok(FileState::Lost(what.to_owned()));
     let pages_before = match pages_before(path) {
         Ok(pages_before) => pages_before,
         Err(error) => return unreadable(error).map(|what| FileState::Lost(format!("its journal: {what}"))),
     };
-    match (file, pages_before) {
-        (0 | 1, _) if log > 0 => lost("it is missing or empty, but its log exists"),
+    match (file_len, pages_before) {
+        (0 | 1, _) if log_len > 0 => lost("it is missing or empty, but its log exists"),
         (0 | 1, Some(1..)) => lost("it is missing or empty, but its journal exists"),
         (0, _) => Ok(FileState::Empty),
-        (_, Some(0)) if file > OLD_PAGE as u64 || log > 0 => lost("the journal beside it belongs to another file"),
+        (_, Some(0)) if file_len > OLD_PAGE as u64 || log_len > 0 => {
+            lost("the journal beside it belongs to another file")
+        }
         (_, Some(0)) => Ok(FileState::Empty),
         _ => Ok(FileState::Held),
     }

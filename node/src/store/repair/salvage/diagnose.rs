@@ -13,9 +13,9 @@ use std::{
 use distchat_crdt::AuthorId;
 use rusqlite::{Connection, OptionalExtension};
 
-use super::{Reason, beside, carve::be32, creation, last_change, length, log, noted, reports, rooms};
+use super::{Reason, beside, carve::be32, creation, damage_note, last_change, length, log, reports, rooms};
 use crate::{
-    store::{error::StoreError, guard::DamageRetry, repair::mend, schema},
+    store::{error::StoreError, guard::DamageRetry, layout::AUTHOR, repair::mend, schema},
     util::durable::remove,
 };
 
@@ -25,23 +25,25 @@ const MAX_FULLY_CHECKED_BYTES: u64 = 8 << 20;
 
 /// Returns why the history must be replaced, if it must. Records any other reports for the user.
 pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Reason>, StoreError> {
-    let noted_detail = fs::read_to_string(noted(path)).ok();
-    match DamageRetry::default().again(|| examine(path, own, noted_detail.is_some())) {
+    let noted_detail = fs::read_to_string(damage_note(path)).ok();
+    match DamageRetry::default().run(|| examine(path, own, noted_detail.is_some())) {
         Ok(owner) => {
             if let Some(detail) = noted_detail {
                 tracing::warn!(detail, "the history looked damaged while it was in use, but it is not");
-                remove(&noted(path)).map_err(|error| StoreError::io(path, &error))?;
+                remove(&damage_note(path)).map_err(|error| StoreError::io(path, &error))?;
             }
-            Ok(owner.filter(|owner| *owner != own).map(Reason::Of))
+            Ok(owner.filter(|owner| *owner != own).map(Reason::OtherOwner))
         }
         Err(StoreError::Damaged { detail, .. } | StoreError::Row { detail, .. }) => Ok(Some(Reason::Damaged(detail))),
         Err(error) => Err(error),
     }
 }
 
-/// Checks the files and then, unless that would destroy something, opens and checks the history, either all of it or
-/// what takes little time. Returns its owner. Reports for the user, and messages of a last change in doubt, are recorded
-/// before the history is opened, because SQLite then removes the evidence.
+/// Checks a history, and returns its owner.
+///
+/// The files are checked first, because SQLite removes the evidence when it opens them. Reports for the user, and the
+/// messages of a last change in doubt, are saved at that point. Then SQLite checks a small history. With `check_all`, it
+/// checks one of any size, and each room is judged.
 ///
 /// # Errors
 /// [`StoreError::Damaged`] if SQLite or the disk says so, and [`StoreError::Row`] if the files themselves show it.
@@ -107,6 +109,8 @@ fn read_error(path: &Path, error: io::Error) -> StoreError {
 
 /// Checks the header fields that SQLite does not verify. Some wrong values would make the file read-only, or a database
 /// of another kind. In a file whose first tables are only in the log so far, some fields are still zero.
+///
+/// The offsets are those of sqlite.org/fileformat2.html, "The Database Header".
 fn check_header(path: &Path) -> Result<(), StoreError> {
     let mut header = [0; 100];
     match File::open(path).and_then(|mut file| file.read_exact(&mut header)) {
@@ -118,23 +122,34 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
     // SQLite stores a page size of 65,536 as 1. No history has either.
     let page_size = u64::from(u16::from_be_bytes([header[16], header[17]]));
     let length = |suffix| length(&beside(path, suffix)).map_err(|error| StoreError::io(path, &error));
-    if length("")? < page_size {
+    let file_len = length("")?;
+    if file_len < page_size {
         return Err(StoreError::row("it ends within its first page"));
     }
     let has_magic = header.starts_with(b"SQLite format 3\0");
-    let has_known_versions = matches!(header[18..20], [1, 1] | [2, 2]);
-    let has_usual_page_layout = header[20..24] == [0, 64, 32, 32];
-    let has_usual_schema_format =
-        header[40..60] == [0; 20] || header[44..48] == [0, 0, 0, 4] && header[52..60] == [0, 0, 0, 0, 0, 0, 0, 1];
-    let are_unused_fields_zero = header[64..68] == [0; 4] && header[72..92] == [0; 20];
+    let write_and_read_versions = &header[18..20];
+    let has_known_versions = matches!(write_and_read_versions, [1, 1] | [2, 2]);
+    let reserved_bytes_per_page = header[20];
+    let payload_fractions = &header[21..24];
+    let has_usual_page_layout = reserved_bytes_per_page == 0 && payload_fractions == [64, 32, 32];
+
+    let field = |at| be32(&header, at).unwrap_or(0);
+    let has_no_schema_yet = header[40..60] == [0; 20];
+    let schema_format = field(44);
+    let uses_auto_vacuum = field(52) != 0;
+    let is_utf8 = field(56) == 1;
+    let has_usual_schema_format = has_no_schema_yet || (schema_format == 4 && !uses_auto_vacuum && is_utf8);
+    let uses_incremental_vacuum = field(64) != 0;
+    let reserved = &header[72..92];
+    let are_unused_fields_zero = !uses_incremental_vacuum && reserved == [0; 20];
     let is_sound =
         has_magic && has_known_versions && has_usual_page_layout && has_usual_schema_format && are_unused_fields_zero;
     if !is_sound {
         return Err(StoreError::row("its header is not that of a history"));
     }
     // SQLite fills a last page that was cut off with zeros. A log or a journal may have the rest.
-    let pages = u64::from(be32(&header, 28).unwrap_or(0));
-    let missing_bytes = (pages * page_size).saturating_sub(length("")?);
+    let pages = u64::from(field(28));
+    let missing_bytes = (pages * page_size).saturating_sub(file_len);
     let is_last_page_cut = (1..page_size).contains(&missing_bytes);
     if is_last_page_cut && length("-wal")? + length("-journal")? == 0 {
         return Err(StoreError::row("it ends within its last page"));
@@ -148,12 +163,14 @@ fn owner(conn: &Connection, own: AuthorId) -> Result<Option<AuthorId>, StoreErro
     if let Some(owner) = kept.optional()? {
         return Ok(Some(owner));
     }
-    // Older programs did not record the owner, but they marked the owner's messages.
-    let wrote = "SELECT substr(bytes, 39, 32) FROM message INDEXED BY message_own
-        WHERE own = 1 GROUP BY 1 ORDER BY substr(bytes, 39, 32) = ? DESC LIMIT 1";
-    let wrote = conn.query_row(wrote, [own.0], |row| row.get(0).map(AuthorId)).optional()?;
-    if wrote.is_none_or(|wrote| wrote == own) {
+    // Older programs did not record the owner, but they marked the owner's messages. Of several authors, `own` wins.
+    let query = format!(
+        "SELECT {AUTHOR} FROM message INDEXED BY message_own
+        WHERE own = 1 GROUP BY 1 ORDER BY {AUTHOR} = ? DESC LIMIT 1"
+    );
+    let marked_author = conn.query_row(&query, [own.0], |row| row.get(0).map(AuthorId)).optional()?;
+    if marked_author.is_none_or(|marked_author| marked_author == own) {
         conn.execute("INSERT INTO owner VALUES (?)", [own.0])?;
     }
-    Ok(wrote)
+    Ok(marked_author)
 }

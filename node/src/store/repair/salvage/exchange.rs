@@ -24,7 +24,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use super::{beside, is_absent, noted, read_note, reports};
+use super::{beside, damage_note, is_absent, read_note, reports};
 use crate::util::durable::{self, remove};
 
 /// The files of a history, in the order in which they are moved: their suffixes before and after.
@@ -126,15 +126,15 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
         }
     }
     remove(&beside(path, SHARED_MEMORY_SUFFIX))?;
-    remove(&noted(path))?;
+    remove(&damage_note(path))?;
     durable::sync_dir(dir(path))?;
     fs::rename(salvaged, path)?;
     durable::sync_dir(dir(path))?;
     remove(&Moving::note(path))
 }
 
-/// Whether any of the files in the history's place came there after the old history, or that file of it, had been
-/// moved.
+/// Whether a new file has appeared in the history's place during an interrupted move. A file is new if its old namesake is
+/// aside already, or if the main file is, which is moved last.
 fn came_since(path: &Path, aside: &Path) -> io::Result<bool> {
     let all_moved = is_there(aside)?;
     for (name, moved) in FILES {

@@ -6,9 +6,9 @@
 //! The invariant: they are on disk in a file of their own before SQLite opens the history, and the file is removed once
 //! the history has them. So however a start ends, no message is lost. Adding one twice changes nothing.
 //!
-//! The transaction may also be one that was rolled back, because the disk failed, and its messages were refused. Those of
-//! others are as good as any. An own one then appears after all; but if its author has written anything since, it stays
-//! away, because there would be a fork.
+//! The transaction may also be one that was rolled back, because the disk failed, and its messages were refused. Adding
+//! those of other authors does no harm. An own message is added only if the user has written nothing since, because the
+//! two would form a fork.
 //!
 //! The file has the messages one after the other, as they are encoded.
 
@@ -69,7 +69,8 @@ pub(super) fn restore(path: &Path, own: AuthorId) -> Result<(), StoreError> {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => entry.insert(newest_own(&conn, room, own)?),
             };
-            if newest.is_some_and(|(key, seq)| message.key() <= key || message.seq() <= seq) {
+            let is_held_or_overtaken = newest.is_some_and(|(key, seq)| message.key() <= key || message.seq() <= seq);
+            if is_held_or_overtaken {
                 continue;
             }
         }
@@ -82,7 +83,8 @@ pub(super) fn restore(path: &Path, own: AuthorId) -> Result<(), StoreError> {
 
 /// Returns the key and the sequence number of the newest own message.
 fn newest_own(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
-    Ok(conn.query_row(query::OWN, params![room.0, own.0, 1], read_tip).optional()?)
+    let limit = 1;
+    Ok(conn.query_row(&query::OWN, params![room.0, own.0, limit], read_tip).optional()?)
 }
 
 fn read(path: &Path) -> Vec<Message> {

@@ -18,14 +18,28 @@
 use std::{
     fs::File,
     io::{self, BufReader, Read},
+    ops::Range,
     path::Path,
 };
 
 use super::carve::{FRAME_HEADER, LOG_HEADER, be32};
 use crate::store::schema::{OLD_PAGE, PAGE};
 
-/// The first bytes of a log: the magic number, whose last bit is the byte order, and the version of the format.
-const FORMAT: [u32; 2] = [0x377f_0682, 3_007_000];
+/// The first word of a log with little-endian checksums. With big-endian ones, it is one more.
+const MAGIC: u32 = 0x377f_0682;
+const VERSION: u32 = 3_007_000;
+
+// The fields of the log's header. The salts tell this log from earlier ones in the same file.
+const VERSION_AT: usize = 4;
+const PAGE_SIZE_AT: usize = 8;
+const LOG_SALTS: Range<usize> = 16..24;
+const LOG_CHECKSUM_AT: usize = 24;
+
+// The fields of the header of a *frame*, which holds one page. The end mark is zero except in a transaction's last frame.
+const PAGE_NUMBER: Range<usize> = 0..4;
+const END_MARK: Range<usize> = 4..8;
+const FRAME_SALTS: Range<usize> = 8..16;
+const FRAME_CHECKSUM_AT: usize = 16;
 
 /// The state of a log.
 #[derive(Debug, PartialEq, Eq)]
@@ -51,6 +65,15 @@ const MAX_PAGES_IN_ONE_PLACE: u64 = 3;
 /// How many logs ago a page may have been written that is found in the place of another one.
 const MAX_LOG_AGE: u32 = 1 << 20;
 
+/// The first transaction with a wrong checksum, as far as it has been read.
+struct BrokenTransaction {
+    /// The first and the last of its pages that do not continue the checksum of the page before.
+    first_wrong: u64,
+    last_wrong: u64,
+    lacks_page: bool,
+    has_ended: bool,
+}
+
 /// Checks a log. A log that does not exist is sound.
 ///
 /// # Errors
@@ -67,7 +90,7 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
     let mut file = BufReader::with_capacity(FRAME_HEADER + OLD_PAGE, file);
     let mut header = [0; LOG_HEADER as usize];
     file.read_exact(&mut header)?;
-    let page = [PAGE, OLD_PAGE].into_iter().find(|page| be32(&header, 8) == Some(*page as u32));
+    let page = [PAGE, OLD_PAGE].into_iter().find(|page| be32(&header, PAGE_SIZE_AT) == Some(*page as u32));
     let header_changed = || Ok(LogState::Changed("the header of its log was changed".to_owned()));
     let Some(page) = page else { return header_changed() };
     let Some((sums, begin)) = Checksums::of(&header) else { return header_changed() };
@@ -76,23 +99,16 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
     // The checksum up to the previous page: as stored there, and as computed. They differ if that page was changed.
     let mut previous_stored = begin;
     let mut previous_computed = begin;
-    // The first page with a wrong checksum.
-    let mut broken = None;
-    // Whether all pages of the broken transaction are there.
-    let mut whole = true;
-    // Whether the broken transaction has ended.
-    let mut ended = false;
-    // Whether the previous page was the end of a transaction.
-    let mut at_end = false;
+    let mut broken: Option<BrokenTransaction> = None;
+    // Whether the previous page has ended the broken transaction, or a later one.
+    let mut follows_end = false;
     // The last page before the broken transaction.
     let mut sound = 0;
-    // The last page in the broken transaction that does not continue the page before.
-    let mut last_wrong = 0;
 
     let mut frame = vec![0; FRAME_HEADER + page];
     for number in 1..=length / frame.len() as u64 {
         file.read_exact(&mut frame)?;
-        let stored = sum_at(&frame, 16);
+        let stored = sum_at(&frame, FRAME_CHECKSUM_AT);
         let computed = sums.after(previous_stored, &frame);
         let was_previous_changed = previous_stored != previous_computed;
         let continues = stored == computed || (was_previous_changed && stored == sums.after(previous_computed, &frame));
@@ -101,44 +117,54 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
         previous_computed = computed;
 
         // A page with other salts than the log's header is left over from an earlier log, which this one is overwriting.
-        let is_of_this_log = frame[8..16] == header[16..24];
-        let is_end = is_of_this_log && frame[4..8] != [0; 4];
-        let first = match broken {
-            Some(first) => first,
-            None if continues && is_of_this_log => {
+        let is_of_this_log = frame[FRAME_SALTS] == header[LOG_SALTS];
+        let is_end = is_of_this_log && frame[END_MARK] != [0; 4];
+        if broken.is_none() {
+            if continues && is_of_this_log {
                 if is_end {
                     sound = number;
                 }
                 continue;
             }
-            // The checksum is right, but does not cover the bytes that say which log this is. They were changed: a page
-            // of an earlier log would have another checksum.
-            None if continues => return changed(number),
-            None if is_of_this_log && !is_end && sums.was_end(earlier, &frame) => return changed(number),
-            None => *broken.insert(number),
-        };
-        if at_end && continues {
-            return changed(first);
+            // The checksum does not cover the salts. A page that really is of an earlier log would not continue it.
+            let has_changed_salts = continues && !is_of_this_log;
+            let has_lost_end_mark = is_of_this_log && !is_end && sums.was_end(earlier, &frame);
+            if has_changed_salts || has_lost_end_mark {
+                return changed(number);
+            }
         }
-        if !continues && !ended {
-            last_wrong = number;
+
+        let transaction = broken.get_or_insert(BrokenTransaction {
+            first_wrong: number,
+            last_wrong: number,
+            lacks_page: false,
+            has_ended: false,
+        });
+        // A later transaction builds on the broken one, which therefore was complete once.
+        if follows_end && continues {
+            return changed(transaction.first_wrong);
         }
-        whole &= is_of_this_log || ended || !is_older(&frame, &header);
-        at_end = is_end;
-        ended |= at_end;
+        if !transaction.has_ended {
+            if !continues {
+                transaction.last_wrong = number;
+            }
+            transaction.lacks_page |= !is_of_this_log && is_older(&frame, &header);
+            transaction.has_ended = is_end;
+        }
+        follows_end = is_end;
     }
     Ok(match broken {
-        Some(first) if whole && ended => {
-            LogState::Doubtful { sound, in_one_place: last_wrong - first < MAX_PAGES_IN_ONE_PLACE }
+        Some(BrokenTransaction { first_wrong, last_wrong, lacks_page: false, has_ended: true }) => {
+            LogState::Doubtful { sound, in_one_place: last_wrong - first_wrong < MAX_PAGES_IN_ONE_PLACE }
         }
         _ => LogState::Sound,
     })
 }
 
-/// Whether a page of this log is missing, so that there is what was there before: nothing, or a page of an earlier log.
-/// SQLite gives each log the next number. With any other number, the page's header was changed.
+/// Whether a frame still has what was there before this log: zeros, or a page of an earlier log. The first salt grows by
+/// one with each log, so that of an earlier log is a little smaller. Any other value means that the header was changed.
 fn is_older(frame: &[u8], header: &[u8]) -> bool {
-    let age = be32(header, 16).unwrap_or(0).wrapping_sub(be32(frame, 8).unwrap_or(0));
+    let age = be32(header, LOG_SALTS.start).unwrap_or(0).wrapping_sub(be32(frame, FRAME_SALTS.start).unwrap_or(0));
     frame[..FRAME_HEADER] == [0; FRAME_HEADER] || (1..=MAX_LOG_AGE).contains(&age)
 }
 
@@ -150,34 +176,34 @@ struct Checksums {
 impl Checksums {
     /// Also returns the checksum of the log's header. Returns `None` if this is not the header of one of our logs.
     fn of(header: &[u8]) -> Option<(Self, [u32; 2])> {
-        let is_big_endian = be32(header, 0)?.checked_sub(FORMAT[0])?;
+        let is_big_endian = be32(header, 0)?.checked_sub(MAGIC)?;
         let word = match is_big_endian {
             0 => u32::from_le_bytes,
             1 => u32::from_be_bytes,
             _ => return None,
         };
         let sums = Self { word };
-        let sum = sums.add([0; 2], header.get(..24)?);
-        let is_ours = be32(header, 4)? == FORMAT[1];
-        (is_ours && sum == sum_at(header, 24)).then_some((sums, sum))
+        let sum = sums.add([0; 2], header.get(..LOG_CHECKSUM_AT)?);
+        let is_ours = be32(header, VERSION_AT)? == VERSION;
+        (is_ours && sum == sum_at(header, LOG_CHECKSUM_AT)).then_some((sums, sum))
     }
 
     /// Returns the checksum up to and including a page, given the one before it.
     fn after(&self, before: [u32; 2], frame: &[u8]) -> [u32; 2] {
-        self.add(self.add(before, &frame[..8]), &frame[FRAME_HEADER..])
+        self.add(self.add(before, &frame[..END_MARK.end]), &frame[FRAME_HEADER..])
     }
 
     /// Whether the page ended a transaction until a bit was lost. The mark of an end is the number of pages in the database,
     /// which may have only one bit set. Without it the log would look as if it was cut off.
     fn was_end(&self, before: [u32; 2], frame: &[u8]) -> bool {
         (0..32).any(|bit| {
-            let head = [&frame[..4], &(1_u32 << bit).to_be_bytes()].concat();
-            self.add(self.add(before, &head), &frame[FRAME_HEADER..]) == sum_at(frame, 16)
+            let head = [&frame[PAGE_NUMBER], &(1_u32 << bit).to_be_bytes()].concat();
+            self.add(self.add(before, &head), &frame[FRAME_HEADER..]) == sum_at(frame, FRAME_CHECKSUM_AT)
         })
     }
 
     fn add(&self, [mut first, mut second]: [u32; 2], bytes: &[u8]) -> [u32; 2] {
-        for [a, b, c, d, e, f, g, h] in bytes.as_chunks().0 {
+        for [a, b, c, d, e, f, g, h] in bytes.as_chunks::<8>().0 {
             first = first.wrapping_add((self.word)([*a, *b, *c, *d])).wrapping_add(second);
             second = second.wrapping_add((self.word)([*e, *f, *g, *h])).wrapping_add(first);
         }

@@ -44,7 +44,7 @@ const BATCH_BYTES: usize = 16 << 20;
 enum Reason {
     Damaged(String),
     /// It was written under the key of this author.
-    Of(AuthorId),
+    OtherOwner(AuthorId),
     /// Its files were replaced while a node had them open. That node has saved this copy of its own.
     Displaced(PathBuf),
 }
@@ -62,14 +62,13 @@ pub(in crate::store) fn prepare(path: &Path, own: AuthorId) -> Result<(), StoreE
     exchange::finish(path).map_err(failed)?;
     let replace = |why: Reason| {
         salvage(path, own, &why).map_err(|error| {
-            // Otherwise an attempt without enough space would leave the disk full. If this fails, the next attempt does
-            // it.
+            // Remove the unfinished history, which may have filled the disk. If that fails, the next attempt removes it.
             let _ = exchange::clear(path);
             error.at(Some(path))
         })?;
         exchange::finish(path).map_err(failed)
     };
-    // Before SQLite opens the history, and applies a log to it that may belong to another file.
+    // This must come before SQLite opens the history, because SQLite would apply a log that may belong to another file.
     for copy in rescue::all(path, own).map_err(failed)? {
         replace(Reason::Displaced(copy.clone()))?;
         durable::remove(&copy).map_err(failed)?;
@@ -104,7 +103,7 @@ pub(crate) fn clear_reports(path: &Path) {
 pub(crate) fn note(path: &Path, error: &StoreError) {
     if let StoreError::Damaged { detail, .. } = error {
         let mut options = OpenOptions::new();
-        let noted = private::open(options.write(true).create(true).truncate(true), &noted(path))
+        let noted = private::open(options.write(true).create(true).truncate(true), &damage_note(path))
             .and_then(|mut file| file.write_all(detail.as_bytes()));
         if let Err(error) = noted {
             tracing::warn!(%error, "cannot record that the history is damaged");
@@ -112,7 +111,7 @@ pub(crate) fn note(path: &Path, error: &StoreError) {
     }
 }
 
-fn noted(path: &Path) -> PathBuf {
+fn damage_note(path: &Path) -> PathBuf {
     path.with_extension("damaged")
 }
 
@@ -146,7 +145,7 @@ pub(super) fn is_absent(error: &io::Error) -> bool {
 /// Makes a new history from what can be read of this one, which is moved aside next.
 fn salvage(path: &Path, own: AuthorId, why: &Reason) -> Result<(), StoreError> {
     let failed = |error: io::Error| StoreError::io(path, &error);
-    // There may be only a log.
+    // If only the log is left, an empty file stands in for the history.
     schema::create_private(path).map_err(failed)?;
     let part = exchange::begin(path).map_err(failed)?;
     let mut sources = vec![path];
@@ -161,7 +160,7 @@ fn salvage(path: &Path, own: AuthorId, why: &Reason) -> Result<(), StoreError> {
     let recovered = recover(&sources, &part, own)?;
     let word = match why {
         Reason::Damaged(_) => "damaged".to_owned(),
-        Reason::Of(author) => format!("of-{}", author.short()),
+        Reason::OtherOwner(author) => format!("of-{}", author.short()),
         Reason::Displaced(_) => "replaced".to_owned(),
     };
     exchange::decide(path, &word, |aside| report(path, aside, why, &recovered)).map_err(failed)
@@ -173,7 +172,7 @@ fn report(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> Str
     let aside = aside.display();
     let what = match why {
         Reason::Damaged(detail) => format!("the history {path} was damaged ({detail})"),
-        Reason::Of(author) => format!("the history {path} was written with another key, {}", author.short()),
+        Reason::OtherOwner(author) => format!("the history {path} was written with another key, {}", author.short()),
         Reason::Displaced(_) => {
             return format!(
                 "the history {path} was replaced, deleted or moved while distchat had it open: the copy that distchat \
@@ -223,7 +222,7 @@ fn recover(sources: &[&Path], new: &Path, own: AuthorId) -> Result<Recovered, St
         })?;
     }
     importer.flush()?;
-    // The user has not joined these rooms just now.
+    // The user has not joined these rooms just now. The time 0 says that it is unknown when.
     conn.execute("UPDATE arrival SET arrived = 0", [])?;
 
     for (room, has_name) in rooms(&conn)? {

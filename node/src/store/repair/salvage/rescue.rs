@@ -2,8 +2,9 @@
 //!
 //! The invariant: a file with the name of a copy is complete, and is removed only once the history has its messages.
 //!
-//! A copy is `history-rescued-<when>.sqlite3` in the profile's directory. If that is gone or replaced, it is beside its place, as
-//! `<profile>.history-rescued-<when>.sqlite3`. A new directory would look like a profile without a key.
+//! A copy is `history-rescued-<when>.sqlite3` in the profile's directory. If the directory is gone or replaced, the copy
+//! goes into its parent, as `<profile>.history-rescued-<when>.sqlite3`. The directory is not created again, because it would
+//! look like a profile without a key.
 
 use std::{
     fs, io,
@@ -77,7 +78,7 @@ pub(in crate::store) fn save(
     let clear = || durable::remove(&beside(&part, "-journal")).and(durable::remove(&part));
     clear()?;
     let written = match copy::write(conn, &part) {
-        // The file and its log are in place, and an empty copy has the next start search them.
+        // An overwritten file and its log are still in place. Any copy, even an empty one, makes the next start search them.
         Err(_) if what == Displacement::Overwritten => clear().and_then(|()| schema::create_private(&part)),
         written => written,
     };

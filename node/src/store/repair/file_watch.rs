@@ -3,10 +3,10 @@
 //! SQLite goes on writing to a file that has lost its name, and everything in that file is gone when the process ends.
 //!
 //! The invariant: a commit is acknowledged only if, after it is durable, the next start would find it. Either the names
-//! still lead to the open files, or a [rescue copy](super::salvage::rescue) has it. As long as they do not, nothing is
-//! written, so the copy stays complete.
+//! still lead to the open files, or a [rescue copy](super::salvage::rescue) has it. While a file is out of place, nothing
+//! is written, so the copy stays complete.
 //!
-//! If the history's file shrinks other than by [`Anchor::shrinking`], somebody has written an older one into it. New pages would then hang on a tree
+//! If the history's file shrinks other than by [`FileWatch::shrinking`], somebody has written an older one into it. New pages would then hang on a tree
 //! that no longer leads to them, so this is treated in the same way.
 
 use std::{
@@ -41,13 +41,13 @@ const COPY_RETRY_DELAY: Duration = Duration::from_secs(15);
 type FileIdentity = (u64, u64);
 
 /// The files that the store has open, and where they must be.
-pub(in crate::store) struct Anchor {
+pub(in crate::store) struct FileWatch {
     /// The history, and then its log. Empty in memory.
     files: Vec<(PathBuf, FileIdentity)>,
     /// The profile's directory. It is kept open, so that no other gets its inode.
     directory: Option<fs::File>,
-    /// How long the history's file is at least. Only the writer's thread changes it. Once the file was shorter, no length
-    /// is enough.
+    /// How long the history's file is at least. Only the writer's thread changes it. Once the file was found shorter,
+    /// this is `u64::MAX`, so that it counts as overwritten even if it grows again.
     min_length: AtomicU64,
     disk: Arc<Disk>,
     /// The last attempt at a copy, while a file is out of place. Only the writer's thread uses it.
@@ -59,19 +59,19 @@ enum Attempt {
     Failed { at: Instant, why: String },
 }
 
-impl Anchor {
+impl FileWatch {
     /// Remembers the files of a history that has just been opened.
     pub(in crate::store) fn new(conn: &Connection, path: Option<&Path>, disk: Arc<Disk>) -> Self {
         let paths = path.into_iter().flat_map(|path| [path.to_owned(), beside(path, "-wal")]);
         let files =
             paths.map_while(|path| fs::metadata(&path).ok().map(|metadata| (path, identity(&metadata)))).collect();
         let directory = path.and_then(|path| fs::File::open(path.with_file_name(".")).ok());
-        let anchor = Self { files, directory, min_length: 0.into(), disk, attempt: Mutex::default() };
-        anchor.raise_min_length(conn);
-        anchor
+        let file_watch = Self { files, directory, min_length: 0.into(), disk, attempt: Mutex::default() };
+        file_watch.raise_min_length(conn);
+        file_watch
     }
 
-    /// For the store of a period, whose driver has an anchor of its own while the files are open.
+    /// For the store of a period, whose driver has a watch of its own while the files are open.
     pub(in crate::store) fn without_files(disk: Arc<Disk>) -> Self {
         Self { files: Vec::new(), directory: None, min_length: 0.into(), disk, attempt: Mutex::default() }
     }
@@ -81,9 +81,10 @@ impl Anchor {
         // Read first, because the writer may raise it at any time.
         let min_length = self.min_length.load(Ordering::SeqCst);
         self.files.iter().enumerate().find_map(|(number, (path, open))| {
+            let is_history = number == 0;
             let what = match fs::metadata(path) {
                 Ok(found) if identity(&found) != *open => Some(Displacement::Replaced),
-                Ok(found) if number == 0 && found.len() < min_length => Some(Displacement::Overwritten),
+                Ok(found) if is_history && found.len() < min_length => Some(Displacement::Overwritten),
                 Err(error) if is_absent(&error) => Some(Displacement::Gone),
                 // Any other error says nothing about the file.
                 _ => None,
@@ -156,6 +157,7 @@ impl Anchor {
             Some(Attempt::Saved(copy)) if copy.exists() => Attempt::Saved(copy),
             Some(Attempt::Failed { at, why }) if at.elapsed() < COPY_RETRY_DELAY => Attempt::Failed { at, why },
             _ => {
+                // `query_only` would also forbid writing the copy.
                 conn.pragma_update(None, "query_only", false)?;
                 match rescue::save(conn, history, self.is_in_own_directory(history), what) {
                     Ok(copy) => Attempt::Saved(copy),
@@ -188,26 +190,27 @@ impl Anchor {
 }
 
 impl Store {
-    /// Checks that the history's files are in place: see [`Anchor::check`]. If they are, this does not wait for the writer.
+    /// Checks that the history's files are in place: see [`FileWatch::check`]. If they are, this does not wait for the writer.
     pub(crate) async fn check_place(&self) -> Result<(), StoreError> {
-        let anchor = self.shared.anchor.clone();
-        let look = move || anchor.displaced().is_some();
-        if !tokio::task::spawn_blocking(look).await.map_err(|_| StoreError::Closed)? {
+        let file_watch = self.shared.file_watch.clone();
+        let look = move || file_watch.displaced().is_some();
+        let is_displaced = tokio::task::spawn_blocking(look).await.map_err(|_| StoreError::Closed)?;
+        if !is_displaced {
             return Ok(());
         }
-        let anchor = self.shared.anchor.clone();
-        self.on_writer_once(move |conn| anchor.check(conn)).await
+        let file_watch = self.shared.file_watch.clone();
+        self.on_writer_once(move |conn| file_watch.check(conn)).await
     }
 
     /// Returns a function that says whether a file of the history is out of place. It blocks, and keeps nothing open.
     pub(crate) fn displacement_check(&self) -> impl Fn() -> bool + Send + use<> {
-        let anchor = Arc::downgrade(&self.shared.anchor);
-        move || anchor.upgrade().is_some_and(|anchor| anchor.displaced().is_some())
+        let file_watch = Arc::downgrade(&self.shared.file_watch);
+        move || file_watch.upgrade().is_some_and(|file_watch| file_watch.displaced().is_some())
     }
 
     /// Whether the history has files that could be replaced.
     pub(crate) fn has_place(&self) -> bool {
-        !self.shared.anchor.files.is_empty()
+        !self.shared.file_watch.files.is_empty()
     }
 }
 
