@@ -24,6 +24,7 @@ pub(crate) struct Access {
     pub(crate) full_name: Secret<RoomName>,
     /// This node's author and the other one, if this is a conversation.
     pair: Option<[AuthorId; 2]>,
+    /// Whether the user has accepted or blocked a conversation. Every other room counts as accepted.
     standing: Mutex<Standing>,
     /// Whether this is a private room that has a successor.
     pub(crate) is_replaced: bool,
@@ -37,7 +38,8 @@ pub(crate) struct Access {
     pub(crate) nick: Option<String>,
     /// The name that the other author of a conversation has in other rooms. It stands in until they write one here.
     pub(crate) partner_nick: Option<String>,
-    /// Whether anything but decisions and names was posted here. Only that is worth waiting for another device.
+    /// Whether anything but decisions and names was posted here. In the own room, [`super::Room::delivered`] waits for
+    /// another device only then.
     pub(super) has_notes: AtomicBool,
 }
 
@@ -60,6 +62,7 @@ impl Access {
         }
     }
 
+    /// Makes this the successor of earlier rooms.
     pub(crate) fn after(self, earlier: Vec<Earlier>) -> Self {
         Self { lineage: Lineage::new(self.full_name.clone(), earlier).into(), ..self }
     }
@@ -89,11 +92,13 @@ impl Access {
     pub(crate) fn expired_through(&self) -> Key {
         match self.period {
             Some(period) => period.expired_through(now_ms()),
+            // An anchor shows no lines of its own.
             None if self.is_anchor() => Key::last_of(Timestamp::MAX),
             None => Key::MIN,
         }
     }
 
+    /// Makes this a conversation.
     pub(crate) fn between(self, own: AuthorId, partner: AuthorId, standing: Standing) -> Self {
         Self { pair: Some([own, partner]), standing: standing.into(), ..self }
     }

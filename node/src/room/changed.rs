@@ -11,8 +11,9 @@ use tokio::sync::Notify;
 /// What may have happened to the files of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum FileChange {
+    /// New files may have been shared.
     Shared,
-    /// This includes deletions.
+    /// Files may also have been deleted, so the existing copies must be checked.
     Any,
 }
 

@@ -28,15 +28,23 @@ pub(crate) struct ClockWarnings {
     /// How far the clock was ahead of monotonic time. This changes when somebody sets the clock, and on systems whose
     /// monotonic time stands still while the computer sleeps.
     wall_ahead_ms: i64,
-    /// The peers whose clocks are left out, with the monotonic time at which that was noticed. `None` once reported.
-    peers: BTreeMap<AuthorId, Option<Duration>>,
+    /// The peers whose clocks are so wrong that they are ignored.
+    peers: BTreeMap<AuthorId, PeerWarning>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum PeerWarning {
+    /// The wrong clock was noticed at this monotonic time.
+    Pending(Duration),
+    Reported,
 }
 
 impl ClockWarnings {
     /// Takes a room's judgement: how far the clock is off, if it is. Returns whether to tell the user.
     pub(super) fn is_news(&mut self, now: Now, off_ms: Option<i64>) -> bool {
         let wall_ahead_ms = millis(now.wall_ms.into()) - millis(now.mono.as_millis());
-        if !is_same(self.wall_ahead_ms, wall_ahead_ms) || now.mono >= self.since + DAY {
+        let was_clock_set = !is_same(self.wall_ahead_ms, wall_ahead_ms);
+        if was_clock_set || now.mono >= self.since + DAY {
             *self = Self { since: now.mono, wall_ahead_ms, ..Self::default() };
         }
         let Some(off_ms) = off_ms else { return false };
@@ -47,20 +55,20 @@ impl ClockWarnings {
         news
     }
 
-    /// Takes a peer whose clock is left out. Returns the name by which to tell the user of it, if that is due.
+    /// Takes a peer whose clock is ignored. Returns the name by which to tell the user of it, if that is due.
     pub(super) fn peer_news(&mut self, now: Now, author: AuthorId, nick: impl FnOnce() -> String) -> Option<String> {
         if self.peers.len() < MAX_REPORTED {
-            self.peers.entry(author).or_insert(Some(now.mono));
+            self.peers.entry(author).or_insert(PeerWarning::Pending(now.mono));
         }
-        let noticed = self.peers.get_mut(&author)?;
-        let noticed_at = (*noticed)?;
+        let warning = self.peers.get_mut(&author)?;
+        let PeerWarning::Pending(noticed_at) = *warning else { return None };
         let nick = nick();
         let key = author.short();
         let has_name = nick != key;
         if !has_name && now.mono < noticed_at + NAME_WAIT {
             return None;
         }
-        *noticed = None;
+        *warning = PeerWarning::Reported;
         Some(if has_name { format!("{nick} ({key})") } else { key })
     }
 }

@@ -1,4 +1,6 @@
-//! Which peers are the user's other devices. The node decides that, and conversations let only these in under the own key.
+//! Which peers are the user's other devices. The node decides that.
+//!
+//! A conversation lets a peer with the user's key enter only if it is such a device.
 
 use std::{
     collections::BTreeMap,

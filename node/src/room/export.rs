@@ -119,7 +119,8 @@ impl Room {
         Ok(page)
     }
 
-    /// Returns a message that keeps a node with an older roster from passing an export on to removed members.
+    /// Returns the note that names the team's revocations, if there are any. From it, an importer learns that its roster is
+    /// out of date, and so does not pass the export on to removed members.
     fn revocations(&self) -> Result<Option<Vec<u8>>, ExportError> {
         let account = self.shared.account();
         let Some(team_id) = self.slot.access.team() else { return Ok(None) };
@@ -153,7 +154,7 @@ impl Room {
             if !self.shared.verifier.verify_one(&note) {
                 continue;
             }
-            let (ids, _) = note.body().as_chunks();
+            let (ids, _) = note.body().as_chunks::<32>();
             let ids = ids.iter().copied().map(EntryId).collect();
             node.note(AccountInput::Team(team, TeamInput::Importing(self.slot.id.topic(), ids))).await?;
         }
@@ -209,7 +210,8 @@ impl Room {
         self.import_as(messages, is_new_mail).await
     }
 
-    /// `is_new_mail` says that this is the first page from a mailbox that was read to its end before.
+    /// Like [`Room::import`], without looking for notes about revocations. `is_new_mail` marks the first page of a new
+    /// fetch from a relay's mailbox: the previous fetch had reached the mailbox's end.
     pub(crate) async fn import_as(&self, messages: Vec<Vec<u8>>, is_new_mail: bool) -> Result<Imported, RoomError> {
         // An empty message costs something, too.
         let bytes = messages.iter().map(|message| message.len().max(1)).sum();

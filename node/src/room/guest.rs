@@ -25,8 +25,17 @@ const MAX_IDLE_GUESTS: usize = 1024;
 /// The key and sequence number of an author's last message, if there is one.
 pub(crate) type LastMessage = Option<(Key, u64)>;
 
-/// A guest's last message, or `None` if it is not known. Its lock is held while the guest writes.
-type LastMessageLock = Arc<tokio::sync::Mutex<Option<LastMessage>>>;
+/// What the room remembers of a guest's last message.
+#[derive(Debug, Default)]
+enum GuestTip {
+    /// It must be read from the store.
+    #[default]
+    Unknown,
+    Known(LastMessage),
+}
+
+/// Held while the guest writes.
+type LastMessageLock = Arc<tokio::sync::Mutex<GuestTip>>;
 
 #[derive(Debug, Default)]
 pub(crate) struct GuestTips(Mutex<BTreeMap<AuthorId, LastMessageLock>>);
@@ -35,6 +44,7 @@ impl GuestTips {
     fn turn(&self, guest: AuthorId) -> LastMessageLock {
         let mut tips = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if tips.len() >= MAX_IDLE_GUESTS {
+            // Keeps the guests who are writing now.
             tips.retain(|_, turn| Arc::strong_count(turn) > 1);
         }
         tips.entry(guest).or_default().clone()
@@ -76,9 +86,10 @@ impl Room {
         let signer = Arc::new(self.shared.guest_key(guest));
         let turn = self.slot.guests.turn(signer.author());
         let mut known = turn.lock().await;
-        let prev = match known.take() {
-            Some(tip) => tip,
-            None => {
+        // If this call fails or is cancelled, the tip stays unknown.
+        let prev = match std::mem::replace(&mut *known, GuestTip::Unknown) {
+            GuestTip::Known(last) => last,
+            GuestTip::Unknown => {
                 // This waits until all earlier messages are on disk.
                 self.fingerprint().await?;
                 self.slot.store.tip(self.slot.number, signer.author()).await?
@@ -89,8 +100,9 @@ impl Room {
             RoomCommand::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), poster }
         };
         let message = self.only(self.call(post).await?)?;
-        // A repeated token returns an earlier message.
-        *known = Some(prev.max(Some((message.key(), message.seq()))));
+        let posted = Some((message.key(), message.seq()));
+        // A repeated token returns an earlier message, which must not move the tip back.
+        *known = GuestTip::Known(prev.max(posted));
         super::posting::same_post(message, kind, &body)
     }
 }

@@ -21,6 +21,8 @@ use crate::{
 
 /// How far before and after a given time a message is looked for.
 const NEAR_MS: u64 = 1000;
+/// As a time of joining: no message is from before it.
+const SINCE_EVER_MS: u64 = 0;
 
 #[derive(Debug)]
 pub(crate) struct Lineage {
@@ -39,6 +41,7 @@ pub(crate) struct RoomPart {
     pub(crate) number: RoomNo,
     pub(crate) topic: Topic,
     pub(crate) period: Option<Period>,
+    /// Set if this is an earlier room, or a period of one.
     pub(crate) earlier: Option<Earlier>,
     /// Without a cut, an earlier room counts as far as it was held at the move.
     pub(crate) cut: Option<Arc<Cut>>,
@@ -49,9 +52,11 @@ impl RoomPart {
         self.period.map_or(Key::MIN, |period| period.expired_through(now_ms))
     }
 
-    /// The time up to which edits, reactions and pins count. Those who were left out can go on posting these.
+    /// The time up to which edits, reactions and pins count. In an earlier room it ends with the move, because removed
+    /// members can go on posting there.
     pub(crate) fn horizon(&self, horizon: Timestamp) -> Timestamp {
-        horizon.min(self.end(0))
+        let margin_ms = 0;
+        horizon.min(self.end(margin_ms))
     }
 
     /// No line behind this place is shown. One that was held at the move may be dated a little ahead.
@@ -59,15 +64,16 @@ impl RoomPart {
         Key::last_of(self.end(FUTURE_LIMIT_MS))
     }
 
-    fn end(&self, ahead_ms: u64) -> Timestamp {
+    /// The time at which an earlier room ends: that of its cut, or else that of the move plus a margin.
+    fn end(&self, margin_ms: u64) -> Timestamp {
         match (&self.cut, &self.earlier) {
             (Some(cut), _) => cut.end(),
-            (None, Some(earlier)) => Timestamp::end_of_millis(earlier.moved_ms.saturating_add(ahead_ms)),
+            (None, Some(earlier)) => Timestamp::end_of_millis(earlier.moved_ms.saturating_add(margin_ms)),
             (None, None) => Timestamp::MAX,
         }
     }
 
-    /// Whether a line that is not shown now may be once the cut has come, or its author has followed.
+    /// Whether a line that is not shown now may be once the cut has come, or its author has entered the successor.
     pub(crate) fn may_show_later(&self, author: AuthorId, key: Key) -> bool {
         self.earlier.as_ref().is_some_and(|earlier| match &self.cut {
             Some(cut) => earlier.name.is_private() && !cut.followed.contains_key(&author),
@@ -200,21 +206,26 @@ impl super::Room {
 
     /// Returns when this device joined the room, an earlier one, or its team. What was written before is history.
     pub(crate) async fn joined_ms(&self) -> Result<u64, StoreError> {
+        // All of a conversation is addressed to the user, however late this device has opened it.
+        if self.name().is_conversation() {
+            return Ok(SINCE_EVER_MS);
+        }
         let lineage = &self.slot.access.lineage;
         let account = self.shared.account();
         let of_team = account.rooms.iter().filter(|room| room.team.is_some() && room.team == lineage.team);
-        let names =
-            lineage.rooms().map(|(name, _)| name).chain(of_team.map(|room| room.name.expose())).cloned().collect();
-        if self.name().is_conversation() { Ok(0) } else { self.shared.store.added_ms(names).await }
+        let mut names: Vec<RoomName> = lineage.rooms().map(|(name, _)| name.clone()).collect();
+        names.extend(of_team.map(|room| room.name.expose().clone()));
+        self.shared.store.added_ms(names).await
     }
 
+    /// Returns when the user joined, on any device, and who invited them to the room's team.
     pub(crate) async fn news_start(&self) -> Result<NewsStart, StoreError> {
         let device_joined_ms = self.joined_ms().await?;
         let account = self.shared.account();
         let team = account.teams.state(self.slot.access.lineage.team);
         let user_joined_ms = match team.and_then(|team| first_join(team, account.me)) {
             Some(join) => join.time_ms().min(device_joined_ms),
-            None if self.may_have_joined_earlier() => 0,
+            None if self.may_have_joined_earlier() => SINCE_EVER_MS,
             None => device_joined_ms,
         };
         let invitation = team.and_then(|team| first_invitation(team, account.me));
@@ -226,7 +237,8 @@ impl super::Room {
     fn may_have_joined_earlier(&self) -> bool {
         let devices = self.shared.account().devices.list(crate::util::time::now_ms());
         let position = self.shared.state.read().state.read(self.name());
-        devices.len() > 1 || position > Some(Key::MIN)
+        let has_read_before = position.is_some_and(|read| read > Key::MIN);
+        devices.len() > 1 || has_read_before
     }
 }
 

@@ -2,7 +2,9 @@
 //!
 //! What users see as one room may have several *parts*, each a room of the CRDT. After a move, these are the *earlier*
 //! rooms and their *successor*. A room that forgets keeps its lines in *periods*, which are erased one by one, and its
-//! members in an *anchor*, which stays.
+//! members in an *anchor*, which stays. All parts together are the room's *lineage*. Each open part has a [`Slot`].
+//!
+//! The *horizon* is the present time plus a margin for wrong clocks. A message with a later time is *future-dated*.
 
 mod access;
 mod changed;
@@ -58,7 +60,7 @@ pub(crate) use posting::PostOrigin;
 pub(crate) use retirements::Retirements;
 pub(crate) use shared::RoomContext;
 pub(crate) use sleep::Wakes;
-pub(crate) use slot::{RoomCommand, Slot};
+pub(crate) use slot::{GreetPartner, RoomCommand, Slot};
 pub(crate) use task::run;
 
 /// How often [`Room::on_disks`] asks for receipts again. Each time, the room asks its peers for longer than this.
@@ -103,9 +105,9 @@ impl Room {
         &self.slot
     }
 
-    /// Makes a conversation contact the other author's peers. `asked` says that one of these peers has requested that.
-    pub(crate) async fn greet(&self, asked: bool) -> Result<(), RoomError> {
-        self.call(|reply| RoomCommand::Greet { asked, reply }).await
+    /// Makes a conversation contact the user's other devices, and the other author's peers.
+    pub(crate) async fn greet(&self, when: GreetPartner) -> Result<(), RoomError> {
+        self.call(|reply| RoomCommand::Greet { when, reply }).await
     }
 
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then
@@ -115,13 +117,13 @@ impl Room {
     /// As for [`Room::fingerprint`].
     pub async fn members(&self, at_most: usize) -> Result<Vec<Member>, RoomError> {
         let ask = |room: Self| async move { room.call(|reply| RoomCommand::Members { at_most, reply }).await };
-        let own = ask(self.clone()).await?;
+        let of_slot = ask(self.clone()).await?;
         let mut all = if self.slot.access.is_anchor() {
-            periods::members(own, self.ask_periods(ask).await?, at_most)
+            periods::members(of_slot, self.ask_periods(ask).await?, at_most)
         } else {
-            own
+            of_slot
         };
-        lines::team::RosterView::of(&self.slot, &self.shared).complete(&mut all, at_most);
+        lines::team::RosterView::of(&self.slot, &self.shared).add_roster_members(&mut all, at_most);
         Ok(all)
     }
 
@@ -131,12 +133,12 @@ impl Room {
     /// If the room has failed or was left.
     pub async fn fingerprint(&self) -> Result<FingerprintInfo, RoomError> {
         let ask = |room: Self| async move { room.call(|reply| RoomCommand::Fingerprint { reply }).await };
-        let own = ask(self.clone()).await?;
+        let of_slot = ask(self.clone()).await?;
         if !self.slot.access.is_anchor() {
-            return Ok(own);
+            return Ok(of_slot);
         }
         let of_periods = self.ask_periods(ask).await?;
-        Ok(periods::fingerprint(own, &of_periods))
+        Ok(periods::fingerprint(of_slot, &of_periods))
     }
 
     /// Whether another author has confirmed that they have on disk every message written here since the node started. For
@@ -154,9 +156,9 @@ impl Room {
             }
             room.call(|reply| RoomCommand::Delivered { reply }).await
         };
-        let own = ask(self.clone()).await?;
+        let of_slot = ask(self.clone()).await?;
         let of_periods = self.ask_periods(ask).await?;
-        Ok(own && of_periods.iter().all(|is_delivered| *is_delivered))
+        Ok(of_slot && of_periods.iter().all(|is_delivered| *is_delivered))
     }
 
     /// Returns which other authors have confirmed that they have a message on disk.
@@ -334,7 +336,8 @@ impl Room {
             };
             let mut state = self.slot.state.subscribe();
             let unusable = state.wait_for(|state| matches!(state, RoomState::Failed | RoomState::Left));
-            // `tokio::select!` would turn away a first poll when the caller's cooperative budget is used up.
+            // Commands are ordered by their first poll, which `tokio::select!` skips once the caller's cooperative budget
+            // is used up.
             if let Either::Left((answer, _)) = select(pin!(answered), pin!(unusable)).await
                 && let Some(answer) = answer?
             {

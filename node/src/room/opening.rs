@@ -36,7 +36,8 @@ pub(crate) async fn read_summary(slot: &Slot, shared: &RoomContext) -> Result<As
         status.missing = room.missing();
         status.own_nick = shared.own_nick(slot, &view);
     });
-    Ok(Asleep::of(&room, !slot.is_introduced(), Resumed::default()))
+    let is_delivered = !slot.has_own_posts();
+    Ok(Asleep::of(&room, is_delivered, Resumed::default()))
 }
 
 /// Loads the room. Meanwhile, requests for messages are answered from the store. All other commands are returned, in
@@ -86,7 +87,7 @@ pub(super) async fn open(
 async fn read_view(slot: &Slot, own: AuthorId) -> Result<View, StoreError> {
     let withheld = slot.store.withheld(slot.number).await?;
     let nicks = slot.store.nicks(slot.number).await?;
-    Ok(View::without(withheld, own, nicks, Key::MIN))
+    Ok(View::withholding(withheld, own, nicks, Key::MIN))
 }
 
 /// Warns users if damaged data was repaired while the room was loaded.

@@ -32,8 +32,8 @@ impl Slot {
         })
     }
 
-    /// Lets the room go on if it sleeps and was paused until the disk works again. Waking it for this would cost more
-    /// than it is worth: thousands may have paused.
+    /// Ends the pause of a sleeping room that has waited for the disk. The room is not woken, because thousands may have
+    /// paused.
     pub(crate) fn disk_works(&self, events: &EventHub) {
         let slept_paused = self.sleep_state().disk_works();
         if !slept_paused {
@@ -57,6 +57,8 @@ impl Slot {
         }
     }
 
+    /// The error for any post that the room refuses for a reason that users can read, whether or not its state is
+    /// paused.
     pub(super) fn paused(&self, why: String) -> RoomError {
         RoomError::Paused { room: self.name.clone(), why }
     }
@@ -79,7 +81,7 @@ impl RoomCommand {
             Self::Receipts { reply, .. } => refuse(reply, why),
             Self::Import { reply, .. } => refuse(reply, why),
             Self::CatchUp { reply } | Self::Greet { reply, .. } => refuse(reply, why),
-            // There is nothing to crash.
+            // Nobody waits for an answer.
             Self::Changed(_) | Self::Crash => {}
         }
     }

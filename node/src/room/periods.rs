@@ -1,8 +1,9 @@
 //! A room that forgets, as its users see it.
 //!
-//! The room of its full name is the *anchor*. It stays, and has no lines: only the members' names, moves and retirements. Its
-//! peers tell whether the clock is right, also when that is so wrong that no period is in common. All else is in the periods,
-//! each an ordinary room with a slot of its own.
+//! The room of its full name is the *anchor*. It stays, and has no lines: only the members' names, moves and retirements. All
+//! else is in the periods, each an ordinary room with a slot of its own.
+//!
+//! The anchor also checks the clock. A node whose clock is far off shares no period with its peers, but still meets them there.
 
 use std::{
     cmp::Reverse,
@@ -87,6 +88,7 @@ impl Slot {
             whole.messages += part.messages;
             whole.missing += part.missing;
             whole.sync = combine_sync(whole.sync, part.sync);
+            // Nodes may differ in which empty periods they have open.
             if part.messages > 0 {
                 fingerprints.push(part.fingerprint);
             }
@@ -120,12 +122,13 @@ impl Room {
         self.slot.access.lineage.lifetime
     }
 
+    /// Returns a handle to one of this room's periods.
     pub(crate) fn part(&self, slot: Arc<Slot>) -> Self {
         Self { slot, ..self.clone() }
     }
 
     /// Returns the slots that hold what users write here.
-    pub(crate) fn holders(&self) -> Result<Vec<Arc<Slot>>, RoomError> {
+    pub(crate) fn message_slots(&self) -> Result<Vec<Arc<Slot>>, RoomError> {
         self.usable()?;
         Ok(if self.slot.access.is_anchor() { self.slot.periods() } else { vec![self.slot.clone()] })
     }
@@ -162,6 +165,7 @@ pub(super) fn members(anchor: Vec<Member>, periods: Vec<Vec<Member>>, at_most: u
         known.missing += member.missing;
         known.online |= member.online;
         known.forked |= member.forked;
+        // The periods ascend, so the last one in which a member has written gives their name.
         if member.messages > 0 && member.nick != known.nick && !known.own {
             known.nick = member.nick;
             known.nick_shared = member.nick_shared;

@@ -17,7 +17,7 @@ use crate::model::{
 /// How many bytes [`Room::post_texts`] takes at once. Each text counts as its bytes and 200 more, for its signature and
 /// references.
 pub const MAX_BATCH: usize = 256 << 10;
-pub(super) const OVERHEAD: usize = 200;
+pub(super) const MESSAGE_OVERHEAD: usize = 200;
 
 /// Who has caused a post. Only the user's posts must leave space for other authors in a nearly full room.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -87,7 +87,7 @@ impl Room {
         texts: &[impl AsRef<str>],
         token: Option<PostToken>,
     ) -> Result<Vec<Posted>, RoomError> {
-        let len = texts.iter().map(|text| text.as_ref().len() + OVERHEAD).sum();
+        let len = texts.iter().map(|text| text.as_ref().len() + MESSAGE_OVERHEAD).sum();
         if len > MAX_BATCH {
             return Err(RoomError::TooLong { len, max: MAX_BATCH });
         }
@@ -141,8 +141,8 @@ impl Room {
         account.teams.get(team_id).is_none_or(|team| team.role(self.shared.signer.author()).is_none())
     }
 
-    /// Posts in the part of the room where the post belongs. Intents post this way. They must not wait for the user's
-    /// other devices, because that wait ends only once the intents are done.
+    /// Posts in the part of the room where the post belongs, without waiting for the user's other devices. The account's
+    /// intents must post this way, because that wait ends only once they are done.
     pub(crate) async fn post_in_part(
         &self,
         kind: u32,
@@ -155,6 +155,8 @@ impl Room {
         }
     }
 
+    /// Like [`Self::post_in_part`]. In a private room, first waits to hear whether the user has moved on another
+    /// device.
     async fn post_for_user(
         &self,
         kind: u32,
@@ -165,10 +167,10 @@ impl Room {
         let own_peers = &self.shared.own_peers;
         if self.name().is_private() && own_peers.may_have_moved() {
             let _turn = unconstrained(own_peers.posting.lock()).await;
-            if ![kind::NICK, kind::RETRACTION].contains(&kind) {
+            if !is_name_or_retraction(kind) {
                 Box::pin(self.await_writable()).await?;
             }
-            // The first poll takes the post's place in its queue.
+            // The first poll queues the post. That must happen under the lock, but waiting for the disk need not.
             if let Some(posted) = unconstrained(&mut posting).now_or_never() {
                 return posted;
             }
@@ -180,11 +182,14 @@ impl Room {
     pub(crate) async fn await_writable(&self) -> Result<(), RoomError> {
         let account = self.shared.account();
         let team = account.teams.state(self.slot.access.team());
+        // Only a user who may remove members can have done so on another device.
         let may_remove = team.is_none_or(|team| team.role(account.me) >= Some(distchat_crdt::team::Role::Admin));
         if self.name().is_private() && may_remove {
             self.shared.await_devices().await;
-            let is_replaced = || self.shared.plan().earlier.contains_key(&self.slot.access.lineage.topic);
-            if self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && is_replaced() {
+            let plan_has_successor = || self.shared.plan().earlier.contains_key(&self.slot.access.lineage.topic);
+            let has_just_moved =
+                self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && plan_has_successor();
+            if has_just_moved {
                 let why = "it has just become a new room; send this again to reach the new one";
                 return Err(self.slot.paused(why.to_owned()));
             }
@@ -237,7 +242,7 @@ impl Room {
         self.submit(kind, bodies, token, PostOrigin::Node).await
     }
 
-    /// Posts in this very slot. A user may always change their name, and take a line back.
+    /// Posts in this very slot, without choosing a part.
     pub(crate) async fn submit(
         &self,
         kind: u32,
@@ -255,7 +260,7 @@ impl Room {
 
         let is_note = ![kind::DECISION, kind::NICK].contains(&kind);
         self.slot.access.has_notes.fetch_or(is_note, Ordering::Relaxed);
-        let must_leave_space = origin == PostOrigin::User && ![kind::NICK, kind::RETRACTION].contains(&kind);
+        let must_leave_space = origin == PostOrigin::User && !is_name_or_retraction(kind);
         let post = |reply| RoomCommand::Post {
             kind,
             bodies: bodies.clone(),
@@ -275,6 +280,11 @@ impl Room {
     pub(crate) fn only(&self, mut messages: Vec<Message>) -> Result<Message, RoomError> {
         messages.pop().ok_or_else(|| RoomError::Crashed(self.slot.name.clone()))
     }
+}
+
+/// A user may change their name, and take a line back, even where their other posts must wait or are refused.
+fn is_name_or_retraction(kind: u32) -> bool {
+    matches!(kind, kind::NICK | kind::RETRACTION)
 }
 
 /// Fails if a repeated token has returned another message than the one that was to be posted.

@@ -1,4 +1,6 @@
 //! The keys that are retired, in any room of this profile, and which of their messages are from before that.
+//!
+//! A *claim* is a message that retires its author's key, and offers a new one. A thief of the key can write one, too.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,7 +19,7 @@ use crate::{
 const MAX_RETIRED: usize = 4096;
 const MAX_CLAIMS: usize = 8;
 
-fn read(message: &Message, verifier: &dyn Verifier) -> Option<Retired> {
+fn read_claim(message: &Message, verifier: &dyn Verifier) -> Option<Retired> {
     if message.kind() != kind::RETIRED {
         return None;
     }
@@ -32,7 +34,7 @@ impl Retirements {
     pub(crate) fn of(messages: &[Message], verifier: &dyn Verifier) -> Self {
         let all = Self::default();
         for message in messages {
-            if let Some(claim) = read(message, verifier) {
+            if let Some(claim) = read_claim(message, verifier) {
                 all.add(message, claim.successor);
             }
         }
@@ -74,8 +76,8 @@ impl Retirements {
     }
 }
 
-/// The messages that retired authors vouch for in one room, by author and claim. A *claim* is a message that retires its
-/// author's key. It names the author's last messages, and so vouches for them and their ancestors.
+/// The messages that retired authors vouch for in one room, by author and claim. A claim names its author's last
+/// messages, and so vouches for them and their ancestors.
 #[derive(Debug, Default)]
 pub(super) struct Vouched(BTreeMap<AuthorId, BTreeMap<Key, Arc<BTreeSet<Key>>>>);
 
@@ -91,7 +93,7 @@ impl Vouched {
     pub(super) async fn read(store: &Store, room: RoomNo, shared: &RoomContext) -> Result<Self, StoreError> {
         let mut vouched = Self::default();
         for message in store.retirements(Some(room)).await? {
-            if let Some(Retired { tips, .. }) = read(&message, &*shared.verifier) {
+            if let Some(Retired { tips, .. }) = read_claim(&message, &*shared.verifier) {
                 vouched.add(store, room, &message, tips).await?;
             }
         }
@@ -118,7 +120,7 @@ impl Vouched {
     ) -> Result<bool, StoreError> {
         let mut has_claim = false;
         for message in messages.iter().filter(|message| slot.access.admits(&message.author())) {
-            let Some(Retired { successor, tips }) = read(message, &*shared.verifier) else { continue };
+            let Some(Retired { successor, tips }) = read_claim(message, &*shared.verifier) else { continue };
             if let Some(retirement) = shared.retirements.add(message, successor) {
                 warn(slot, shared, &retirement);
             }

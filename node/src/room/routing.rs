@@ -17,7 +17,7 @@ use distchat_crdt::{
 use futures::FutureExt;
 use tokio::{task::unconstrained, time::Instant};
 
-use super::{PostOrigin, Room, Slot, periods::Series};
+use super::{PostOrigin, Room, RoomPart, Slot, periods::Series};
 use crate::{
     model::{
         error::{PostError, RoomError},
@@ -29,15 +29,16 @@ use crate::{
 
 /// How long a post waits for its period to be opened, after the clock has jumped.
 const PERIOD_OPEN_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long it then waits to hear whether the peers' clocks have jumped, too, and what counts as a jump.
+/// How long a post waits to hear whether the peers' clocks have jumped, too.
 const PEER_CLOCKS_TIMEOUT: Duration = Duration::from_secs(3);
+/// The clock has jumped if it has moved by more than this against monotonic time.
 const CLOCK_SET_MS: u64 = 1000;
 
 #[derive(Default)]
 pub(super) struct Routing {
     /// Whether the anchor is known to have the user's name.
     is_named: bool,
-    /// The tokens of all parts, as of the first post in this period. Each part's task knows its newer ones.
+    /// The tokens of all parts, read again in each new period. The task of a part recognises those used there since.
     tokens: Option<TokenIndex>,
 }
 
@@ -75,7 +76,7 @@ impl Room {
         if self.slot.access.is_anchor() {
             self.name_in_anchor(kind, &bodies, &mut routing).await?;
         }
-        // The first poll takes the post's place in its queue.
+        // The first poll queues the post. That must happen under the lock, but waiting for the disk need not.
         let mut posting = pin!(part.submit(kind, bodies, token, PostOrigin::User));
         let posted = unconstrained(&mut posting).now_or_never();
         drop(routing);
@@ -116,16 +117,10 @@ impl Room {
 
     /// Whether this node's clock differs from its peers' by more than a quarter of a period.
     async fn is_clock_off(&self, series: &Series, lifetime: Lifetime) -> bool {
-        let is_off_in = |slot: &Slot| {
-            let status = slot.status.borrow();
-            let is_far = |off_ms: i64| off_ms.unsigned_abs() > lifetime.period_ms() / 4;
-            // A room without peers cannot tell.
-            if status.peers.is_empty() { None } else { Some(status.clock_off_ms.is_some_and(is_far)) }
-        };
-        // A period that was just opened has heard the peers' clocks last.
+        // A period that was just opened has heard the peers' clocks last, so it overrules the anchor.
         let is_off = || {
-            is_off_in(&self.slot) == Some(true)
-                && self.slot.periods().iter().all(|period| is_off_in(period) != Some(false))
+            judge_clock(&self.slot, lifetime) == ClockVerdict::Off
+                && self.slot.periods().iter().all(|period| judge_clock(period, lifetime) != ClockVerdict::Right)
         };
 
         let now = self.shared.now();
@@ -148,11 +143,13 @@ impl Room {
     async fn part_for(&self, target: Key, role: KindRole) -> Result<Self, RoomError> {
         let span = self.span().await?;
         let part = span.part_of(target).await?;
-        match part.map(|part| (&part.earlier, part.period)) {
-            Some((Some(earlier), _)) if role.is_revision() => {
+        match part {
+            Some(RoomPart { earlier: Some(earlier), .. }) if role.is_revision() => {
                 Err(PostError::TargetInEarlierRoom { room: earlier.name.clone() }.into())
             }
-            Some((None, Some(period))) => self.open_period(period).ok_or_else(expired),
+            Some(RoomPart { earlier: None, period: Some(period), .. }) => {
+                self.period_if_open(*period).ok_or_else(expired)
+            }
             None if self.slot.access.is_anchor() => Err(expired()),
             _ => self.current_part().await,
         }
@@ -186,7 +183,7 @@ impl Room {
         if posted.is_empty() { Ok(None) } else { Ok(Some(posted)) }
     }
 
-    fn open_period(&self, period: Period) -> Option<Self> {
+    fn period_if_open(&self, period: Period) -> Option<Self> {
         self.slot.periods().into_iter().find(|slot| slot.access.period == Some(period)).map(|slot| self.part(slot))
     }
 
@@ -201,6 +198,25 @@ impl Room {
         }
         routing.is_named = true;
         Ok(())
+    }
+}
+
+#[derive(PartialEq, Eq)]
+enum ClockVerdict {
+    Right,
+    Off,
+    NoPeers,
+}
+
+/// Judges this node's clock by the peers in one slot.
+fn judge_clock(slot: &Slot, lifetime: Lifetime) -> ClockVerdict {
+    let status = slot.status.borrow();
+    if status.peers.is_empty() {
+        return ClockVerdict::NoPeers;
+    }
+    match status.clock_off_ms {
+        Some(off_ms) if off_ms.unsigned_abs() > lifetime.period_ms() / 4 => ClockVerdict::Off,
+        _ => ClockVerdict::Right,
     }
 }
 

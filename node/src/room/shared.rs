@@ -54,9 +54,10 @@ pub(crate) struct RoomContext {
     pub(crate) account: watch::Receiver<Arc<Account>>,
     /// What should be open now, and to whom.
     pub(crate) plan: watch::Sender<Arc<AccessPlan>>,
-    /// Wakes the task that makes the plan: a private room has a new member, or there is an invitation, a move or a via.
+    /// Wakes the task that makes the plan: a private room has a new member, or there is an invitation, a move or a
+    /// choice of relay.
     pub(crate) observed: Arc<Notify>,
-    /// Wakes the courier: there may be a direct message to send, or an envelope to open.
+    /// Wakes the task of direct messages: there may be one to send, or an envelope to open.
     pub(crate) mail: Arc<Notify>,
     /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
     pub(crate) relay_work: Arc<Notify>,
@@ -86,10 +87,11 @@ impl RoomContext {
 
     /// Fails if somebody whom the user has removed elsewhere is still in this room.
     pub(crate) fn check_unfrozen(&self, room: &RoomName, topic: distchat_crdt::Topic) -> Result<(), RoomError> {
-        let remedy = match self.plan.borrow().frozen.get(&topic) {
-            None => return Ok(()),
-            Some(None) => "connect to that device or to a member".to_owned(),
-            Some(Some(other)) => format!("write in {other}, which is that new room, or `remove` them here, too"),
+        let plan = self.plan.borrow();
+        let Some(successor) = plan.frozen.get(&topic) else { return Ok(()) };
+        let remedy = match successor {
+            None => "connect to that device or to a member".to_owned(),
+            Some(other) => format!("write in {other}, which is that new room, or `remove` them here, too"),
         };
         let why = format!(
             "you have moved it to a new room on another device, or after this backup, and whoever you removed would \
@@ -128,7 +130,7 @@ impl RoomContext {
     }
 
     /// Notes that a peer has proved who its author is. Returns whether that is new.
-    pub(super) fn first_proof(&self, peer: libp2p::PeerId, author: AuthorId) -> bool {
+    pub(super) fn note_proof(&self, peer: libp2p::PeerId, author: AuthorId) -> bool {
         let previous = self.proven.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, author);
         previous != Some(author)
     }
@@ -143,13 +145,14 @@ impl RoomContext {
         // A name that the user has given a room that forgets holds in its later periods.
         let anchor = slot.anchor();
         let inherited = anchor.as_ref().and_then(|anchor| anchor.status.borrow().own_nick.clone());
-        let is_introduced = slot.is_introduced() || anchor.is_some_and(|anchor| anchor.is_introduced());
+        let has_own_posts = slot.has_own_posts() || anchor.is_some_and(|anchor| anchor.has_own_posts());
 
         let stored = self.state.read();
         let posted = view.own_nick();
         let is_chosen_since_post = posted.is_none_or(|(key, _)| key.time.millis() < stored.named_ms);
         let chosen = match &stored.configured_nick {
-            Some(configured) if !is_introduced => Some(configured.as_str()),
+            // The first post since the start writes this name into the room. From then on, the room's last name holds.
+            Some(configured) if !has_own_posts => Some(configured.as_str()),
             None if is_chosen_since_post => stored.state.nick.as_deref(),
             _ => None,
         };

@@ -3,12 +3,9 @@
 //! A room is *awake* while it has a task, and *asleep* while it has none. A sleeping room has no index and no timer,
 //! and does not hear of peers, but it keeps its mailbox.
 //!
-//! The invariant: a room falls asleep only while its mailbox is empty, and every sender rings the bell after putting
-//! something in. Falling asleep checks the mailbox while holding the lock that ringing takes. So either it sees the new
-//! entry, and the room stays awake, or the bell wakes the room. Nothing is left in a mailbox without a task to handle
-//! it.
-//!
-//! The *bell* is the method `ring` of [`SleepState`], which asks for a task if the room is asleep.
+//! The invariant: a room falls asleep only while its mailbox is empty, and every sender calls `ring` of
+//! [`SleepState`] after putting something in. That asks for a task if the room is asleep. Falling asleep checks the
+//! mailbox under the lock that `ring` takes. So either the room sees the new entry and stays awake, or `ring` wakes it.
 //!
 //! Peers do not miss a sleeping room either. It falls asleep only when every peer in it was found to hold the same
 //! messages. A peer that later holds something else says hello until both agree. A hello from a peer that still holds
@@ -42,7 +39,8 @@ const KEPT_AWAKE: usize = 64;
 /// connects and is in thousands of rooms wakes them all, one after the other. The process would not give back the
 /// memory that they took together.
 const TOO_MANY_AWAKE: usize = 512;
-/// How many rooms may hold their quiet rounds together. The hellos of more could overflow the network task's queue.
+/// Rooms that are in sync compare fingerprints at the same moments, so that their hellos travel together. The hellos of
+/// more rooms than this could overflow the network task's queue.
 const MAX_ROOMS_IN_STEP: usize = 128;
 
 /// What is remembered of a sleeping room.
@@ -90,8 +88,9 @@ pub(crate) struct SleepState {
 
 #[derive(Debug)]
 enum SleepPhase {
-    /// The room is being opened. This includes a look into the mailbox, so the bell need not wake it.
+    /// The room is being opened. This includes a look into the mailbox, so `ring` need not wake it.
     Opening,
+    /// With what the previous task has passed on, until the new task takes it.
     Awake(Option<Resumed>),
     Asleep(Asleep),
     /// The room was left, and must not get a task any more.
@@ -148,7 +147,7 @@ impl SleepState {
     }
 
     /// Takes what the previous task passed on, if it put the room to sleep.
-    pub(super) fn resumed(&self) -> Option<Resumed> {
+    pub(super) fn take_resumed(&self) -> Option<Resumed> {
         match &mut *self.phase() {
             SleepPhase::Awake(resumed) => resumed.take(),
             SleepPhase::Opening | SleepPhase::Asleep(_) | SleepPhase::Closed => None,
@@ -256,7 +255,7 @@ impl Wakes {
         self.awake.store(awake, Ordering::Relaxed);
     }
 
-    /// The seed of the awake rooms' common quiet rounds, unless there are too many for that.
+    /// The seed from which all rooms choose the same moments for their hellos. `None` beyond [`MAX_ROOMS_IN_STEP`].
     pub(super) fn rhythm(&self) -> Option<u64> {
         (self.awake.load(Ordering::Relaxed) <= MAX_ROOMS_IN_STEP).then_some(self.rhythm)
     }

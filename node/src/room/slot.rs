@@ -62,7 +62,7 @@ pub(crate) struct Slot {
     /// The history that holds the room, and its number there.
     pub(crate) store: Store,
     pub(crate) number: RoomNo,
-    /// Only a room with several parts has this.
+    /// Only the slot that users know of a room with several parts has this: a successor, or an anchor.
     pub(super) series: Option<Box<Series>>,
     commands: mpsc::Sender<Box<RoomCommand>>,
     /// Held while a command is given: see [`Slot::give`].
@@ -160,6 +160,15 @@ pub(crate) struct Poster {
     pub(super) reply: Reply<Vec<Message>>,
 }
 
+/// When a conversation contacts the other author.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum GreetPartner {
+    /// Only if it has a message, so that merely opening it makes no contact request.
+    IfNotEmpty,
+    /// Even if it is empty, because the other author has asked for it.
+    Always,
+}
+
 /// A request from the room's users to its task.
 pub(crate) enum RoomCommand {
     Post { kind: u32, bodies: Vec<Vec<u8>>, must_leave_space: bool, poster: Poster },
@@ -171,7 +180,7 @@ pub(crate) enum RoomCommand {
     Delivered { reply: Reply<bool> },
     Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
     Import { messages: Arc<Vec<Vec<u8>>>, is_new_mail: bool, reply: Reply<Imported> },
-    Greet { asked: bool, reply: Reply<()> },
+    Greet { when: GreetPartner, reply: Reply<()> },
     CatchUp { reply: Reply<()> },
     Crash,
 }
@@ -326,8 +335,8 @@ impl Slot {
         self.handle.load(Ordering::Relaxed)
     }
 
-    /// Joins the network. If the network's task has ended for good, the room does without, like all others. Users have
-    /// been told that.
+    /// Joins the network. An error is ignored: it means that the network's task has ended for good, and users have been
+    /// told so. The room then works offline.
     pub(crate) async fn join(&self, network: &Network) {
         let joined = if self.access.is_thinned {
             Ok(NO_HANDLE)
@@ -360,10 +369,14 @@ impl Slot {
     }
 
     pub(crate) fn info(&self) -> RoomInfo {
-        if self.access.is_anchor() { self.with_periods(self.own_info()) } else { self.own_info() }
+        if self.access.is_anchor() {
+            self.with_periods(self.info_without_periods())
+        } else {
+            self.info_without_periods()
+        }
     }
 
-    fn own_info(&self) -> RoomInfo {
+    fn info_without_periods(&self) -> RoomInfo {
         let status = self.status.borrow();
         RoomInfo {
             name: self.name.clone(),
@@ -373,6 +386,7 @@ impl Slot {
             fingerprint: status.fingerprint,
             nick: status.own_nick.clone(),
             sync: status.sync,
+            // The user has deleted these messages on purpose.
             missing: if self.access.is_thinned { 0 } else { status.missing },
             horizon: Timestamp::from_millis(now_ms().saturating_add_signed(status.horizon_ms)),
         }
@@ -414,9 +428,9 @@ impl Slot {
         self.state.send_replace(state);
     }
 
-    /// Whether this node's author has written here since the node started. Its display name is on disk then, because it
+    /// Whether this node's author has written here since the node started. Their display name is on disk then, because it
     /// comes before the first message, in the same commit or an earlier one.
-    pub(crate) fn is_introduced(&self) -> bool {
+    pub(crate) fn has_own_posts(&self) -> bool {
         !self.handover().own_posts.is_empty()
     }
 
@@ -439,7 +453,7 @@ impl Slot {
     }
 
     /// Notes that the history is loaded. Returns whether this is the first time.
-    pub(crate) fn opened(&self) -> bool {
+    pub(crate) fn note_opened(&self) -> bool {
         !self.opened.swap(true, Ordering::Relaxed)
     }
 
@@ -500,8 +514,8 @@ impl Slot {
         handover.newest_shown = Some(newest_shown);
     }
 
-    /// The newest message that users were shown. For the first task this is `stored`, the newest in the store. Later
-    /// ones may find newer messages there, which a crashed task has not reported.
+    /// The newest message that users were shown. The first task sets it to `stored`, the newest in the store. For later
+    /// tasks `stored` is ignored, because a crashed task may have stored messages without reporting them.
     pub(super) fn newest_shown(&self, stored: Key) -> Key {
         *self.handover().newest_shown.get_or_insert(stored)
     }

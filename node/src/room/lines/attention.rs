@@ -19,7 +19,9 @@ use crate::{
     store::{StoreError, threads::Forest},
 };
 
-/// The lines must have their quotes, and only the `targets` among them can have replies. `view` is that of the reader's slot.
+/// The lines must have their quotes already. Replies are looked for only to the `targets` among them.
+///
+/// `view` has the names in the reader's slot. Without it, they are read from the store.
 pub(super) async fn fold(
     reader: &LineReader<'_>,
     view: Option<&View>,
@@ -27,8 +29,8 @@ pub(super) async fn fold(
     targets: &BTreeSet<Key>,
 ) -> Result<(), StoreError> {
     let LineReader { slot, shared, horizon } = *reader;
-    let linked = lines.iter().filter(|line| line.quote.is_some() || targets.contains(&line.key)).map(threads::link);
-    let forest = Forest::new(linked, threads::COUNTED);
+    let linked = lines.iter().filter(|line| line.quote.is_some() || targets.contains(&line.key)).map(threads::edge);
+    let forest = Forest::new(linked, threads::MAX_COUNTED);
     let forest = threads::walk(slot, shared, horizon, forest).await?;
 
     let nick = match view {
@@ -84,7 +86,9 @@ async fn names(
             nicks.insert(member.author, shown_nick(&member.nick, &member.author));
         }
     }
-    if anchor.is_some() || view.is_none() {
+    // The view of a period lacks the members who have not written in it.
+    let view_has_all_names = view.is_some() && anchor.is_none();
+    if !view_has_all_names {
         let stored = room.store.nicks(room.number).await?;
         nicks.extend(stored.into_iter().map(|nick| (nick.author, shown_nick(&nick.body, &nick.author))));
     }

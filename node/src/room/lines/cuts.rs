@@ -19,7 +19,8 @@ use crate::{
     store::{RoomNo, Store, StoreError},
 };
 
-/// What precedes the tips of the authors who have forked, by part and author. Finding that reads all their messages.
+/// A cache of what precedes an author's *tips*, their last messages in a cut, by part and author. Only authors who have
+/// forked need this, and finding it reads all their messages.
 #[derive(Debug, Default)]
 pub(in crate::room) struct Ancestries(Mutex<BTreeMap<(Mark, AuthorId), Ancestry>>);
 
@@ -70,6 +71,7 @@ impl Cuts {
         let messages = self.messages.get(&successor.topic).into_iter().flatten();
         let messages: Vec<_> = messages.map(|message| (message.key(), message.author(), message.body())).collect();
         let Some(mut cut) = Cut::read(&messages, &full_name.mark, &part) else { return Ok(None) };
+        // A public room goes on after the move, so there only the mover's list counts.
         cut.followed = match self.followed.get(&successor.topic) {
             Some(followed) if name.is_private() => followed.clone(),
             _ => BTreeMap::new(),

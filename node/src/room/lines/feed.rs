@@ -29,13 +29,18 @@ pub(in crate::room) struct Feed {
     pub(in crate::room) last_target: Option<Key>,
 }
 
+/// The updates for the new messages of a commit.
+#[derive(Default)]
+struct NewMessages {
+    lines: Vec<Line>,
+    /// For messages that are no lines, each with the number of `lines` that come before it.
+    others: Vec<(usize, Update)>,
+}
+
 /// What one commit means for users and services. All of it is gathered before any of it is sent.
 #[derive(Default)]
 struct CommitReport {
-    /// The new lines.
-    lines: Vec<Line>,
-    /// The updates for the new messages, in the transcript's order. `None` stands for the next of `lines`.
-    updates: Vec<Option<Update>>,
+    new: NewMessages,
     revisions: Vec<Revision>,
     /// The older lines that have changed.
     changes: Vec<Change>,
@@ -55,7 +60,7 @@ impl Feed {
         reader: &LineReader<'_>,
         commit: &Unannounced,
     ) -> Result<(), StoreError> {
-        let LineReader { slot, shared, horizon, .. } = *reader;
+        let LineReader { slot, shared, .. } = *reader;
         let messages = self.shown_messages(slot, commit);
         let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
         self.last_target = self.last_target.max(targets(&messages, KindRole::has_target).pop_last());
@@ -67,35 +72,23 @@ impl Feed {
             || moves_cut(slot, &messages)
             || renames_lines(commit, self.view.newest_shown);
 
-        let mut report = CommitReport { has_non_member, retires_key, ..CommitReport::default() };
-        let readers_exist = shared.events.has_readers();
-        for message in &messages {
-            // A non-member's message can be read, but is not reported, so that no bot acts on it and nobody is notified.
-            if has_non_member && !membership.has(message.author()) && message.kind() != kind::NICK {
-                continue;
-            }
-            if !readers_exist && message.kind() == kind::TEXT && Some(message.key()) > self.last_target {
-                // No service follows plain texts.
-                self.view.passed(message.key(), horizon);
-            } else if KindRole::of(message.kind()).is_line() {
-                report.lines.push(self.view.arrived(message, commit, horizon));
-                report.updates.push(None);
-            } else if let Some(update) = update_of(&slot.name, &mut self.view, message) {
-                report.updates.push(Some(update));
-            }
-        }
+        // A non-member's message can be read, but is not reported, so that no bot acts on it and nobody is notified.
+        let is_reported =
+            |message: &&Message| !has_non_member || membership.has(message.author()) || message.kind() == kind::NICK;
+        let new = self.take_in(reader, commit, messages.iter().copied().filter(is_reported));
+        let mut report = CommitReport { new, has_non_member, retires_key, ..CommitReport::default() };
 
         // An edit or a reaction may have arrived before the line that it is about.
         let possible_targets: BTreeSet<Key> =
-            report.lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
+            report.new.lines.iter().map(|line| line.key).take_while(|key| self.may_be_target(*key)).collect();
         let revised = &targets(&messages, KindRole::is_revision) | &possible_targets;
-        report.revisions = reader.revise(&self.view, &mut report.lines, revised.clone()).await?;
+        report.revisions = reader.revise(&self.view, &mut report.new.lines, revised.clone()).await?;
         report.revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
         report.has_deletion = report.revisions.iter().any(|revision| revision.deleted);
         report.revisions.retain(|revision| membership.has(revision.author));
 
         if shared.events.has_subscribers() {
-            reader.complete(&self.view, &mut report.lines, &possible_targets).await?;
+            reader.complete(&self.view, &mut report.new.lines, &possible_targets).await?;
             let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
             add_replies(reader, &revised, &mut changed).await?;
             changed.retain(|key| !is_new(key));
@@ -103,7 +96,7 @@ impl Feed {
 
             // A long catch-up only says how its newest threads have grown.
             let grown: BTreeSet<Key> =
-                report.lines.iter().filter_map(|line| line.thread).filter(|root| !is_new(root)).collect();
+                report.new.lines.iter().filter_map(|line| line.thread).filter(|root| !is_new(root)).collect();
             let newest_grown = grown.into_iter().rev().take(MAX_CHANGED).collect();
             report.roots = Box::pin(self.changes(reader, newest_grown)).await?;
         }
@@ -113,6 +106,35 @@ impl Feed {
         report.tell_whole_room(reader, &messages);
         report.emit(reader);
         Ok(())
+    }
+
+    /// Adds messages of a commit to the view, and returns what users are told of them.
+    fn take_in<'a>(
+        &mut self,
+        reader: &LineReader<'_>,
+        commit: &Unannounced,
+        messages: impl Iterator<Item = &'a Message>,
+    ) -> NewMessages {
+        let LineReader { slot, shared, horizon } = *reader;
+        let readers_exist = shared.events.has_readers();
+        let mut new = NewMessages::default();
+        for message in messages {
+            let is_plain_text = message.kind() == kind::TEXT && !self.may_be_target(message.key());
+            if is_plain_text && !readers_exist {
+                // No service follows plain texts, so nobody needs the line.
+                self.view.passed(message.key(), horizon);
+            } else if KindRole::of(message.kind()).is_line() {
+                new.lines.push(self.view.arrived(message, commit, horizon));
+            } else if let Some(update) = update_of(&slot.name, &mut self.view, message) {
+                new.others.push((new.lines.len(), update));
+            }
+        }
+        new
+    }
+
+    /// Whether a stored message may be about this one.
+    fn may_be_target(&self, key: Key) -> bool {
+        self.last_target.is_some_and(|last| key <= last)
     }
 
     /// Returns the messages of a commit that users may see, in the transcript's order.
@@ -143,6 +165,7 @@ impl Feed {
         }
         let page = Page::These(keys.iter().copied().collect());
         let mut lines = reader.page(&self.view, page.clone(), Detail::Full).await?;
+        // The remaining lines may be in other parts of the room.
         if lines.len() < keys.len()
             && let Some(span) = reader.span().await?
         {
@@ -166,7 +189,8 @@ impl CommitReport {
         let LineReader { slot, shared, .. } = *reader;
         if self.has_deletion {
             shared.changed_files.mark(slot.id.topic(), FileChange::Any);
-        } else if self.has_non_member || self.lines.iter().any(|line| matches!(line.body, Body::File(_))) {
+        } else if self.has_non_member || self.new.lines.iter().any(|line| matches!(line.body, Body::File(_))) {
+            // A non-member's file is not among the reported lines.
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
         }
         if slot.access.partner().is_some()
@@ -179,10 +203,11 @@ impl CommitReport {
         }
 
         let may_change_plan = |message: &&Message| {
-            matches!(message.kind(), kind::INVITATION | kind::MOVED | kind::VIA | kind::NICK) || message.seq() == 0
+            let is_by_new_author = message.seq() == 0;
+            matches!(message.kind(), kind::INVITATION | kind::MOVED | kind::VIA | kind::NICK) || is_by_new_author
         };
-        let is_observed = slot.name.is_alias() && slot.access.team().is_none();
-        if self.retires_key || (is_observed && messages.iter().any(may_change_plan)) {
+        let is_private_without_team = slot.name.is_alias() && slot.access.team().is_none();
+        if self.retires_key || (is_private_without_team && messages.iter().any(may_change_plan)) {
             shared.observed.notify_one();
         }
         if slot.access.is_own_room() {
@@ -190,14 +215,14 @@ impl CommitReport {
         }
     }
 
-    /// Tells those who know a room with periods only by its anchor: its successors, the inbox, and the list of typists.
+    /// Tells the room's successors, the inbox, and the list of typists. They know a period only by its anchor's id.
     fn tell_whole_room(&self, reader: &LineReader<'_>, messages: &[&Message]) {
         let LineReader { slot, shared, .. } = *reader;
         let id = match slot.anchor() {
             Some(anchor) => anchor.id,
             None => slot.id,
         };
-        let changes_lines = || !self.lines.is_empty() || !targets(messages, KindRole::has_target).is_empty();
+        let changes_lines = || !self.new.lines.is_empty() || !targets(messages, KindRole::has_target).is_empty();
         if self.has_deletion || (slot.access.is_replaced && changes_lines()) {
             for successor in shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default() {
                 if self.has_deletion {
@@ -215,17 +240,19 @@ impl CommitReport {
         shared.presence.have_written(&id, posted.map(|message| message.author()));
     }
 
-    /// Sends the updates to subscribers.
+    /// Sends the updates to subscribers, those for new messages in the transcript's order.
     fn emit(self, reader: &LineReader<'_>) {
         let events = &reader.shared.events;
         let room = &reader.slot.name;
-        let mut lines = self.lines.into_iter();
-        for update in self.updates {
-            if let Some(update) = update {
+        let mut others = self.new.others.into_iter().peekable();
+        for (position, line) in self.new.lines.into_iter().enumerate() {
+            while let Some((_, update)) = others.next_if(|(lines_before, _)| *lines_before == position) {
                 events.emit(update);
-            } else if let Some(line) = lines.next() {
-                events.emit(Update::Line { room: room.clone(), change: Change::Added(line.into()) });
             }
+            events.emit(Update::Line { room: room.clone(), change: Change::Added(line.into()) });
+        }
+        for (_, update) in others {
+            events.emit(update);
         }
         for revision in self.revisions {
             events.emit(Update::Revised { room: room.clone(), revision });
@@ -275,7 +302,7 @@ fn has_expired(message: &Message, expired_through: Key) -> bool {
     place <= expired_through
 }
 
-/// Whether messages change which lines of earlier rooms are shown. A cut does, and so does a member who follows.
+/// Whether messages change which lines of earlier rooms are shown. A cut does, and so does a member's arrival here.
 fn moves_cut(slot: &Slot, messages: &[&Message]) -> bool {
     let is_first_name = |message: &Message| message.kind() == kind::NICK && message.seq() == 0;
     let has_earlier_rooms = !slot.access.lineage.earlier.is_empty();
@@ -292,8 +319,11 @@ fn renames_lines(Unannounced { commit, .. }: &Unannounced, newest_shown: Key) ->
         let Some(name_seq) = seq_of_name.get(author) else { continue };
         // Of the author's messages after the name, those that are not in this commit have been shown already.
         let new = commit.messages.iter().filter(|message| message.author() == *author && message.seq() > *name_seq);
-        let held_after_name: u64 =
-            log.ranges().map(|(from, to)| to.saturating_sub(from.saturating_sub(1).max(*name_seq))).sum();
+        let count_after_name = |(first, last): (u64, u64)| {
+            let last_uncounted = first.saturating_sub(1).max(*name_seq);
+            last.saturating_sub(last_uncounted)
+        };
+        let held_after_name: u64 = log.ranges().map(count_after_name).sum();
         if held_after_name > new.count() as u64 {
             return true;
         }

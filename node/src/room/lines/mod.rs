@@ -33,14 +33,16 @@ use crate::{
     store::Stage,
 };
 
-/// Adds to a line what only the node knows, and no message says.
+/// A room's way back to the node, which this module must not import.
 pub(crate) trait Overlay: Send + Sync {
+    /// Adds to a line what no message says: whether its author is muted, and how much of its file is here.
     fn apply(&self, room: &Slot, line: &mut Line);
 
     /// Returns the open rooms that show lines of this one, as an earlier room.
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>>;
 
-    /// Gives the account an input that has no effect on open rooms.
+    /// Saves an input in the account, such as the revocations that an import names. Its effects are not carried out, so
+    /// it must not be one that changes open rooms.
     fn note(&self, input: crate::account::AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;
 }
 
@@ -61,6 +63,7 @@ pub(crate) enum Detail {
 
 impl Room {
     /// Reads lines, in the transcript's order. A successor also has those of its [earlier](Line::earlier) rooms.
+    /// Only [`Page::These`] sets their [delivery](Line::delivery).
     ///
     /// ```
     /// # #[tokio::main]
@@ -97,19 +100,26 @@ impl Room {
     }
 
     async fn with_delivery(&self, page: &Page, mut lines: Vec<Line>) -> Result<Vec<Line>, RoomError> {
+        // Receipts cost requests to peers, so they are only for lines that the caller has named.
+        if !matches!(page, Page::These(_)) {
+            return Ok(lines);
+        }
         let own: Vec<Key> = lines.iter().filter(|line| line.own).map(|line| line.key).collect();
-        if matches!(page, Page::These(_)) && !own.is_empty() {
-            let receipts = self.receipts(&own).await?;
-            let mut carried = self.carried().await?;
-            carried.extend(self.deposited(&own).await?);
-            for (line, receipt) in lines.iter_mut().filter(|line| line.own).zip(receipts) {
-                line.delivery = Some(match receipt {
-                    Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&line.key) => Delivery::Carried,
-                    Some(Receipt { on, said_before: true, .. }) if on.is_empty() => Delivery::Unknown,
-                    Some(Receipt { on, of, .. }) => Delivery::Stored { on: on.len(), of },
-                    None => Delivery::Unknown,
-                });
-            }
+        if own.is_empty() {
+            return Ok(lines);
+        }
+
+        let receipts = self.receipts(&own).await?;
+        let mut carried = self.carried().await?;
+        carried.extend(self.deposited(&own).await?);
+        for (line, receipt) in lines.iter_mut().filter(|line| line.own).zip(receipts) {
+            line.delivery = Some(match receipt {
+                Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&line.key) => Delivery::Carried,
+                // Peers may have confirmed it before the node started.
+                Some(Receipt { on, said_before: true, .. }) if on.is_empty() => Delivery::Unknown,
+                Some(Receipt { on, of, .. }) => Delivery::Stored { on: on.len(), of },
+                None => Delivery::Unknown,
+            });
         }
         Ok(lines)
     }
@@ -123,19 +133,26 @@ impl Room {
         let name = self.name().clone();
         let is_open = move || *slot.state.borrow() != RoomState::Left;
         let updates = self.shared.events.subscribe_to_lines();
-        // The stream of a room that was left already ends at once.
-        let updates = updates.take(if is_open() { usize::MAX } else { 0 });
-        // `None` ends the stream, and `Some(None)` skips an update.
-        let changes = updates.scan((), move |(), update| {
-            ready(match update {
-                Update::Line { room, change } if room == name => Some(Some(change)),
-                Update::Event(Event::Room { room, state: RoomState::Left, .. }) if room == name && !is_open() => None,
-                Update::Event(Event::Lagged { .. }) if is_open() => Some(Some(Change::Reload)),
-                Update::Event(Event::Lagged { .. }) => None,
-                _ => Some(None),
-            })
+        if !is_open() {
+            return Subscription::new(futures::stream::empty());
+        }
+        let until_left = updates.take_while(move |update| {
+            let may_be_left = match update {
+                Update::Event(Event::Room { room, state: RoomState::Left, .. }) => *room == name,
+                // That event may be among the missed ones.
+                Update::Event(Event::Lagged { .. }) => true,
+                _ => false,
+            };
+            ready(!may_be_left || is_open())
         });
-        Subscription::new(changes.filter_map(ready))
+        let name = self.name().clone();
+        Subscription::new(until_left.filter_map(move |update| {
+            ready(match update {
+                Update::Line { room, change } if room == name => Some(change),
+                Update::Event(Event::Lagged { .. }) => Some(Change::Reload),
+                _ => None,
+            })
+        }))
     }
 
     /// Returns the room's current topic, if anybody has set one. Its text is empty if the topic was removed.
@@ -145,7 +162,7 @@ impl Room {
     pub async fn topic(&self) -> Result<Option<RoomTopic>, RoomError> {
         let horizon = self.info().horizon;
         let mut topics = Vec::new();
-        for slot in self.holders()? {
+        for slot in self.message_slots()? {
             let Some(topic) = slot.store.topic(slot.number, horizon).await? else { continue };
             if slot.access.admits(&topic.author) && topic.key > slot.access.expired_through() {
                 topics.push(topic);
@@ -154,22 +171,22 @@ impl Room {
         Ok(topics.into_iter().max_by_key(|topic| topic.key))
     }
 
-    /// Returns the oldest [records](crate::Post::Record) of a kind after a place, at most `oldest`, in the room's order.
+    /// Returns the oldest [records](crate::Post::Record) of a kind after a place, at most `limit`, in the room's order.
     /// [`Key::MIN`] is the place before all. [`Update::Record`] reports new ones.
     ///
     /// # Errors
     /// As for [`Room::lines`].
-    pub async fn records(&self, kind: u16, after: Key, oldest: usize) -> Result<Vec<Record>, RoomError> {
+    pub async fn records(&self, kind: u16, after: Key, limit: usize) -> Result<Vec<Record>, RoomError> {
         let mut stored = Vec::new();
-        for slot in self.holders()? {
+        for slot in self.message_slots()? {
             let membership = team::RosterView::of(&slot, &self.shared);
-            let wanted_len = stored.len().saturating_add(oldest);
+            let wanted_len = stored.len().saturating_add(limit);
             let mut next = Some(after.max(slot.access.expired_through()));
             while let Some(after) = next
                 && stored.len() < wanted_len
             {
-                let page = slot.store.of_kind(slot.number, kinds::record(kind), after, oldest).await?;
-                let may_have_more = page.len() == oldest;
+                let page = slot.store.of_kind(slot.number, kinds::record(kind), after, limit).await?;
+                let may_have_more = page.len() == limit;
                 next = if may_have_more { page.last().map(|last| last.key) } else { None };
                 stored.extend(
                     page.into_iter().filter(|record| membership.vouches_for(record.author, record.key, record.seq)),
@@ -177,7 +194,7 @@ impl Room {
             }
         }
         stored.sort_by_key(|stored| stored.key);
-        let admitted = stored.into_iter().take(oldest).filter(|stored| self.slot.access.admits(&stored.author));
+        let admitted = stored.into_iter().take(limit).filter(|stored| self.slot.access.admits(&stored.author));
         Ok(admitted.map(|stored| Record { key: stored.key, author: stored.author, kind, body: stored.body }).collect())
     }
 
@@ -188,6 +205,7 @@ impl Room {
     /// Waits until [`Room::info`] has the user's name, which a room that is being opened lacks for a moment.
     pub(crate) async fn await_names(&self) -> Result<(), RoomError> {
         if self.slot.is_awake() && self.info().nick.is_none() {
+            // An empty read, which the room answers only once it has read the names.
             self.call(|reply| RoomCommand::Lines { page: Page::Newest(0), detail: Detail::Bare, reply }).await?;
         }
         Ok(())
@@ -205,17 +223,21 @@ impl Room {
     async fn read_parts(&self, page: &Page, detail: Detail, earlier: EarlierRooms) -> Result<Vec<Line>, RoomError> {
         let with_earlier = earlier == EarlierRooms::Included;
         let lineage = &self.slot.access.lineage;
-        let own = match lineage.lifetime {
-            Some(_) => Vec::new(),
-            None => self.call(|reply| RoomCommand::Lines { page: page.clone(), detail, reply }).await?,
+        let forgets = lineage.lifetime.is_some();
+        // The slot of a room that forgets is its anchor, which has no lines.
+        let slot_lines = if forgets {
+            Vec::new()
+        } else {
+            self.call(|reply| RoomCommand::Lines { page: page.clone(), detail, reply }).await?
         };
-        if lineage.lifetime.is_none() && (lineage.earlier.is_empty() || !with_earlier) {
-            return Ok(own);
+        let needs_other_parts = forgets || (with_earlier && !lineage.earlier.is_empty());
+        if !needs_other_parts {
+            return Ok(slot_lines);
         }
         loop {
             let span = self.span().await?;
-            let span = if with_earlier { span } else { span.own() };
-            match Box::pin(span.page(page, detail, own.clone())).await {
+            let span = if with_earlier { span } else { span.without_earlier_rooms() };
+            match Box::pin(span.page(page, detail, slot_lines.clone())).await {
                 // A period was erased during the read, so the remaining ones are read again.
                 Err(_) if span.is_outdated() => {}
                 lines => return Ok(lines?),
@@ -239,8 +261,10 @@ impl Room {
         if !self.name().is_private() {
             return Ok(Vec::new());
         }
+        // A message is deposited if it waits in no period's outbox. So each period strikes out those that wait in its
+        // own.
         let mut keys = own.to_vec();
-        for slot in self.holders()? {
+        for slot in self.message_slots()? {
             let are_deposited = slot.store.are_deposited(slot.number, keys.clone()).await?;
             let answers = keys.into_iter().zip(are_deposited);
             keys = answers.filter(|(_, is_deposited)| *is_deposited).map(|(key, _)| key).collect();
@@ -248,7 +272,8 @@ impl Room {
         Ok(keys)
     }
 
-    /// Whether the room is accepted. A request that the user has replied to counts, even before the courier notes that.
+    /// Whether the user has accepted this conversation. Replying to a contact request accepts it, but the account learns
+    /// that later. So a reply among the undelivered messages counts, too.
     pub(crate) async fn is_accepted(&self) -> Result<bool, RoomError> {
         let standing = || self.slot.access.standing();
         let is_answered = standing() == Standing::Request

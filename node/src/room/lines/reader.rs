@@ -43,10 +43,14 @@ impl<'a> LineReader<'a> {
             let keys = lines.iter().map(|line| line.key).collect();
             self.complete(view, &mut lines, &keys).await?;
         }
-        lines.retain(|line| line.pinned || !only_pinned);
+        if only_pinned {
+            // The store lists all keys with a pin, also those of deleted lines.
+            lines.retain(|line| line.pinned);
+        }
         Ok(lines)
     }
 
+    /// Reads lines with only their edits and retractions.
     async fn bare_lines(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
         let mut stored = self.slot.store.lines(self.slot.number, page, self.horizon).await?;
         let expired = self.slot.access.expired_through();

@@ -40,8 +40,7 @@ impl<'a> Span<'a> {
         Ok(Self { slot, shared, horizon, now_ms, parts, number })
     }
 
-    /// Leaves out the earlier rooms.
-    pub(crate) fn own(mut self) -> Self {
+    pub(crate) fn without_earlier_rooms(mut self) -> Self {
         self.parts.retain(|part| part.earlier.is_none());
         self
     }
@@ -51,8 +50,13 @@ impl<'a> Span<'a> {
         self.parts.iter().filter_map(|part| part.period).any(|period| period.expiry_ms() <= now_ms())
     }
 
-    /// Returns a page of the whole room. `own` is that page of the slot's own part.
-    pub(super) async fn page(&self, page: &Page, detail: Detail, own: Vec<Line>) -> Result<Vec<Line>, StoreError> {
+    /// Returns a page of the whole room. The caller has read that page of the slot already: `slot_lines`.
+    pub(super) async fn page(
+        &self,
+        page: &Page,
+        detail: Detail,
+        slot_lines: Vec<Line>,
+    ) -> Result<Vec<Line>, StoreError> {
         let mut wanted = page.clone();
         if *page == Page::Pinned {
             let mut keys = Vec::new();
@@ -61,12 +65,15 @@ impl<'a> Span<'a> {
             }
             wanted = Page::These(keys);
         }
-        let mut lines = self.bare_lines(&wanted, &own, |part| part.topic != self.slot.id.topic()).await?;
+        let mut lines = self.bare_lines(&wanted, &slot_lines, |part| part.topic != self.slot.id.topic()).await?;
         if detail == Detail::Full {
             self.complete(&mut lines).await?;
         }
-        lines.retain(|line| line.pinned || *page != Page::Pinned);
-        lines.extend(own);
+        if *page == Page::Pinned {
+            // A pin may have been taken back in another part.
+            lines.retain(|line| line.pinned);
+        }
+        lines.extend(slot_lines);
         lines.sort_by_key(|line| line.key);
         Ok(trim_to_page(page, lines))
     }
@@ -189,8 +196,13 @@ impl<'a> Span<'a> {
         Ok(shown)
     }
 
-    /// Without a cut, the successor shows what was held at the move. Anybody there can give a line an old date, so what
-    /// arrives later counts only from those who have come along.
+    /// Whether a part shows a line. In an earlier room, the cut decides. Without a cut, a line is shown:
+    ///
+    /// - if it was here at the move;
+    /// - or if it is dated before the move, and its author has written in the successor. The date alone is not enough,
+    ///   because a removed member can forge it.
+    ///
+    /// `members` caches who has written in the successor.
     async fn is_shown(
         &self,
         part: &RoomPart,
@@ -208,6 +220,7 @@ impl<'a> Span<'a> {
             return Ok(false);
         }
         let Some(number) = self.number else { return Ok(false) };
+        // If the user has moved on another device, this one has had longer to get the line.
         if line.arrived_ms <= earlier.held_ms {
             return Ok(true);
         }
@@ -223,13 +236,13 @@ impl<'a> Span<'a> {
     async fn fold(&self, part: &RoomPart, stored: &[StoredMessage]) -> Result<Vec<Line>, StoreError> {
         let RoomPart { store, number, .. } = part;
         let mut nicks = store.nicks(*number).await?;
-        // Somebody may take the name of a member who has not written in this period.
-        let is_own_period = part.period.is_some() && part.earlier.is_none();
-        if is_own_period && let Some(room) = self.number {
+        // With the anchor's names, a name is marked as shared even if its other user has not written in this period.
+        let is_period_of_this_room = part.period.is_some() && part.earlier.is_none();
+        if is_period_of_this_room && let Some(room) = self.number {
             nicks.extend(self.shared.store.nicks(room).await?);
         }
         let withheld = store.withheld(*number).await?;
-        let mut view = View::without(withheld, self.shared.signer.author(), nicks, Key::MIN);
+        let mut view = View::withholding(withheld, self.shared.signer.author(), nicks, Key::MIN);
         if stored.iter().any(|line| self.shared.retirements.has(&line.author)) {
             view.vouched = Vouched::read(store, *number, self.shared).await?;
         }

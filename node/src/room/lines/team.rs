@@ -31,6 +31,7 @@ impl RosterView {
         self.account.teams.state(self.team).is_none_or(|team| team.members.contains_key(&author))
     }
 
+    /// Whether a message is by a member, or from before its author's membership ended.
     pub(super) fn vouches_for(&self, author: AuthorId, key: Key, seq: u64) -> bool {
         self.account.teams.state(self.team).is_none_or(|team| team.vouches_for(self.room, author, key.time, seq))
     }
@@ -43,8 +44,8 @@ impl RosterView {
         }
     }
 
-    /// Adds the members who have not written here, and are not online.
-    pub(in crate::room) fn complete(&self, members: &mut Vec<Member>, at_most: usize) {
+    /// Adds the team's members that the list lacks, and gives those without a name the one from the roster.
+    pub(in crate::room) fn add_roster_members(&self, members: &mut Vec<Member>, at_most: usize) {
         let Some(team) = self.account.teams.state(self.team) else { return };
         for (&author, nick) in team.nicks.iter().filter(|(author, _)| self.has(**author)) {
             let nick = super::view::shown_nick(nick.as_bytes(), &author);

@@ -20,11 +20,11 @@ use crate::{
 };
 
 /// How many replies are followed to count those of a line, and to show a thread.
-pub(super) const COUNTED: usize = 1_000;
+pub(super) const MAX_COUNTED: usize = 1_000;
 const MAX_SHOWN: usize = 10_000;
 
 /// Returns an edge for a [`Forest`]: the line's key, and that of the line that it quotes, or else its own again.
-pub(super) fn link(line: &Line) -> (Key, Key) {
+pub(super) fn edge(line: &Line) -> (Key, Key) {
     match &line.quote {
         Some(quote) => (line.key, quote.key),
         None => (line.key, line.key),
@@ -49,7 +49,7 @@ pub(super) async fn walk(
     let parts = slot.parts(shared).await?;
     let pair = slot.access.partner().map(|partner| [partner, shared.signer.author()]);
     for direction in [Direction::ToRoots, Direction::ToReplies] {
-        // Each round crosses at least one border between parts.
+        // A thread may run through all parts. A round that finds anything follows it into at least one more.
         for _ in &parts {
             let before = forest.clone();
             for part in &parts {
@@ -58,9 +58,11 @@ pub(super) async fn walk(
                     Direction::ToRoots => part.store.find_roots(part.number, shown, forest.clone()).await,
                     Direction::ToReplies => part.store.find_replies(part.number, shown, forest.clone()).await,
                 };
-                // An error of a period is ignored, because the period may have been erased meanwhile.
-                if grown.is_ok() || part.period.is_none() {
-                    forest = grown?;
+                match grown {
+                    Ok(grown) => forest = grown,
+                    // The period may have been erased meanwhile.
+                    Err(_) if part.period.is_some() => {}
+                    Err(error) => return Err(error),
                 }
             }
             if forest == before {
@@ -89,9 +91,10 @@ impl Room {
     pub async fn thread(&self, of: Key, before: Option<Key>, newest: usize) -> Result<Thread, RoomError> {
         let found = self.read_parts(&Page::These(vec![of]), Detail::Bare, EarlierRooms::Included).await?;
         let start = match found.first() {
-            Some(line) => link(line),
+            Some(line) => edge(line),
             None => (of, of),
         };
+        // One more reply tells whether the thread is truncated.
         let forest = Forest::new([start], MAX_SHOWN + 1);
         let forest = Box::pin(walk(&self.slot, &self.shared, self.info().horizon, forest)).await?;
         let key = forest.root(of);
@@ -99,6 +102,7 @@ impl Room {
         let keys: Vec<Key> =
             forest.replies(key).take_while(|reply| before.is_none_or(|before| *reply < before)).collect();
         let earlier = keys.len().saturating_sub(newest);
+        // The root is read together with the replies.
         let mut replies = self.lines_at(keys.into_iter().skip(earlier).chain([key]).collect()).await?;
         let root = replies.extract_if(.., |line| line.key == key).next();
         Ok(Thread { key, root, replies, earlier, truncated: forest.replies(key).count() > MAX_SHOWN })

@@ -64,8 +64,8 @@ pub(in crate::room) struct View {
     own: AuthorId,
     /// Each author's newest names, by the place in the transcript from which they apply.
     names: BTreeMap<AuthorId, BTreeMap<Key, Name>>,
-    /// The authors whose current names have this look.
-    users: BTreeMap<String, BTreeSet<AuthorId>>,
+    /// The authors, by the look of their current names.
+    authors_by_look: BTreeMap<String, BTreeSet<AuthorId>>,
     /// Messages that are not shown, because they crash the program.
     withheld: BTreeSet<Key>,
     /// The other author of a conversation, and the look of the name by which this profile knows them.
@@ -77,11 +77,11 @@ pub(in crate::room) struct View {
 
 impl View {
     pub(in crate::room) fn new(own: AuthorId, nicks: Vec<StoredNick>, newest_shown: Key) -> Self {
-        Self::without(BTreeSet::new(), own, nicks, newest_shown)
+        Self::withholding(BTreeSet::new(), own, nicks, newest_shown)
     }
 
     /// Like [`View::new`], but withholds these messages.
-    pub(in crate::room) fn without(
+    pub(in crate::room) fn withholding(
         withheld: BTreeSet<Key>,
         own: AuthorId,
         nicks: Vec<StoredNick>,
@@ -90,7 +90,7 @@ impl View {
         let mut view = Self {
             own,
             names: BTreeMap::new(),
-            users: BTreeMap::new(),
+            authors_by_look: BTreeMap::new(),
             withheld,
             bound: None,
             newest_shown,
@@ -103,7 +103,7 @@ impl View {
         }
         for (author, names) in &view.names {
             if let Some((_, name)) = names.last_key_value() {
-                view.users.entry(name.look.clone()).or_default().insert(*author);
+                view.authors_by_look.entry(name.look.clone()).or_default().insert(*author);
             }
         }
         view
@@ -127,15 +127,15 @@ impl View {
         }
         let after = names.last_key_value().map(|(_, name)| name.look.clone());
         if let Some(before) = before
-            && let Some(users) = self.users.get_mut(&before)
+            && let Some(users) = self.authors_by_look.get_mut(&before)
         {
             users.remove(&author);
             if users.is_empty() {
-                self.users.remove(&before);
+                self.authors_by_look.remove(&before);
             }
         }
         if let Some(after) = after {
-            self.users.entry(after).or_default().insert(author);
+            self.authors_by_look.entry(after).or_default().insert(author);
         }
         nick
     }
@@ -159,7 +159,8 @@ impl View {
         for (_, name) in &names {
             *users.entry(&name.look).or_default() += 1;
         }
-        let is_shared = |author, name: &Name| users.get(&*name.look) > Some(&1) || self.is_shared(author, name);
+        let is_announced_twice = |name: &Name| users.get(&*name.look).is_some_and(|count| *count > 1);
+        let is_shared = |author, name: &Name| is_announced_twice(name) || self.is_shared(author, name);
         names.iter().map(|(author, name)| (*author, (name.nick.clone(), is_shared(author, name)))).collect()
     }
 
@@ -179,12 +180,13 @@ impl View {
     /// Whether this name of the author may be mistaken for another author's.
     fn is_shared(&self, author: &AuthorId, name: &Name) -> bool {
         let is_used_by_another =
-            self.users.get(&name.look).is_some_and(|users| users.iter().any(|user| user != author));
+            self.authors_by_look.get(&name.look).is_some_and(|users| users.iter().any(|user| user != author));
         if is_used_by_another {
             return true;
         }
         let differs_from_bound = self.bound.as_ref().is_some_and(|(bound, look)| bound == author && *look != name.look);
         let is_suspicious = is_like_a_key(&name.look) || differs_from_bound;
+        // The digits of the author's own key mislead nobody.
         is_suspicious && name.nick != author.short()
     }
 
@@ -333,7 +335,7 @@ mod tests {
         assert_eq!(view.nick(&B, &key(1098)).0, "name 998");
         assert_eq!(view.nick(&B, &key(300)).0, "bbbbbbbb", "its name then is not known any more");
         assert_eq!(view.nick_now(&B).0, "name 999");
-        assert_eq!(view.users.len(), 2);
+        assert_eq!(view.authors_by_look.len(), 2);
     }
 
     #[test]

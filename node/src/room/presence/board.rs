@@ -79,6 +79,7 @@ impl Board {
         guest: impl FnOnce() -> Option<Guest>,
     ) -> bool {
         if self.own.len() >= MAX_SIGNS && !self.own.contains_key(&author) {
+            // An author who stops needs no place.
             return matches!(report, Report::Typing(false) | Report::Online(false));
         }
         let new = || LocalAuthor { guest: guest(), lease: Lease::default(), told: Activity::Away, is_renewed: false };
@@ -120,7 +121,7 @@ impl Board {
         }
     }
 
-    /// Forgets what has ended, and returns what must be sent to whom. `peers` are those in the room.
+    /// Forgets what has ended, and returns two groups of peers, each with the signs to send them. `peers` are all in the room.
     pub(super) fn step(&mut self, now: Instant, peers: BTreeSet<PeerId>) -> [(Vec<PeerId>, Vec<Sign>); 2] {
         for authors in self.heard.values_mut() {
             authors.retain(|_, lease| lease.activity(now) != Activity::Away);

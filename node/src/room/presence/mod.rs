@@ -31,7 +31,8 @@ use crate::{
 /// The shortest time between two rounds, in which changes gather, and the longest while there is a board.
 const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(200);
 const MAX_ROUND_INTERVAL: Duration = Duration::from_secs(1);
-/// For how many authors peers may speak, in all rooms together. One frame more may be taken.
+/// For how many authors peers may speak, in all rooms together. They are counted only between frames, so one frame may
+/// exceed this.
 const MAX_HEARD: usize = 16_384;
 /// How many typists an update lists.
 const MAX_TYPISTS: usize = 64;
@@ -89,7 +90,8 @@ impl Presence {
     }
 }
 
-/// Whether signs pass in a room. They do not before a request is accepted, nor where removed members read along.
+/// Whether signs pass in a room. They do not in a conversation that the user has not accepted, nor in an earlier room,
+/// which removed members still read.
 fn has_signs(slot: &Slot) -> bool {
     slot.access.standing() == Standing::Accepted && !slot.access.is_replaced && *slot.state.borrow() != RoomState::Left
 }
@@ -132,7 +134,7 @@ pub(crate) async fn run(
 fn hear(shared: &RoomContext, slot: &Arc<Slot>, ReceivedSigns { peer, signs, .. }: &ReceivedSigns) -> bool {
     let sender = slot.status.borrow().peers.iter().find(|known| known.peer == *peer).map(|known| known.author);
     let Some(sender) = sender else { return false };
-    let heard: usize = shared.presence.rooms().values().map(|active| active.board.heard()).sum();
+    let heard_authors: usize = shared.presence.rooms().values().map(|active| active.board.heard()).sum();
     if !has_signs(slot) || !slot.access.admits(&sender) {
         return false;
     }
@@ -146,7 +148,7 @@ fn hear(shared: &RoomContext, slot: &Arc<Slot>, ReceivedSigns { peer, signs, .. 
         let is_known = shared.presence.edit(slot, |board| board.knows(peer, &author));
         if !is_known {
             let is_hosted = |guest: &Guest| slot.name.is_public() && guest.is_of(&*shared.verifier, &slot.id, peer);
-            let may_add = heard < MAX_HEARD && guest.as_ref().is_none_or(is_hosted);
+            let may_add = heard_authors < MAX_HEARD && guest.as_ref().is_none_or(is_hosted);
             if !may_add {
                 return false;
             }
@@ -229,6 +231,7 @@ impl Room {
         self.report(key.author(), report, || Some(Guest::sign(&key, &self.slot.id, &self.shared.network.peer_id())))
     }
 
+    /// `guest` returns a guest's signature for this node, or `None` for the user.
     fn report(&self, author: AuthorId, report: Report, guest: impl FnOnce() -> Option<Guest>) -> Result<(), RoomError> {
         self.usable()?;
         let fits = self.shared.presence.edit(&self.slot, |board| board.report(Instant::now(), author, report, guest));

@@ -10,7 +10,7 @@ const SLEEP_AFTER_USE: Duration = if cfg!(test) { Duration::from_millis(3) } els
 /// found to hold the same messages.
 const SLEEP_AFTER_READ: Duration = if cfg!(test) { Duration::from_millis(2) } else { Duration::from_secs(3) };
 /// While too many rooms are awake, [`SLEEP_AFTER_READ`] is divided by this.
-const CROWDED_DIVISOR: u32 = 16;
+const TOO_MANY_AWAKE_DIVISOR: u32 = 16;
 
 pub(super) struct Activity {
     stored: Option<Instant>,
@@ -37,8 +37,8 @@ impl Activity {
     }
 
     /// When the room falls asleep. That is sooner if too many rooms are awake.
-    pub(super) fn sleeps_at(&self, crowded: bool, delivered: bool) -> Instant {
-        let idle_time = if crowded { SLEEP_AFTER_READ / CROWDED_DIVISOR } else { SLEEP_AFTER_READ };
+    pub(super) fn sleeps_at(&self, are_too_many_awake: bool, delivered: bool) -> Instant {
+        let idle_time = if are_too_many_awake { SLEEP_AFTER_READ / TOO_MANY_AWAKE_DIVISOR } else { SLEEP_AFTER_READ };
         let earliest = self.heard + idle_time;
         // A caller that waits for a delivery keeps the room awake for as long as a new message does.
         let last_used = if delivered { self.stored } else { self.stored.max(self.watched) };

@@ -20,6 +20,8 @@ impl RoomTask {
                 self.publish(message.bytes());
             }
         }
+        // A catch-up brings the newest messages first. The frontier waits for its end, or the older ones would count as
+        // late.
         if !self.frontier.unfinished {
             self.frontier.key = self.feed.view.newest_shown;
         }

@@ -7,7 +7,7 @@ use distchat_crdt::{
     sync::{Imported, Input},
 };
 
-use super::{RoomTask, conversation::GreetPartner, tickets::Waiter};
+use super::{RoomTask, tickets::Waiter};
 use crate::{
     model::{
         error::RoomError,
@@ -63,19 +63,18 @@ impl RoomTask {
                 }
             }
             RoomCommand::Lines { page, detail, reply } => {
-                self.catch_up().await?;
+                self.handle_written().await?;
                 let reader = self.reader();
                 let lines = Box::pin(reader.page(&self.feed.view, page, detail)).await;
                 reply.send(lines.map_err(RoomError::from)).ok();
             }
             RoomCommand::Changed(key) => self.report_change(key).await,
-            RoomCommand::Greet { asked, reply } => {
-                let when = if asked { GreetPartner::Always } else { GreetPartner::IfNotEmpty };
+            RoomCommand::Greet { when, reply } => {
                 self.greet(when).await?;
                 reply.send(Ok(())).ok();
             }
             RoomCommand::Members { at_most, reply } => {
-                self.catch_up().await?;
+                self.handle_written().await?;
                 reply.send(Ok(self.members(at_most))).ok();
             }
             RoomCommand::Fingerprint { reply } => {
@@ -87,16 +86,17 @@ impl RoomTask {
                 };
                 // Every caller that knows a fingerprint must be able to read the transcript that it stands for.
                 self.commits.defer(reply, info);
-                self.catch_up().await?;
+                self.handle_written().await?;
             }
             // Answered once the status includes everything written before.
             RoomCommand::CatchUp { reply } => {
-                self.catch_up().await?;
+                self.handle_written().await?;
                 self.show_status();
                 reply.send(Ok(())).ok();
             }
             RoomCommand::Delivered { reply } => {
                 self.activity.watched();
+                // The messages written here since the start are watched without being listed.
                 self.give_to_replica(Input::WatchReceipts { of: Vec::new() }).await?;
                 reply.send(Ok(self.is_delivered())).ok();
             }
@@ -116,7 +116,7 @@ impl RoomTask {
     ///
     /// The store itself answers the callers, and may do so before this task hears of the commit. Their next command
     /// must already see the message, and the name it was written under.
-    async fn catch_up(&mut self) -> Result<(), RoomFailure> {
+    async fn handle_written(&mut self) -> Result<(), RoomFailure> {
         let written = self.commits.written();
         self.on_written(&written).await
     }
@@ -144,8 +144,9 @@ impl RoomTask {
         reply: Reply<Imported>,
     ) -> Result<(), RoomFailure> {
         // What its caller has posted before counts as shown.
-        self.catch_up().await?;
-        // Among members who are never online together, no comparison ends the last catch-up.
+        self.handle_written().await?;
+        // A catch-up usually ends when a peer is found equal. Members who meet only through a relay's mailbox never
+        // compare, so there the next mail ends it.
         if is_new_mail && self.slot.status.borrow().peers.is_empty() {
             self.caught_up();
         }

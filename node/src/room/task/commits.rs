@@ -34,6 +34,7 @@ impl RoomTask {
         is_posted_here: bool,
     ) -> Result<(), RoomFailure> {
         let own = self.shared.signer.author();
+        // A guest's message is posted here under another key, and another device's has this key but is not posted here.
         let is_own = is_posted_here && commit.messages.first().is_some_and(|first| first.author() == own);
         let arrived_ms = self.shared.now().wall_ms;
         self.activity.stored();
@@ -42,8 +43,12 @@ impl RoomTask {
 
         let posted_count = commit.messages.len().min(posters.len());
         let posters: Vec<Option<Poster>> = posters.drain(..posted_count).collect();
-        let posts = posters.iter().zip(&commit.messages);
-        let tokens = posts.filter_map(|(poster, message)| Some((poster.as_ref()?.token?, message.key()))).collect();
+        let mut tokens = Vec::new();
+        for (poster, message) in posters.iter().zip(&commit.messages) {
+            if let Some(Poster { token: Some(token), .. }) = poster {
+                tokens.push((*token, message.key()));
+            }
+        }
         let callers = Callers { posters, importer: self.commits.importer.take() };
 
         let frontier = self.frontier;
@@ -92,7 +97,8 @@ impl RoomTask {
 
 /// Those who wait for one commit.
 struct Callers {
-    /// In the order of the commit's messages. Each poster stands at the last of its messages.
+    /// One entry for each posted message, in the commit's order. A caller with several messages is in the entry of the
+    /// last one, and the entries before it are `None`.
     posters: Vec<Option<Poster>>,
     importer: Option<Importer>,
 }

@@ -9,19 +9,13 @@ use distchat_crdt::{
 use libp2p::PeerId;
 
 use super::{RoomTask, peer_of, peers::peer_id};
-use crate::{model::private::Standing, room::RoomFailure};
+use crate::{
+    model::private::Standing,
+    room::{GreetPartner, RoomFailure},
+};
 
 /// The id of an offer that replaces gossip. The replica numbers its own requests from 1, so it ignores the answer.
 const UNTRACKED_REQUEST_ID: u64 = 0;
-
-/// When a conversation contacts the other author.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum GreetPartner {
-    /// Only if it has a message, so that merely opening it makes no request.
-    IfNotEmpty,
-    /// Even if it is empty, because the other author has asked for it.
-    Always,
-}
 
 impl RoomTask {
     /// Enters this conversation at the user's other devices, and at the other author's peers.
@@ -71,7 +65,7 @@ impl RoomTask {
         }
 
         let has_own_key = access.partner().is_some() && enter.author == self.shared.signer.author();
-        // If such a peer turns out to be one of the user's devices, this node enters there.
+        // Refusing a real device does no harm: once this node has recognised it, `greet` contacts it.
         let may_be_clone = has_own_key && !self.shared.own_peers.is_device(peer);
         if may_be_clone || self.is_cut_off(&enter.author) {
             return Some(Response::Refused(Refusal::Unknown));
@@ -87,6 +81,7 @@ impl RoomTask {
         if !self.slot.access.is_own_room() {
             return self.replica.delivered_to_others();
         }
+        // Only the user's other devices can confirm anything in the own room.
         let is_awaited = self.slot.access.has_notes.load(Ordering::Relaxed) && self.shared.own_peers.are_several();
         !is_awaited || self.replica.delivered()
     }

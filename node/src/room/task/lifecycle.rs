@@ -37,14 +37,14 @@ impl RoomTask {
     /// Creates a task from what the store holds. `view` has the authors' names.
     pub(in crate::room) fn new(slot: Arc<Slot>, shared: Arc<RoomContext>, loaded: LoadedRoom, mut view: View) -> Self {
         let LoadedRoom { index, snapshot, frontier: interrupted_at, .. } = loaded;
-        let pause = Pause::new(slot.store.disk());
+        let pause = Pause::new(slot.store.disk_error());
         let author = shared.signer.author();
         let room = Room::restore_indexed(slot.id, author, shared.verifier.clone(), index, snapshot);
         let commits = Commits::new(&room);
         let mut replica = new_replica(room, &slot, &shared);
 
         // Peers may have disconnected while the room slept.
-        let mut resumed = slot.sleep_state().resumed().unwrap_or_default();
+        let mut resumed = slot.sleep_state().take_resumed().unwrap_or_default();
         let connected: BTreeSet<Peer> = shared.network.peers().iter().map(|(peer, _)| peer_of(peer)).collect();
         resumed.clocks.keep(|peer| connected.contains(peer));
         resumed.synced.retain(|peer, _| connected.contains(peer));
@@ -84,7 +84,7 @@ impl RoomTask {
             self.peer_up(&peer).await?;
         }
         self.show_status();
-        let is_first_start = self.slot.opened();
+        let is_first_start = self.slot.note_opened();
         if is_first_start {
             self.shared.events.emit(self.slot.event());
         }

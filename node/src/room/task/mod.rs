@@ -38,7 +38,6 @@ pub(super) use self::peers::peer_of;
 use self::{
     activity::Activity,
     commits::{Commits, Written},
-    conversation::GreetPartner,
     pausing::Pause,
     posts::PostQueue,
     status::{InputOrigin, Introduction},
@@ -48,7 +47,7 @@ use super::{
     RoomContext, RoomFailure,
     lines::feed::Feed,
     opening,
-    slot::{Poster, RoomMailbox, Slot},
+    slot::{GreetPartner, Poster, RoomMailbox, Slot},
 };
 use crate::{model::error::RoomError, store::Frontier};
 
@@ -148,7 +147,8 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
 }
 
 impl RoomTask {
-    /// Merges all posts that commands have queued. They make one commit, and cost each peer one signature check.
+    /// Merges all posts that commands have queued. They make one commit. A peer checks only the last one's signature,
+    /// because each message contains the hash of the one before.
     async fn post_queued(&mut self) -> Result<(), RoomFailure> {
         if self.posts.is_empty() {
             return Ok(());

@@ -6,7 +6,7 @@ use tokio::sync::watch;
 use super::RoomTask;
 use crate::{
     model::{error::RoomError, event::Event, private::Standing},
-    room::{RoomFailure, access::REQUEST_LIMIT, posting::OVERHEAD},
+    room::{RoomFailure, access::REQUEST_LIMIT, posting::MESSAGE_OVERHEAD},
     store::StoreError,
 };
 
@@ -14,7 +14,7 @@ use crate::{
 pub(super) struct Pause {
     is_paused: bool,
     /// Why the disk cannot be written to, if it cannot.
-    disk: watch::Receiver<Option<StoreError>>,
+    disk_error: watch::Receiver<Option<StoreError>>,
     /// How many bytes of messages the room holds, including those on their way to the disk.
     bytes: u64,
     /// How many of these this node's author wrote. That is read once the room is nearly full.
@@ -22,8 +22,8 @@ pub(super) struct Pause {
 }
 
 impl Pause {
-    pub(super) fn new(disk: watch::Receiver<Option<StoreError>>) -> Self {
-        Self { is_paused: false, disk, bytes: 0, own_bytes: None }
+    pub(super) fn new(disk_error: watch::Receiver<Option<StoreError>>) -> Self {
+        Self { is_paused: false, disk_error, bytes: 0, own_bytes: None }
     }
 
     pub(super) fn is_paused(&self) -> bool {
@@ -31,12 +31,12 @@ impl Pause {
     }
 
     pub(super) fn disk_works(&self) -> bool {
-        self.disk.borrow().is_none()
+        self.disk_error.borrow().is_none()
     }
 
     /// Waits until the disk fails or recovers. Cancel safe.
     pub(super) async fn disk_changed(&mut self) {
-        self.disk.changed().await.ok();
+        self.disk_error.changed().await.ok();
     }
 
     pub(super) fn set_size(&mut self, bytes: u64) {
@@ -64,11 +64,9 @@ impl RoomTask {
             self.pause.is_paused = paused;
             let outputs = self.replica.handle(self.shared.now(), Input::Pause(paused));
             self.perform(outputs, Vec::new()).await?;
-            if self.is_full()
-                && !self.slot.access.is_thinned
-                && let Some(why) = self.why_paused()
-            {
-                // Users are warned about the disk only once, not for each room.
+            // The node warns of a failing disk once for all rooms, and the user has thinned a room themselves.
+            let has_reached_limit = self.is_full() && !self.slot.access.is_thinned;
+            if has_reached_limit && let Some(why) = self.why_paused() {
                 self.shared.events.emit(Event::Warning { code: "room-limit".into(), message: why.to_string() });
             }
         }
@@ -85,17 +83,19 @@ impl RoomTask {
         self.pause.is_paused && !self.is_full()
     }
 
+    /// Whether the room takes nothing in, even on a working disk.
     fn is_full(&self) -> bool {
         self.pause.bytes >= self.shared.room_limit || self.is_full_request() || self.slot.access.is_thinned
     }
 
+    /// Whether this is a conversation that has taken in all that it may before the user accepts it.
     fn is_full_request(&self) -> bool {
         self.pause.bytes >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
     }
 
     /// Returns why the user must not add these bodies, if they would take the last tenth of a room from its other authors.
     pub(super) async fn why_crowding(&mut self, bodies: &[Vec<u8>]) -> Result<Option<RoomError>, RoomFailure> {
-        let weight = |body: &Vec<u8>| (body.len() + OVERHEAD) as u64;
+        let weight = |body: &Vec<u8>| (body.len() + MESSAGE_OVERHEAD) as u64;
         let queued: u64 = self.posts.bodies().map(weight).sum();
         let new: u64 = bodies.iter().map(weight).sum();
         let size_before = self.pause.bytes + queued;
@@ -154,7 +154,7 @@ impl RoomTask {
             );
             return Some(self.slot.paused(why));
         }
-        let failing = self.pause.disk.borrow().clone();
+        let failing = self.pause.disk_error.borrow().clone();
         failing.map(|error| self.slot.refused(error))
     }
 }

@@ -6,10 +6,10 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::{RoomTask, conversation::GreetPartner, tickets::Waiter};
+use super::{RoomTask, tickets::Waiter};
 use crate::{
     net::{NetInput, Offence, RequestError},
-    room::RoomFailure,
+    room::{GreetPartner, RoomFailure},
 };
 
 impl RoomTask {
@@ -22,7 +22,7 @@ impl RoomTask {
         let input = match input {
             NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
             NetInput::PeerAdmitted { peer } => {
-                // The replica enters only at a peer that is new to it.
+                // The replica asks only a new peer to let it enter, so it must forget this one first.
                 self.give_to_replica(Input::PeerDown(peer_of(&peer))).await?;
                 return self.peer_up(&peer).await;
             }

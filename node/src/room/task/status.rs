@@ -23,8 +23,9 @@ const MAX_MEMBERS_SEARCHED: usize = 1_000;
 pub(super) struct Introduction {
     /// When the user chose their name, as of this task's last post.
     named_ms: Option<u64>,
-    /// The name in this node's member record, once this task has set it.
-    announced: Option<Option<String>>,
+    /// Whether this task has set the node's member record, which tells peers that the user is online, and the name in it.
+    has_announced: bool,
+    announced_nick: Option<String>,
 }
 
 impl Introduction {
@@ -82,9 +83,10 @@ impl RoomTask {
     /// Puts the user's name into this node's member record, unless it is there already.
     fn announce_nick(&mut self, own_nick: &Option<String>) {
         let has_member_record = self.slot.access.partner().is_none() && !self.slot.access.is_thinned;
-        let has_changed = self.introduction.announced.as_ref() != Some(own_nick);
+        let has_changed = !self.introduction.has_announced || self.introduction.announced_nick != *own_nick;
         if has_member_record && has_changed {
-            self.introduction.announced = Some(own_nick.clone());
+            self.introduction.has_announced = true;
+            self.introduction.announced_nick.clone_from(own_nick);
             let nick = own_nick.as_deref().unwrap_or_default();
             self.shared.network.introduce(self.slot.handle(), self.slot.id, self.shared.signer.clone(), nick);
         }
@@ -149,7 +151,7 @@ impl RoomTask {
         let Some(peer_id) = peer_id(peer) else { return };
         let connected = self.shared.network.peers().into_iter().find(|(id, _)| *id == peer_id);
         let Some((_, address)) = connected else { return };
-        let is_news = self.shared.first_proof(peer_id, author);
+        let is_news = self.shared.note_proof(peer_id, author);
         if is_news {
             self.shared.events.emit(Event::Peer { peer_id, author: Some(author), connected: true, address });
         }
