@@ -1,4 +1,6 @@
 //! The other authors of conversations: finding them by name or key, requests, blocking, verifying and rebinding.
+//!
+//! A *request* is a conversation that somebody else has begun, and that the user has neither accepted nor blocked.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -15,8 +17,9 @@ use crate::model::{
     private::{Person, PrivateError, Standing, Trust},
 };
 
-/// How many requests may wait before strangers are refused, and before authors of common rooms are.
+/// Once this many requests wait, authors who share no room with the user are refused.
 const MAX_REQUESTS_FOR_STRANGERS: usize = 32;
+/// Once this many requests wait, all further ones are refused.
 const MAX_REQUESTS: usize = 128;
 /// How many former keys of a name are remembered.
 pub(super) const MAX_FORMER_KEYS: usize = 64;
@@ -43,32 +46,32 @@ pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), Pri
     match input {
         ContactInput::Notes => add_notes(step)?,
         ContactInput::Address(FoundPerson { author, nick, .. }, people) => {
-            add(step, author, Standing::Accepted, &people)?;
+            get_or_add(step, author, Standing::Accepted, &people)?;
             if let Some(nick) = nick.filter(|nick| step.account.rooms.called(nick).is_none()) {
-                add(step, author, Standing::Accepted, &people)?.called = Some(nick);
+                get_or_add(step, author, Standing::Accepted, &people)?.called = Some(nick);
             }
         }
         ContactInput::Request(author, people) => {
-            let is_by_team = step.account.rooms.conversation_with(author).is_none()
-                && step.account.teams.shared_with(step.account.me, author).next().is_some();
+            let is_new = step.account.rooms.conversation_with(author).is_none();
+            let is_by_team = is_new && step.account.teams.shared_with(step.account.me, author).next().is_some();
             let standing = if is_by_team { Standing::Accepted } else { Standing::Request };
-            let partner = add(step, author, standing, &people)?;
+            let partner = get_or_add(step, author, standing, &people)?;
             partner.is_by_team |= is_by_team;
             check_unblocked(&step.account.rooms, author)?;
             step.set_room_joined(true);
         }
         ContactInput::Restore(author, people) => {
-            add(step, author, Standing::Accepted, &people)?;
+            get_or_add(step, author, Standing::Accepted, &people)?;
             step.set_room_joined(true);
         }
         ContactInput::Allow(author, people) => allow(step, author, &people)?,
         ContactInput::Block(author, people) => {
-            let partner = add(step, author, Standing::Blocked, &people)?;
+            let partner = get_or_add(step, author, Standing::Blocked, &people)?;
             partner.standing = Standing::Blocked;
             step.set_room_joined(false);
         }
         ContactInput::Trust(author, trust, people) => {
-            let partner = add(step, author, Standing::Accepted, &people)?;
+            let partner = get_or_add(step, author, Standing::Accepted, &people)?;
             partner.trust = trust;
         }
         ContactInput::Rebind(nick, author, seen) => rebind(step, &nick, author, &seen)?,
@@ -88,7 +91,7 @@ fn add_notes(step: &mut Step<'_>) -> Result<(), PrivateError> {
 }
 
 pub(super) fn allow(step: &mut Step<'_>, author: AuthorId, people: &People) -> Result<(), PrivateError> {
-    let partner = add(step, author, Standing::Accepted, people)?;
+    let partner = get_or_add(step, author, Standing::Accepted, people)?;
     partner.standing = Standing::Accepted;
     partner.is_by_team = false;
     Ok(())
@@ -110,17 +113,19 @@ fn check_unblocked(rooms: &Rooms, author: AuthorId) -> Result<(), PrivateError> 
     }
 }
 
-/// Returns an author as a contact. A new one gets this standing.
-fn add<'a>(
+/// Returns an author as a contact, and makes their conversation the step's room. Only a new contact gets `standing`.
+fn get_or_add<'a>(
     step: &'a mut Step<'_>,
     author: AuthorId,
     standing: Standing,
     people: &People,
 ) -> Result<&'a mut Partner, PrivateError> {
     let account = &mut step.account;
+    // The own room must not pass for a contact. `new_conversation` refuses the user's own key.
     if author == account.me || account.rooms.conversation_with(author).is_none() {
         let name = new_conversation(step.context.keys, author, standing, people)?;
-        let max_requests = if people.rooms_of(author).is_empty() { MAX_REQUESTS_FOR_STRANGERS } else { MAX_REQUESTS };
+        let is_stranger = people.rooms_of(author).is_empty();
+        let max_requests = if is_stranger { MAX_REQUESTS_FOR_STRANGERS } else { MAX_REQUESTS };
         let requests = account.rooms.iter().filter(|entry| entry.standing() == Some(Standing::Request)).count();
         if standing == Standing::Request && requests >= max_requests {
             return Err(PrivateError::TooManyRequests);
@@ -156,14 +161,14 @@ fn new_conversation(
 }
 
 /// Returns the contact to whom a nick is bound.
-fn holder<'a>(rooms: &'a Rooms, nick: &RoomName) -> Option<&'a Partner> {
+fn bound_contact<'a>(rooms: &'a Rooms, nick: &RoomName) -> Option<&'a Partner> {
     rooms.called(nick)?.partner.as_ref()
 }
 
 /// Returns who else goes by a nick, except the user and the author's former keys.
 fn namesakes(account: &Account, author: AuthorId, nick: &Alias, people: &People) -> Vec<AuthorId> {
     let mut all = people.called_in_rooms(nick);
-    all.extend(holder(&account.rooms, nick).map(|holder| holder.author));
+    all.extend(bound_contact(&account.rooms, nick).map(|bound| bound.author));
     all.remove(&author);
     all.remove(&account.me);
     if let Some(entry) = account.rooms.conversation_with(author)
@@ -188,7 +193,7 @@ pub(crate) struct FoundPerson {
     /// The nick by which they were found, unless that is bound already.
     nick: Option<Alias>,
     /// Whether they have that nick only in a conversation, where any stranger can choose it.
-    is_claimed: bool,
+    is_nick_unproven: bool,
 }
 
 /// Finds a person by alias, key or nick. `keys` are further authors that digits may stand for.
@@ -198,12 +203,12 @@ pub(crate) fn look_up(
     people: &People,
     keys: &[AuthorId],
 ) -> Result<FoundPerson, PrivateError> {
-    let found = |author| FoundPerson { author, is_notes: false, nick: None, is_claimed: false };
+    let found = |author| FoundPerson { author, is_notes: false, nick: None, is_nick_unproven: false };
     let who = without_prefix(who);
     let nick = Alias::of_nick(who);
     let alias = nick.as_ref().map(Alias::name).or_else(|| RoomName::direct(who).ok());
     if let Some(alias) = &alias {
-        if let Some(partner) = holder(&account.rooms, alias) {
+        if let Some(partner) = bound_contact(&account.rooms, alias) {
             return Ok(FoundPerson { is_notes: partner.author == account.me, ..found(partner.author) });
         }
         if alias.is_notes() {
@@ -215,16 +220,18 @@ pub(crate) fn look_up(
         let contacts = account.rooms.iter().filter_map(|entry| Some(entry.partner.as_ref()?.author));
         let known = people.authors().chain(contacts).chain(keys.iter().copied()).chain(AuthorId::from_hex(who));
         let digits = who.to_ascii_lowercase();
-        return only_match(who, known.filter(|author| author.to_string().starts_with(&digits)).collect()).map(found);
+        let matching = known.filter(|author| author.to_string().starts_with(&digits)).collect();
+        return only_match(who, matching).map(found);
     }
     let nick = nick.ok_or_else(|| unknown(who))?;
-    let colleagues = people.called_in_rooms(&nick);
-    let is_claimed = colleagues.is_empty();
-    let mut called = if is_claimed { people.called(&nick) } else { colleagues };
+    let called_in_rooms = people.called_in_rooms(&nick);
+    let is_nick_unproven = called_in_rooms.is_empty();
+    let mut called = if is_nick_unproven { people.called(&nick) } else { called_in_rooms };
+    // A user who shares the nick means the other person.
     if called.len() > 1 {
         called.remove(&account.me);
     }
-    Ok(FoundPerson { nick: Some(nick), is_claimed, ..found(only_match(who, called)?) })
+    Ok(FoundPerson { nick: Some(nick), is_nick_unproven, ..found(only_match(who, called)?) })
 }
 
 impl FoundPerson {
@@ -237,12 +244,14 @@ impl FoundPerson {
         keys: Option<&dyn Keys>,
     ) -> Result<Person, PrivateError> {
         let standing = if self.author == account.me { None } else { account.rooms.standing_of(self.author) };
-        if self.is_claimed && standing != Some(Standing::Accepted) {
+        if self.is_nick_unproven && standing != Some(Standing::Accepted) {
             return Err(unknown(who));
         }
-        if standing.is_some() {
+        let is_contact = standing.is_some();
+        if is_contact {
             check_unblocked(&account.rooms, self.author)?;
         } else {
+            // This only checks that there can be a conversation.
             new_conversation(keys, self.author, Standing::Accepted, people)?;
         }
         Ok(people.person(self.author))
@@ -253,25 +262,26 @@ impl FoundPerson {
 fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
     let me = step.account.me;
     let name = Alias::of_nick(without_prefix(nick)).ok_or_else(|| unknown(nick))?;
-    let holder = holder(&step.account.rooms, &name);
+    let bound = bound_contact(&step.account.rooms, &name);
     let called = seen.people.called_in_rooms(&name);
-    if name.is_notes() || holder.is_some_and(|holder| holder.author == me) {
+    if name.is_notes() || bound.is_some_and(|bound| bound.author == me) {
         return Err(PrivateError::Key(me));
     }
-    if holder.is_none() && !called.contains(&author) {
+    if bound.is_none() && !called.contains(&author) {
         return Err(unknown(nick));
     }
-    let has_claim = |holder: &Partner| {
+    let may_pass_name_on = |bound: &Partner| {
         let is_offered = seen
             .retirements
             .iter()
-            .any(|retirement| retirement.author == holder.author && retirement.offered.contains(&author));
-        is_offered || holder.author == author || holder.former.contains(&author)
+            .any(|retirement| retirement.author == bound.author && retirement.offered.contains(&author));
+        is_offered || bound.author == author || bound.former.contains(&author)
     };
-    if !holder.is_some_and(has_claim) && !seen.people.called(&name).contains(&author) {
+    let may_have_name = bound.is_some_and(may_pass_name_on) || seen.people.called(&name).contains(&author);
+    if !may_have_name {
         return Err(PrivateError::NoNamesake { nick: name.label().to_owned(), author });
     }
-    let former = holder.map(|holder| holder.author).into_iter().chain(called);
+    let former = bound.map(|bound| bound.author).into_iter().chain(called);
     let former = former.filter(|other| *other != author).take(MAX_FORMER_KEYS).collect::<BTreeSet<_>>();
     add_invitee(step, author, seen)?;
 
@@ -293,7 +303,8 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     Ok(())
 }
 
-/// Frees the alias of a conversation, by appending the digits of the partner's key to it.
+/// Frees the alias of a conversation, by appending the digits of the partner's key to it. Returns `None` if no
+/// conversation has the alias.
 pub(super) fn displace(rooms: &mut Rooms, alias: &Alias) -> Option<()> {
     let room = rooms.find(alias).filter(|entry| entry.partner.is_some())?.topic();
     let mut entry = rooms.remove(room)?;

@@ -15,7 +15,7 @@ use super::names::Mark;
 use crate::model::kinds::AuthorTip;
 
 /// An encoded tip is an author, a message's key and its sequence number.
-const TIP_LEN: usize = 32 + KEY_LEN + 8;
+const TIP_LEN: usize = size_of::<AuthorId>() + KEY_LEN + size_of::<u64>();
 const TIPS_PER_MESSAGE: usize = 128;
 /// How many messages a cut has at most. A room with more authors moves without one.
 pub(crate) const MAX_MESSAGES: usize = 24;
@@ -68,14 +68,18 @@ fn is_farewell(body: &[u8]) -> bool {
 pub(crate) struct Cut {
     pub(crate) time: Timestamp,
     pub(crate) tips: BTreeMap<AuthorId, Vec<AuthorTip>>,
-    /// All that precedes the tips of an author who has forked. For any other, the sequence number tells.
+    /// For an author whose messages form several branches: all messages that precede their tips. For any other author,
+    /// the sequence number tells what precedes a tip.
     pub(crate) ancestors: BTreeMap<AuthorId, Arc<BTreeSet<Key>>>,
-    /// When each author has followed. This stays empty for a public room, which goes on for its own sake.
+    /// When each author has followed the move. This stays empty for a public room, which remains in use.
     pub(crate) followed: BTreeMap<AuthorId, Timestamp>,
 }
 
 impl Cut {
-    /// Reads the cut of a `part` of a `room` from the successor's messages, in their order. Only the first one's author counts.
+    /// Reads a cut from the successor's messages, which must be in order. `part` is the `room` itself, or one of its
+    /// periods.
+    ///
+    /// Whoever has first posted a cut of `room` is the mover. The cuts of other authors are ignored.
     pub(crate) fn read(messages: &[(Key, AuthorId, &[u8])], room: &Mark, part: &Mark) -> Option<Self> {
         let (key, mover, _) = messages.iter().find(|(.., body)| read(body, room).is_some())?;
         let mut tips = BTreeMap::<_, Vec<_>>::new();
@@ -103,7 +107,8 @@ impl Cut {
         self.has(author, key, seq) || self.followed.get(&author).is_some_and(|followed| key.time < *followed)
     }
 
-    /// Like [`Self::counts`], for a line. A slow clock of a peer in the old room may date the farewell before the move.
+    /// Like [`Self::counts`], but hides a farewell that came after the cut. It is recognised by its text, because a
+    /// slow clock in the old room may date it before the move.
     pub(crate) fn shows(&self, author: AuthorId, key: Key, seq: u64, body: &[u8]) -> bool {
         self.has(author, key, seq) || (self.counts(author, key, seq) && !is_farewell(body))
     }

@@ -22,9 +22,11 @@ const CLONE_REPORTED_MS: u64 = 7 * DAY_MS;
 #[serde(default)]
 pub(crate) struct Devices {
     id: Option<DeviceId>,
+    /// A random id that linked devices share, so that they recognise each other.
     group: Option<DeviceId>,
-    /// The id that this profile has left to a clone, when it accepted that.
+    /// This profile's former id. It took a new one when it accepted a clone with the same id.
     was: Option<DeviceId>,
+    /// Whether this profile has got its key from another device.
     is_linked: bool,
     /// The name that the user had on the first device, without having chosen one.
     nick: Option<String>,
@@ -121,6 +123,7 @@ impl Devices {
         self.others.values().any(OtherDevice::is_listed)
     }
 
+    /// Whether a listed device has not been seen since a time.
     pub(super) fn has_absent_since(&self, ms: u64) -> bool {
         self.others.values().any(|other| other.is_listed() && other.seen_ms < Some(ms))
     }
@@ -156,14 +159,16 @@ impl Devices {
 
     /// Lists a peer that has the user's key, either as a device or as a clone.
     fn meet(&mut self, Identity { id, group, name, was }: &Identity, now_ms: u64) {
-        // A copy of this profile has its group, but must be accepted here, too.
         let is_related = match was {
+            // A copy that has accepted this profile. It has the same group, but must be accepted here, too.
             Some(_) if *was == self.id => false,
+            // Both have given up the same id, so the user has accepted a clone on both sides.
             Some(_) if *was == self.was => true,
             _ => group.is_some() && *group == self.group,
         };
         let can_be_added = is_related && self.id != Some(*id) && self.others.len() < MAX_DEVICES;
         let is_device = self.is_device(*id) || can_be_added;
+        // Drop the peer's old entries, under its present and its former id, and all outdated ones.
         self.clones.retain(|clone, known| clone != id && Some(clone) != was.as_ref() && known.is_recent(now_ms));
         if !is_device && self.clones.len() >= MAX_CLONES {
             self.clones.pop_first();
@@ -200,9 +205,10 @@ impl Devices {
         values
     }
 
+    /// Applies a decision about the devices.
     pub(super) fn follow(&mut self, field: &Field, value: Option<&Value>) {
         match (field, value) {
-            // Only an account that was lost has decisions, and no id.
+            // Decisions without an own id mean that the account was lost. This device finds its id again by its name.
             (Field::Device(id), Some(Value::Text(name))) if self.id.is_none() && *name == self.name => {
                 self.id = Some(*id)
             }

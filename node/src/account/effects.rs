@@ -39,6 +39,7 @@ pub(super) fn between(before: &Account, after: &Account, opens_rooms: bool, now_
     let mut effects = Vec::new();
     for new in affected_rooms(before, after) {
         let old = before.rooms.get(new.topic());
+        let is_added = old.is_none();
         if let Some(old) = old
             && old != new
         {
@@ -52,11 +53,11 @@ pub(super) fn between(before: &Account, after: &Account, opens_rooms: bool, now_
         }
 
         // No command opens a room that the user has skipped on the way to its successor.
-        let is_skipped = old.is_none() && new.departure().is_some();
+        let is_skipped = is_added && new.departure().is_some();
         if !opens_rooms && !is_skipped {
             continue;
         }
-        if old.is_none()
+        if is_added
             && let Some(contact) = new.contact()
             && contact.standing == Standing::Request
         {
@@ -64,9 +65,10 @@ pub(super) fn between(before: &Account, after: &Account, opens_rooms: bool, now_
         }
         let was_open = old.is_some_and(|old| plan::is_open(before, old, now_ms));
         let is_open = plan::is_open(after, new, now_ms);
+        let is_conversation = new.partner.is_some();
         if is_open && !was_open {
             effects.push(Effect::Open(new.alias.clone()));
-        } else if was_open && !is_open && new.partner.is_some() {
+        } else if was_open && !is_open && is_conversation {
             effects.push(Effect::Close(new.alias.clone()));
         }
     }

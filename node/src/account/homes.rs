@@ -26,7 +26,7 @@ const MAX_SUBNETS: usize = 16;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct PublicRooms {
-    /// Whether the user wants strangers to be held, if that is decided.
+    /// Whether the home guard is on, so that strangers are held back. `None` while the user has not chosen.
     pub(crate) holds: Option<bool>,
     pub(crate) rooms: BTreeMap<Topic, PublicRoom>,
     /// Who has answered first at each address that the user gave.
@@ -44,7 +44,8 @@ pub(crate) struct PublicRoom {
     pub(crate) authors: Vec<AuthorId>,
     /// The networks on which a member was met away from the room's homes. They never become a home by themselves.
     pub(crate) away: Vec<NetworkId>,
-    /// Strangers who have entered because the user had not chosen yet. Their network never becomes a home by itself.
+    /// Strangers who have entered because the user had not turned the guard on or off yet. Their network never becomes
+    /// a home by itself.
     pub(crate) strangers: Vec<AuthorId>,
     /// The networks on which the user was asked about held peers.
     pub(crate) asked: Vec<NetworkId>,
@@ -84,7 +85,7 @@ impl PublicRoom {
         remember(&mut self.authors, author, MAX_AUTHORS);
     }
 
-    /// Whether a network is known not to be a home. While the room has none, any other may become its first.
+    /// Whether a network is known not to be a home. While the room has no home, that is known only of those in `away`.
     pub(crate) fn is_away(&self, network: &NetworkId) -> bool {
         !self.is_home(network) && (!self.homes.is_empty() || self.away.iter().any(|away| away.matches(network)))
     }
@@ -191,7 +192,8 @@ impl Follower for PublicRooms {
             let Field::Home(topic, gateway, subnet) = field else { continue };
             let entry = self.rooms.entry(*topic).or_default();
             let mut behind_gateway = entry.homes.iter_mut().filter(|home| home.gateway == *gateway);
-            if value.is_none() {
+            let is_removed = value.is_none();
+            if is_removed {
                 for home in behind_gateway {
                     home.subnets.remove(subnet);
                 }

@@ -36,44 +36,28 @@ pub(crate) enum IntentKind {
     /// Post the user's name.
     Introduce(SecretName),
     /// Post the [cut] of a room in its successor.
-    Cut {
-        room: SecretName,
-        successor: SecretName,
-        at_ms: u64,
-    },
+    Cut { room: SecretName, successor: SecretName, at_ms: u64 },
     /// Post a move in the room that it leaves.
-    Announce {
-        room: SecretName,
-        successor: Mark,
-        left_out: Vec<AuthorId>,
-    },
+    Announce { room: SecretName, successor: Mark, left_out: Vec<AuthorId> },
     Invite {
         room: SecretName,
+        /// The room that `room` succeeds.
         replaces: Option<Mark>,
+        /// Whom the invitation lists as members.
         invited: Vec<AuthorId>,
+        /// Who gets the invitation.
         to: Vec<AuthorId>,
     },
     /// Repeat the topic of a room. Its text is not here, because the room may be one that forgets.
-    Topic {
-        room: SecretName,
-        successor: SecretName,
-    },
+    Topic { room: SecretName, successor: SecretName },
     /// Post an invitation in a conversation.
-    InviteToTeam {
-        room: SecretName,
-        invitation: distchat_crdt::team::Invitation,
-    },
+    InviteToTeam { room: SecretName, invitation: distchat_crdt::team::Invitation },
     /// Say in a room that a team has taken it over.
-    Farewell {
-        room: SecretName,
-        text: String,
-    },
+    Farewell { room: SecretName, text: String },
     /// Post the room's relay.
     Propose(SecretName),
-    Erase {
-        room: SecretName,
-        author: Option<AuthorId>,
-    },
+    /// Delete a room, or only the messages of `author` in it.
+    Erase { room: SecretName, author: Option<AuthorId> },
 }
 
 /// A message that an intent posts.
@@ -110,7 +94,8 @@ impl Intent {
         let entry = account.rooms.get(self.room().topic);
         let mut posts = Vec::new();
         let mut post = |room: &SecretName, kind: u32, body| {
-            // A token counts in one room, where an intent posts each kind once.
+            // Each post in a room needs its own token. An intent posts each kind at most once there, so the kind is
+            // mixed in.
             let token = PostToken((u128::from_be_bytes(self.token.0) ^ u128::from(kind)).to_be_bytes());
             posts.push(IntentMessage { room: room.clone(), kind, body, token });
         };
@@ -131,8 +116,10 @@ impl Intent {
                 };
                 let reachable = to.iter().filter(|to| members::is_reachable(account, seen, **to));
                 for conversation in reachable.filter_map(|to| account.rooms.conversation_with(*to)) {
-                    // A message of its own, so that older releases still read the invitation.
-                    if entry.via.relay.is_some() || !seen.vias(room, conversation.topic()).is_empty() {
+                    // The relay goes in a message of its own, so that older releases still read the invitation. A room
+                    // without a relay needs that message only to take back an earlier one.
+                    let needs_via = entry.via.relay.is_some() || !seen.vias(room, conversation.topic()).is_empty();
+                    if needs_via {
                         post(&conversation.name, kind::VIA, via(entry));
                     }
                     post(&conversation.name, kind::INVITATION, invitation.body());
@@ -151,8 +138,9 @@ impl Intent {
                 );
                 post(room, kind::TEXT, hint.into());
             }
+            // A removed member must not learn a relay's address. That there is no relay is no secret.
             (IntentKind::Propose(room), Some(entry))
-                if entry.via.relay.is_none() || !has_removed(account, seen, entry) =>
+                if entry.via.relay.is_none() || !has_removed_reader(account, seen, entry) =>
             {
                 post(room, kind::VIA, via(entry));
             }
@@ -163,7 +151,7 @@ impl Intent {
 }
 
 /// Whether somebody who was removed may read a room.
-pub(super) fn has_removed(account: &Account, seen: &Observed, room: &RoomEntry) -> bool {
+pub(super) fn has_removed_reader(account: &Account, seen: &Observed, room: &RoomEntry) -> bool {
     if !room.is_current() {
         return true;
     }
@@ -171,7 +159,8 @@ pub(super) fn has_removed(account: &Account, seen: &Observed, room: &RoomEntry) 
     !moves::of(account, seen, &pending, room).is_empty()
 }
 
-/// Takes back the unsent invitations to a room that has just got a successor. Who comes along is invited to that.
+/// Takes back the unsent invitations to a room that has just got a successor. Those who come along are invited
+/// to the successor instead.
 pub(super) fn withdraw_invitations(before: &Account, after: &mut Account) {
     let is_current =
         |account: &Account, room: &SecretName| account.rooms.get(room.topic).is_some_and(RoomEntry::is_current);
@@ -198,7 +187,7 @@ fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String
     format!("{}{}, who can still read this one.", cut::MOVED_ON_WITHOUT, names.join(", "))
 }
 
-/// Older releases drop the invitation to a room that forgets without a word.
+/// Returns a text to send with the invitation to a room that forgets, because older releases drop that silently.
 fn update_hint(room: &SecretName) -> Option<String> {
     let label = room.expose().label();
     let lifetime = room.expose().lifetime()?;

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::model::private::{Invitation, PrivateError, Standing};
 
-/// How many declined invitations are remembered for a conversation. This is more than are observed.
+/// How many declined invitations are remembered for a conversation. This is more than are read from its history.
 const MAX_DECLINED: usize = 128;
 /// How many moves in a row a member may miss, and still have the last one take over the alias.
 const MAX_SKIPPED: usize = 8;
@@ -26,12 +26,13 @@ pub(super) enum Relation {
 }
 
 impl Relation {
-    /// Relates a room by its name. Older releases choose unrelated names, and send the mark of what it `replaces`.
+    /// Relates a room by its name, or by the mark of the room that it `replaces`. The mark is needed for the successors
+    /// of older releases, whose names show no relation.
     pub(super) fn of(rooms: &Rooms, room: &SecretName, replaces: Option<Mark>) -> Option<Self> {
         let name = room.expose();
-        // No room takes over the alias of one with another lifetime: what is written out of habit would stay.
-        let replaced =
-            replaces.and_then(|mark| rooms.marked(&mark)).filter(|old| old.name.expose().lifetime() == name.lifetime());
+        // No room takes over the alias of one with another lifetime: lines written out of habit might not expire.
+        let has_same_lifetime = |old: &&RoomEntry| old.name.expose().lifetime() == name.lifetime();
+        let replaced = replaces.and_then(|mark| rooms.marked(&mark)).filter(has_same_lifetime);
         let by_mark = replaced.filter(|old| old.is_current()).map(|old| Self::Successor(old.topic()));
         // The mark comes first for a new room: if two devices have each made a successor, the name fits both.
         if by_mark.is_some() && rooms.get(room.topic).is_none() {
@@ -43,6 +44,7 @@ impl Relation {
         if by_mark.is_some() {
             return by_mark;
         }
+        // The user has already left the replaced room, for another successor.
         let rival = rooms.get(replaced?.successor()?.topic)?;
         if rival.is_current() { Some(Self::Rival(rival.topic())) } else { None }
     }
@@ -112,7 +114,8 @@ impl<'a> Pending<'a> {
                 && entry.invited_before.as_ref().is_some_and(|keys| !keys.contains(&key))
         });
         let is_invited_back = || abandoned_ms(rooms, &content.room).is_some_and(|at_ms| key.time.millis() > at_ms);
-        if known.is_some() && !is_invited_after_leaving && !is_invited_back() {
+        let is_news = known.is_none() || is_invited_after_leaving || is_invited_back();
+        if !is_news {
             return None;
         }
 
@@ -191,14 +194,16 @@ pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<
     Ok(())
 }
 
-/// Notes which invitations to a room have come so far. Their times cannot tell, because clocks differ.
+/// Notes which invitations to a room have come so far, so that a later one is recognised as new. Dates cannot tell
+/// that, because clocks differ.
 pub(super) fn note_before_leaving(entry: &mut RoomEntry, seen: &Observed) {
     let before = seen
         .invitations
         .iter()
         .filter(|invitation| invitation.content.room == entry.name)
         .map(|invitation| invitation.key);
-    entry.invited_before = entry.partner.is_none().then(|| before.collect());
+    let is_private_room = entry.partner.is_none();
+    entry.invited_before = is_private_room.then(|| before.collect());
 }
 
 /// Calls [`note_before_leaving`] for the rooms that were left on another device, or with an older release.

@@ -1,4 +1,5 @@
-//! The user's name, list of rooms, reading positions and mutes.
+//! The user's *state*: their name, their list of rooms, and what they have marked in each, such as the reading position
+//! and mutes. These marks have nothing to do with the [hash](super::names::Mark) that names a private room.
 //!
 //! These hold at once, also on a full disk, and change with every line that is read. So they have a file of their own.
 
@@ -47,25 +48,18 @@ impl From<StateError> for RoomError {
 /// Checks a change and applies it. Returns whether it made a difference.
 pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64) -> Result<bool, StateError> {
     let state = &mut stored.state;
-    let used_entries = match change {
-        StateChange::Nick(nick) => {
-            let nick = check_nick(nick)?;
-            stored.configured_nick.take_if(|configured| configured != nick);
-            // The same name again still replaces the names of single rooms.
-            state.nick = Some(nick.to_owned());
-            stored.named_ms = now_ms;
-            return Ok(true);
-        }
-        StateChange::Joined(_) => state.joined.len(),
-        StateChange::Forgotten(_) | StateChange::Typing(_) | StateChange::Muted { muted: false, .. } => 0,
-        StateChange::Muted { room, .. } if state.rooms.contains_key(room) => state.muted(room).count(),
-        _ if change.room().is_some_and(|room| state.rooms.contains_key(room)) => 0,
-        _ => state.rooms.len(),
-    };
+    if let StateChange::Nick(nick) = change {
+        let nick = check_nick(nick)?;
+        stored.configured_nick.take_if(|configured| configured != nick);
+        // The same name again still replaces the names of single rooms.
+        state.nick = Some(nick.to_owned());
+        stored.named_ms = now_ms;
+        return Ok(true);
+    }
     if change.room().is_some_and(RoomName::is_secret) {
         return Err(StateError::SecretName);
     }
-    if used_entries >= MAX_ENTRIES {
+    if !has_space_for(state, change) {
         return Err(StateError::Full);
     }
     let mut has_changed = state.apply(change);
@@ -82,8 +76,21 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
     Ok(has_changed)
 }
 
-/// Returns the changes that carry marks over to new aliases. A successor keeps the marks of its alias, and the earlier room must
-/// not show who is muted either.
+/// Whether the list that a change would extend is below its limit.
+fn has_space_for(state: &ProfileState, change: &StateChange) -> bool {
+    let is_room_known = change.room().is_some_and(|room| state.rooms.contains_key(room));
+    match change {
+        StateChange::Joined(_) => state.joined.len() < MAX_ENTRIES,
+        StateChange::Forgotten(_) | StateChange::Typing(_) | StateChange::Muted { muted: false, .. } => true,
+        StateChange::Muted { room, .. } if is_room_known => state.muted(room).count() < MAX_ENTRIES,
+        _ => is_room_known || state.rooms.len() < MAX_ENTRIES,
+    }
+}
+
+/// Returns the changes that carry marks over to new aliases.
+///
+/// A conversation takes its marks along. Those of a private room stay with the alias, for the successor. The earlier
+/// room gets a copy of the mutes and of the notification level.
 pub(crate) fn after_renaming(state: &ProfileState, renamed: &[Renamed]) -> Vec<StateChange> {
     let conversations = renamed.iter().filter(|room| room.from.is_conversation());
     let mut changes: Vec<_> = conversations.clone().map(|room| StateChange::Forgotten(room.from.name())).collect();
@@ -118,7 +125,8 @@ fn has_read_past_unread_mark(field: &Field, ledger: &Ledger) -> bool {
     let (Field::Read(room) | Field::Unread(room)) = field else { return false };
     let Some(Value::Key(read)) = ledger.get(&Field::Read(room.clone())) else { return false };
     let mark = Field::Unread(room.clone());
-    ledger.get(&mark).is_some() && Some(*read) > ledger.place(&mark)
+    let is_marked = ledger.get(&mark).is_some();
+    is_marked && Some(*read) > ledger.place(&mark)
 }
 
 /// Whether a room that is marked as closed is also joined. A device of 0.6 leaves the mark there when it joins.
@@ -230,10 +238,12 @@ impl Follower for Following<'_> {
     fn follow(&mut self, wanted: &FieldChanges<'_>, ledger: &Ledger) {
         for (field, value) in wanted {
             let is_mark_outdated = has_read_past_unread_mark(field, ledger) || has_joined_closed_room(field, ledger);
+            // An outdated mark counts as taken back.
             let value = if is_mark_outdated && !field.is_position() { None } else { *value };
             let Some(change) = self.change(field, value) else { continue };
 
-            // A position is posted late, so it must not undo a mark. The device that reads on moves the mark itself.
+            // Applying a position may clear the unread mark. But positions are posted late, so the mark may be newer,
+            // and is put back. A device on which the user reads on changes the mark by a decision of its own.
             let keeps_mark = field.is_position() && !is_mark_outdated;
             let mark = if keeps_mark { self.restoring_mark(&change) } else { None };
             (self.apply)(self.stored, change);

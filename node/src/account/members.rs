@@ -33,7 +33,8 @@ pub(super) fn all(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<A
     all
 }
 
-/// The authors of an earlier room whom the mover has neither invited nor left out, because they had not heard of them yet.
+/// The authors of an earlier room whom the mover has neither invited nor left out, having not heard of them yet.
+/// Returns `None` without the mover's invitation, which tells who was invited.
 pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &RoomEntry) -> Option<BTreeSet<AuthorId>> {
     let successor = earlier.successor()?;
     let invitation = seen.invitations.iter().find(|invitation| invitation.content.room == *successor)?;
@@ -50,6 +51,7 @@ pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &RoomEntry
 
 /// Whether a move that has led to this room, or on from it, has left an author out, and they were not let in again.
 pub(super) fn is_removed(account: &Account, seen: &Observed, room: &RoomEntry, author: AuthorId) -> bool {
+    // Without the current room, nobody is known to be a member.
     let Some(current) = account.rooms.current_after(room) else { return true };
     let earlier = account.rooms.earlier(current);
     let mut moves = earlier.iter().flat_map(|room| seen.moves_in(room.full_name.topic));
@@ -57,17 +59,18 @@ pub(super) fn is_removed(account: &Account, seen: &Observed, room: &RoomEntry, a
     was_left_out && !all(account, seen, current.topic()).contains(&author)
 }
 
-/// Infers the members of a successor from the moves that led to it, while this device knows the successor only from
-/// another device and has no invitation to it. Returns `None` if a move has not arrived either.
+/// Infers the members of a successor that this device knows only from another device. No invitation lists them yet, so
+/// they are taken to be those of the earlier rooms, without those whom the moves have left out.
+///
+/// Returns `None` if one of these moves has not arrived. For any other room, the set is empty.
 pub(super) fn presumed(account: &Account, seen: &Observed, room: Topic) -> Option<BTreeSet<AuthorId>> {
     let mut members = BTreeSet::new();
     let mut left_out = BTreeSet::new();
     for earlier in account.rooms.get(room).map(|room| account.rooms.earlier(room)).unwrap_or_default() {
         let is_from_other_device =
             account.rooms.get(earlier.full_name.topic).is_some_and(|entry| entry.followed_ms.is_some());
-        if !is_from_other_device
-            || seen.invitations.iter().any(|invitation| invitation.content.room == earlier.successor)
-        {
+        let has_invitation = || seen.invitations.iter().any(|invitation| invitation.content.room == earlier.successor);
+        if !is_from_other_device || has_invitation() {
             break;
         }
         let moved =
@@ -105,9 +108,11 @@ pub(crate) fn candidates(
     removed: &[AuthorId],
     others: &[AuthorId],
 ) -> BTreeMap<AuthorId, Option<Exclusion>> {
-    let moves =
-        account.rooms.get(room).map(|entry| moves::of(account, seen, &invitations::pending(account, seen), entry));
-    let removed_before = removed_by(&moves.unwrap_or_default(), account.me, removed);
+    let moves = match account.rooms.get(room) {
+        Some(entry) => moves::of(account, seen, &invitations::pending(account, seen), entry),
+        None => Vec::new(),
+    };
+    let removed_before = removed_by(&moves, account.me, removed);
     let presumed = presumed(account, seen, room).unwrap_or_default();
     let members = all(account, seen, room).into_iter().chain(presumed).chain(others.iter().copied());
     let remaining = members.filter(|author| *author != account.me && !removed.contains(author));
@@ -122,13 +127,13 @@ fn exclusion(
     author: AuthorId,
 ) -> Option<Exclusion> {
     let standing = account.rooms.standing_of(author);
-    let is_offered = seen.retirements.iter().any(|retirement| retirement.offered.contains(&author));
+    let is_new_key_of_retired = seen.retirements.iter().any(|retirement| retirement.offered.contains(&author));
     let is_guest = seen.people.nick_in_rooms(author).is_some_and(|nick| GuestId::is_nick(nick.as_bytes()));
     if seen.is_retired(author) {
         Some(Exclusion::Retired)
     } else if standing == Some(Standing::Blocked) {
         Some(Exclusion::Blocked)
-    } else if is_offered && matches!(standing, None | Some(Standing::Request)) {
+    } else if is_new_key_of_retired && matches!(standing, None | Some(Standing::Request)) {
         Some(Exclusion::Unconfirmed)
     } else if is_guest {
         Some(Exclusion::Guest)

@@ -70,7 +70,9 @@ pub(crate) struct Account {
     /// The rooms, also public ones, in which an author's messages were deleted.
     pub(crate) thinned: BTreeSet<Topic>,
     pub(crate) intents: Vec<Intent>,
+    /// The values on which this device has last agreed with the user's other devices.
     agreed: Agreed,
+    /// Only on a copy that has not got its original's decisions yet.
     baseline: Option<Baseline>,
 }
 
@@ -79,6 +81,7 @@ pub(crate) trait Keys {
     /// The full name of the conversation with another author, if their key is valid.
     fn conversation_with(&self, other: AuthorId) -> Option<SecretName>;
 
+    /// The full name of the own room.
     fn notes(&self) -> Option<SecretName>;
 }
 
@@ -125,6 +128,7 @@ pub(crate) enum AccountInput {
     Contact(ContactInput),
     Relay(Topic, RelayInput),
     Device(DeviceInput),
+    /// Creates a team.
     Found(Founding),
     /// Asks to join a team under this nick.
     JoinTeam(team::Invitation, String),
@@ -135,6 +139,7 @@ pub(crate) enum AccountInput {
     Told(Topic, Vec<AuthorId>),
     /// The relay of an earlier room has the move.
     Deposited(Topic),
+    /// The intents with these tokens are done.
     Finished(Vec<PostToken>),
     /// An intent has failed, and its user was told so.
     Abandoned(PostToken),
@@ -142,7 +147,7 @@ pub(crate) enum AccountInput {
     Copied,
     /// A copy has got the decisions of the original.
     CaughtUp(Arc<Ledger>),
-    /// The ledger has the [news](sharing::news) of these values.
+    /// The [news](sharing::news) among these values has been posted. The account now follows the rest of the ledger.
     Agree(Values, Arc<Ledger>),
     /// Takes over from the account whose key this one's replaces.
     Inherit(Arc<Account>),
@@ -189,6 +194,7 @@ impl Account {
     }
 
     pub(crate) fn handle(&self, input: AccountInput, context: Context<'_>) -> Result<AccountChange, PrivateError> {
+        // For the other inputs, the caller opens the room itself, so that it can return the room or the error.
         let opens_rooms = matches!(
             input,
             AccountInput::Join(_)
@@ -238,7 +244,8 @@ impl Step<'_> {
                 self.edit(room, |entry| invitations::note_before_leaving(entry, &seen));
             }
             AccountInput::Erase(room, author) => {
-                if author.is_some() {
+                let is_thinning = author.is_some();
+                if is_thinning {
                     self.account.thinned.insert(RoomId::of(&room).topic());
                 }
                 self.intend(IntentKind::Erase { room: room.into(), author });

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::model::private::Move;
 
-/// How many dismissed moves are remembered for a room. This is more than are observed.
+/// How many dismissed moves are remembered for a room. This is more than are read from its history.
 const MAX_DISMISSED: usize = 128;
 
 /// What an author says about a move, in a room or by an invitation.
@@ -89,7 +89,7 @@ fn open_claims(
     for invitation in pending {
         if claims.iter().all(|claim| claim.moved.successor != invitation.content.room.mark) {
             let mut claim = implied_claim(account, seen, invitation);
-            // By its name, the second room that a removed member makes would be a successor.
+            // A removed member who moves twice gets a room whose name passes for a successor of this one.
             claim.is_rival |= members::is_removed(account, seen, room, claim.author);
             claims.push(claim);
         }
@@ -162,11 +162,14 @@ fn is_open(
     if moved.author != account.me {
         // Whoever has switched to a rival may have come back.
         let has_come_back = is_rival && seen.has_joined_since(moved, room.topic());
-        return (moved.room == room.topic() || successor.is_none()) && !has_come_back;
+        let is_posted_here = moved.room == room.topic();
+        let is_unfollowed = successor.is_none();
+        return (is_posted_here || is_unfollowed) && !has_come_back;
     }
     // Another device has made the move, or this one before it was restored.
     match successor {
         Some(successor) => leads_elsewhere(account, successor, room),
+        // An own rival matters only if it has removed somebody who is a member here.
         None if is_rival => {
             let members = members::all(account, seen, room.topic());
             members.iter().any(|member| moved.content.left_out.contains(member))
@@ -203,6 +206,7 @@ fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &RoomEntry
 fn implied_claim(account: &Account, seen: &Observed, invitation: &Pending<'_>) -> MoveClaim {
     let Pending { key, from, content, replaces, relation, .. } = *invitation;
     let mut left_out: Vec<AuthorId> = Vec::new();
+    // An invitation without a list of members says nothing about who is left out.
     if !content.invited.is_empty()
         && let Some(mark) = replaces
         && let Some(replaced) = account.rooms.marked(&mark)
@@ -218,7 +222,8 @@ pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, seen: &Observed) {
     let account = &step.account;
     let Some(entry) = account.rooms.get(room) else { return };
     let marks = match entry.departure() {
-        Some(_) if entry.dismissed.contains(&entry.name.mark) => Vec::new(),
+        Some(_) if entry.has_stopped_waiting() => Vec::new(),
+        // An earlier room's own mark stands for the wait for its invitees.
         Some(_) => vec![entry.name.mark],
         None => of(account, seen, &invitations::pending(account, seen), entry).iter().map(|(mark, _)| *mark).collect(),
     };

@@ -1,4 +1,5 @@
-//! The three names of a private room. At the public interface, each is a [`RoomName`].
+//! The three names of a private room: its [`Label`], its [`Alias`] and its [`SecretName`]. At the public interface,
+//! each is a [`RoomName`].
 
 use std::{fmt, ops::Deref};
 

@@ -31,7 +31,8 @@ pub(crate) struct People {
 impl People {
     pub(crate) fn add<'a>(&mut self, room: &SecretName, authors: impl IntoIterator<Item = (AuthorId, &'a [u8])>) {
         let label = private::label(room.expose());
-        if label.is_none() {
+        let is_public = label.is_none();
+        if is_public {
             self.public.insert(room.topic, room.clone());
         }
         for (author, nick) in authors {
@@ -136,6 +137,7 @@ impl Observed {
                     self.team_invitations.push(ObservedMessage { room, key, author, content });
                 }
                 if let Some(invitation) = private::Invitation::read(body) {
+                    // A mark of zeros means that the room replaces none.
                     let replaces =
                         if invitation.replaces == Mark::default() { None } else { Some(invitation.replaces) };
                     let content = Invite { room: invitation.room.into(), replaces, invited: invitation.invited };
@@ -167,10 +169,12 @@ impl Observed {
         self.moves.iter().filter(move |moved| moved.room == room)
     }
 
-    /// The messages in `place` that name a relay for a room, the newest first. The list stops at the first one by a
-    /// retired key: a thief may have posted it, and the older ones that it has replaced must not come back.
-    pub(super) fn vias(&self, about: &SecretName, place: Topic) -> Vec<&ObservedMessage<Via>> {
-        let mut all: Vec<_> = self.vias.iter().filter(|via| via.room == place).collect();
+    /// The messages in the room `posted_in` that name a relay for the room `about`, the newest first.
+    ///
+    /// The list ends before the newest via of a retired key, which a thief may have posted. Merely skipping that via
+    /// would bring back the relay that it has replaced.
+    pub(super) fn vias(&self, about: &SecretName, posted_in: Topic) -> Vec<&ObservedMessage<Via>> {
+        let mut all: Vec<_> = self.vias.iter().filter(|via| via.room == posted_in).collect();
         all.sort_by_key(|via| std::cmp::Reverse(via.key));
         let good = all.into_iter().take_while(|via| !self.is_retired(via.author));
         good.filter(|via| via.content.room == about.mark).collect()

@@ -25,7 +25,8 @@ pub(crate) fn is_recent(departure: &Departure, now_ms: u64) -> bool {
     now_ms.saturating_sub(departure.at_ms) <= RECENT_MS
 }
 
-/// Whether the node opens a room by itself. An earlier room is open for as long as the current one is.
+/// Whether the node opens a room by itself. An earlier room is open while the move is recent, and after that while the
+/// user is in its last successor.
 pub(crate) fn is_open(account: &Account, room: &RoomEntry, now_ms: u64) -> bool {
     if !room.is_joined() || room.standing() == Some(Standing::Blocked) {
         return false;
@@ -46,13 +47,14 @@ pub(crate) struct AccessPlan {
     pub(crate) earlier: BTreeMap<Topic, EarlierPlan>,
     /// Who shares a team or a current private room with the user, and is not known to be removed from it.
     colleagues: BTreeSet<AuthorId>,
-    /// The rooms that the user's own key has moved on from, to a successor that has not taken over here. They take no posts.
-    /// Each comes with the alias of that successor, if it is here as a room of its own.
+    /// The rooms that take no posts, because the user has moved on from them elsewhere, and this device has not
+    /// followed. The value is the alias of the successor, if the account has it as a separate room.
     pub(crate) frozen: BTreeMap<Topic, Option<RoomName>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct EarlierPlan {
+    /// The last successor, unless the user has forgotten it.
     current: Option<Topic>,
     /// The user, the invitees and members of the current room, and whom the mover has overlooked.
     pub(crate) admitted: BTreeSet<AuthorId>,
@@ -62,14 +64,15 @@ pub(crate) struct EarlierPlan {
     awaits_device: bool,
     /// Whether the relay has yet to get the user's own move.
     pub(crate) is_undeposited: bool,
-    /// Who has heard of the move, among those who stay behind. `None` if nobody else may enter to hear of it.
+    /// Those who stay behind may enter until they have heard of the move. These have heard. `None` if this device tells
+    /// nobody.
     told: Option<BTreeSet<AuthorId>>,
 }
 
 impl EarlierPlan {
     fn of(account: &Account, seen: &Observed, room: &RoomEntry, departure: &Departure, now_ms: u64) -> Self {
         let current = account.rooms.current_after(room).map(RoomEntry::topic);
-        let is_waiting = room.is_joined() && !room.dismissed.contains(&room.name.mark);
+        let is_waiting = room.is_joined() && !room.has_stopped_waiting();
 
         let mut admitted = BTreeSet::new();
         let mut awaited = BTreeSet::new();
@@ -92,6 +95,7 @@ impl EarlierPlan {
             departure.notice.as_ref().filter(|notice| is_recent(departure, now_ms) && notice.told.len() < MAX_TOLD);
         let awaits_device = is_waiting && room.team.is_none() && account.devices.has_absent_since(departure.at_ms);
         let is_undeposited = room.via.relay.is_some() && notice.is_some_and(|notice| !notice.is_deposited);
+        // A team's former members count as told, so that they cannot enter.
         let removed = account.teams.state(room.team).into_iter().flat_map(|team| team.former.keys());
         let told = notice.map(|notice| notice.told.iter().chain(removed).copied().collect());
         Self { current, admitted, awaited, awaits_device, is_undeposited, told }
@@ -122,7 +126,7 @@ fn yet_to_follow(
         return awaited;
     }
 
-    // A newcomer never looks into the earlier room. A member of a still earlier one may pass through it.
+    // Only those who were in this room, or in one before it, will look for the move here.
     let mut old_members = members::all(account, seen, room.topic());
     for earlier in account.rooms.earlier(room) {
         old_members.extend(members::all(account, seen, earlier.full_name.topic));
@@ -180,6 +184,7 @@ impl AccessPlan {
         for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
             let members = members::all(account, seen, room.topic());
             let removes_member = moved.left_out.iter().any(|person| members.contains(&person.author));
+            // A rival that removes no member of this room is no reason to stop writing here.
             if !moved.is_rival || removes_member {
                 let other = account.rooms.marked(mark).and_then(|successor| account.rooms.current_after(successor));
                 self.frozen.insert(room.topic(), other.map(|entry| entry.alias.name()));
@@ -198,9 +203,11 @@ impl AccessPlan {
         if is_used && !account.thinned.contains(&room.topic()) { room.via.relay.as_ref() } else { None }
     }
 
-    /// Whether an author may be in an earlier room. `None` if that is newer than this plan. A far peer gets the move from the relay.
+    /// Whether an author may be in an earlier room. Returns `None` if the room has become an earlier one since this
+    /// plan was made.
     pub(crate) fn admits(&self, room: Topic, author: AuthorId, is_far: bool) -> Option<bool> {
         let EarlierPlan { admitted, told, .. } = self.earlier.get(&room)?;
+        // A far peer need not enter to hear of the move: it gets that from the relay.
         let is_untold = !is_far && told.as_ref().is_some_and(|told| !told.contains(&author));
         Some(admitted.contains(&author) || is_untold || Bug::AdmitsRemoved.is_planted())
     }
@@ -210,31 +217,39 @@ impl AccessPlan {
         self.colleagues.contains(&author)
     }
 
-    pub(crate) fn carriers(&self, account: &Account, people: &People, to: AuthorId) -> Carriers {
-        let common = common_rooms(account, people, to);
-        // The earlier rooms that await the addressee, and their successors: the addressee may follow before the envelope comes.
-        let mut ahead: BTreeSet<Topic> = BTreeSet::new();
+    /// The earlier rooms that await an author, and their last successors, to which the author may follow at any time.
+    fn rooms_awaiting(&self, author: AuthorId) -> BTreeSet<Topic> {
+        let mut rooms = BTreeSet::new();
         for (room, earlier) in &self.earlier {
-            if earlier.awaited.contains(&to) {
-                ahead.insert(*room);
-                ahead.extend(earlier.current);
+            if earlier.awaited.contains(&author) {
+                rooms.insert(*room);
+                rooms.extend(earlier.current);
             }
         }
-        ahead.retain(|room| !common.contains(room));
+        rooms
+    }
+
+    pub(crate) fn carriers(&self, account: &Account, people: &People, to: AuthorId) -> Carriers {
+        let common = common_rooms(account, people, to);
+        let mut not_yet_entered = self.rooms_awaiting(to);
+        not_yet_entered.retain(|room| !common.contains(room));
 
         let mut rooms: Vec<&RoomEntry> =
-            common.iter().chain(&ahead).filter_map(|room| account.rooms.get(*room)).collect();
-        // An envelope stays in the anchor of a room that forgets, which is worth it only for an invitee.
+            common.iter().chain(&not_yet_entered).filter_map(|room| account.rooms.get(*room)).collect();
+        // An earlier room carries only for its invitees. A current room that forgets carries nothing, because the
+        // envelope would stay in its anchor for good.
         rooms.retain(|room| match room.departure() {
             Some(_) => self.earlier.get(&room.topic()).is_some_and(|earlier| earlier.awaited.contains(&to)),
             None => room.name.expose().lifetime().is_none(),
         });
-        rooms.sort_by_key(|room| (ahead.contains(&room.topic()), room.is_current()));
+        // Common rooms come first. Within each group, current private rooms come last.
+        rooms.sort_by_key(|room| (not_yet_entered.contains(&room.topic()), room.is_current()));
 
         let mut carriers = Carriers::default();
         for room in rooms.into_iter().filter(|room| room.is_joined()) {
             let is_common = common.contains(&room.topic());
             let has_relay = self.relay(account, room).is_some();
+            // The first of `relayed` must be a common room.
             if has_relay && (is_common || !carriers.relayed.is_empty()) {
                 carriers.relayed.push(room.name.expose().clone());
             } else if is_common {

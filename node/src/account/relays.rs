@@ -31,7 +31,7 @@ pub(crate) enum RelayInput {
         yes: bool,
         seen: Arc<Observed>,
     },
-    /// A former relay has the proposal, or is given up.
+    /// A former relay can be forgotten: it has the proposal of the new one, or does not answer.
     Parted(RelayAddress),
 }
 
@@ -39,7 +39,7 @@ pub(crate) enum RelayInput {
 #[derive(Clone, Debug)]
 pub(crate) struct Offer {
     pub(crate) relay: RelayAddress,
-    /// Whether the relay has taken another token or key of the room since.
+    /// Whether the room already uses this relay with another token or key, and that still works.
     pub(crate) is_outdated: bool,
 }
 
@@ -79,11 +79,11 @@ fn is_news(room: &RoomEntry, relay: &Option<RelayAddress>, seen: &Observed) -> b
 
 /// Whether proposing a relay would give its address to somebody who was removed.
 pub(crate) fn would_leak(account: &Account, room: &RoomEntry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
-    relay.is_some() && is_news(room, relay, seen) && intents::has_removed(account, seen, room)
+    relay.is_some() && is_news(room, relay, seen) && intents::has_removed_reader(account, seen, room)
 }
 
 fn propose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, seen: &Observed) {
-    // A room that takes no posts can still give up its relay.
+    // Even if nothing can be proposed, the choice holds on this device.
     if room.is_current() && is_news(room, &relay, seen) && !would_leak(&step.account, room, &relay, seen) {
         let former = room.via.relay.clone().map(|former| (former, step.context.now_ms));
         step.edit(room.topic(), |entry| entry.via.former.extend(former));
@@ -104,7 +104,8 @@ fn choose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, an
     let now_ms = step.context.now_ms;
     step.edit(room.topic(), |RoomEntry { via, .. }| {
         via.former.retain(|(former, at_ms)| {
-            Some(host(former)) != relay.as_ref().map(host) && now_ms < at_ms + FORMER_RELAY_RETRY_MS
+            let is_chosen_again = Some(host(former)) == relay.as_ref().map(host);
+            !is_chosen_again && now_ms < at_ms + FORMER_RELAY_RETRY_MS
         });
         via.former.truncate(MAX_RELAYS);
         via.relay = relay;
@@ -112,7 +113,7 @@ fn choose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, an
     });
 }
 
-/// An address without its token.
+/// The key and the place of a relay: its address without the token.
 pub(crate) fn host(relay: &RelayAddress) -> ([u8; 32], String) {
     (relay.key(), relay.place())
 }
@@ -135,7 +136,7 @@ fn follow_host(step: &mut Step<'_>, before: &RoomEntry, seen: &Observed) {
         if has_same_token {
             propose(step, &room, Some(new.clone()), seen);
         } else {
-            // Whoever the new token is to shut out may be a member there.
+            // A token is replaced to shut somebody out, who may be a member of this room. So nothing is proposed.
             choose(step, &room, Some(new.clone()), seen.proposal(&room.name).map(|newest| newest.key));
             message += "; its members are not told the new address: `via` with the address does that";
         }
@@ -143,8 +144,10 @@ fn follow_host(step: &mut Step<'_>, before: &RoomEntry, seen: &Observed) {
     }
 }
 
-/// Gives a room the relay of its invitation, unless that is outdated, or the members are known to have changed from it to the
-/// present one.
+/// Gives a room the relay of its invitation. The room keeps its present relay in two cases:
+///
+/// - The offer is outdated.
+/// - The room's proposals show that the members have changed from the offered relay to the present one.
 pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen: &Observed) {
     let Some(entry) = step.account.rooms.get(room.topic).cloned() else { return };
     let relay = Some(offer.relay);
@@ -161,6 +164,7 @@ pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen:
     if relay == *current || is_superseded {
         return;
     }
+    // An offer that the room has never proposed is taken to be newer than all proposals, and overrules them.
     let answered = if was_proposed { None } else { newest.map(|via| via.key) };
     choose(step, &entry, relay, answered);
     follow_host(step, &entry, seen);
@@ -190,7 +194,8 @@ fn proposal_in(entry: &RoomEntry, seen: &Observed) -> Option<RelayProposal> {
     })
 }
 
-/// The relays that rooms have left, and that are to get the proposal. It has been posted by then.
+/// The relays that rooms have left, and that are to get the proposal of the new one. A room is left out while it has
+/// intents, because its proposal may not be posted yet.
 pub(crate) fn former(account: &Account, now_ms: u64) -> Vec<(&RoomEntry, &RelayAddress)> {
     let is_posted = |entry: &&RoomEntry| account.intents.iter().all(|intent| *intent.room() != entry.name);
     let mut all = Vec::new();

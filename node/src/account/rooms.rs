@@ -22,7 +22,7 @@ use crate::model::{
 pub(super) const NOTES: &str = "dm/me";
 /// How many earlier rooms a successor shows. Each page of lines is looked up in all.
 const MAX_EARLIER: usize = 64;
-/// How long a device may take to get what the user held on another one when they moved.
+/// After a move on another device: how long this one may take to get the messages that the other one had.
 const CATCHING_UP_MS: u64 = DAY_MS;
 
 /// A private room or a conversation.
@@ -61,7 +61,7 @@ pub(crate) enum Membership {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Departure {
     pub(crate) at_ms: u64,
-    /// The room that has taken over the alias. `None` if that was here first.
+    /// The room that has taken over the alias. `None` if the account had the later room before it got this one.
     pub(super) successor: Option<SecretName>,
     /// Whether the room stays in sync. It does until the user leaves it.
     pub(super) is_kept: bool,
@@ -107,7 +107,8 @@ pub(crate) struct Via {
     /// The address in an invitation whose token the relay has replaced. The room may still propose it.
     #[serde(default)]
     pub(super) outdated: Option<RelayAddress>,
-    /// The relays that the user has left, and when, until they have the proposal. Members who are away look there.
+    /// The relays that the user has left, and when. Absent members still look there, so each is kept until it has the
+    /// proposal of the new one.
     pub(super) former: Vec<(RelayAddress, u64)>,
 }
 
@@ -177,6 +178,11 @@ impl RoomEntry {
         }
     }
 
+    /// Whether the user has told this earlier room not to wait for its invitees any longer.
+    pub(super) fn has_stopped_waiting(&self) -> bool {
+        self.dismissed.contains(&self.name.mark)
+    }
+
     /// Whether the user has not left it.
     pub(crate) fn is_joined(&self) -> bool {
         match &self.membership {
@@ -211,7 +217,8 @@ pub(crate) struct Earlier {
     pub(crate) successor: SecretName,
     /// When the user moved, in milliseconds since 1970.
     pub(crate) moved_ms: u64,
-    /// What has arrived by then counts as held at the move. That is later if the user has moved on another device.
+    /// Messages that have arrived by this time count as having been here at the move. It is later than `moved_ms` if
+    /// the user has moved on another device.
     pub(crate) held_ms: u64,
 }
 
@@ -270,6 +277,7 @@ impl Rooms {
         self.find(alias).ok_or_else(|| PrivateError::UnknownRoom(alias.clone()))
     }
 
+    /// Finds a private room by its mark.
     pub(super) fn marked(&self, mark: &Mark) -> Option<&RoomEntry> {
         self.iter().find(|entry| entry.partner.is_none() && entry.name.mark == *mark)
     }
@@ -363,7 +371,7 @@ impl Rooms {
         let last_number = self.entries.len() * 2 + 2;
         let numbered = (2..=last_number).map(|number| format!("{wanted}-{number}"));
         let mut aliases = [wanted.to_owned()].into_iter().chain(numbered).filter_map(|alias| Alias::parse(&alias));
-        // The digits of a key tell two conversations apart, although `look` ignores them.
+        // Conversations are compared exactly. `is_taken` ignores the digits of a key, which tell two of them apart.
         aliases.find(|alias| if alias.is_conversation() { self.called(alias).is_none() } else { !self.is_taken(alias) })
     }
 
@@ -404,7 +412,8 @@ impl Rooms {
         })
     }
 
-    /// Returns the room that an earlier one has led to. Its name tells, if the user has forgotten a room in between.
+    /// Returns the last successor of a room, or the room itself if it has none. If the user has forgotten a room in
+    /// between, the successor is found by its name.
     pub(super) fn current_after<'a>(&'a self, earlier: &'a RoomEntry) -> Option<&'a RoomEntry> {
         let chain = std::iter::successors(Some(earlier), |entry| self.get(entry.successor()?.topic));
         let last = chain.take(self.entries.len()).last()?;
@@ -412,7 +421,7 @@ impl Rooms {
         if last.departure().is_none() { Some(last) } else { self.current().find(is_later) }
     }
 
-    /// Returns the rooms that have led to this one, each after its successor.
+    /// Returns the rooms that have led to this one. Each is listed after its successor, so the nearest comes first.
     pub(crate) fn earlier(&self, room: &RoomEntry) -> Vec<Earlier> {
         if room.partner.is_some() {
             return Vec::new();
@@ -455,14 +464,14 @@ impl Rooms {
 
     /// Returns a room's last successor, or else the room itself.
     pub(crate) fn last_of(&self, room: Topic) -> Option<&RoomEntry> {
-        let own = self.get(room);
-        if own.is_some_and(|entry| entry.departure().is_none()) {
-            return own;
+        let itself = self.get(room);
+        if itself.is_some_and(|entry| entry.departure().is_none()) {
+            return itself;
         }
         let follows_room =
             |entry: &&RoomEntry| self.earlier(entry).iter().any(|earlier| earlier.full_name.topic == room);
         let successor = self.iter().filter(|entry| entry.departure().is_none()).find(follows_room);
-        successor.or(own)
+        successor.or(itself)
     }
 
     /// Returns the full names of the rooms that show the lines of this one.
@@ -471,7 +480,8 @@ impl Rooms {
         self.iter().filter(shows).map(|entry| entry.name.expose().clone()).collect()
     }
 
-    /// Returns the successor that has got this label by a move, and has taken over another alias.
+    /// Finds a successor by the new label that a move has given it. After `p/team` has moved to `crew`, the successor's
+    /// alias is still `p/team`, and this finds it as `crew`. Returns `None` if several fit.
     pub(crate) fn relabelled(&self, label: &str) -> Option<&RoomEntry> {
         let had_other = |earlier: &Earlier| earlier.name.is_private() && earlier.full_name.expose().label() != label;
         let is_relabelled =

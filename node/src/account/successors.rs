@@ -46,7 +46,9 @@ pub(super) fn create(
 
 /// Joins a private room. A newcomer writes their name, so that they are invited to a successor even if they only read.
 pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
-    if invitations::abandoned_ms(&step.account.rooms, room).is_some() {
+    let was_abandoned = invitations::abandoned_ms(&step.account.rooms, room).is_some();
+    if was_abandoned {
+        // It is added anew, so that it takes the alias back from its rival.
         step.account.rooms.remove(room.topic);
     }
     let is_new = step.account.rooms.get(room.topic).is_none();
@@ -60,7 +62,8 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
     }
 }
 
-/// Returns the rooms between a successor and the user's room, the latest first. They have messages, and the cuts.
+/// Returns the rooms between a successor and the user's room, the latest first. The user needs them for their messages,
+/// and for the cuts of the rooms before them.
 fn skipped_rooms(account: &Account, room: &SecretName, seen: &Observed) -> Vec<SecretName> {
     let mut pending = invitations::pending(account, seen);
     pending.retain(|invitation| matches!(invitation.relation, Some(Relation::Successor(_))));
@@ -93,7 +96,8 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         Some(Relation::Predecessor(later)) => {
             let mut entry = RoomEntry::new(room.clone(), Membership::Joined, None);
             entry.depart(now_ms, None);
-            rooms.add(&format!("{}-old", rooms.get(later).unwrap_or(&entry).alias), entry);
+            let alias = format!("{}-old", rooms.get(later).unwrap_or(&entry).alias);
+            rooms.add(&alias, entry);
         }
         Some(Relation::Successor(old)) => succeed(rooms, old, room, now_ms),
         Some(Relation::Rival(old)) => {
@@ -117,7 +121,7 @@ pub(crate) fn alias_for(account: &Account, room: &SecretName, seen: &Observed) -
     Some(replaced.alias.name())
 }
 
-/// Returns the room that this one continues, as a sent invitation or that room says.
+/// Returns the mark of the room that this one continues. A pending invitation tells it, or else a move that leads here.
 fn predecessor_mark(account: &Account, room: &SecretName, seen: &Observed) -> Option<Mark> {
     let pending = invitations::pending(account, seen);
     let mut to_room = pending.iter().filter(|invitation| invitation.content.room == *room);
@@ -151,8 +155,9 @@ fn announce(step: &mut Step<'_>, room: SecretName, successor: &SecretName, left_
     step.intend(IntentKind::Announce { room, successor: successor.mark, left_out });
 }
 
-/// Follows a move of the user's own key, once one of its invitations tells the successor. The device that has made it may be off,
-/// or lost. A move after the key's retirement is a thief's.
+/// Follows the moves that the user has made on another device, which may be off or lost. A move has only the
+/// successor's mark, so this waits for an invitation with the full name. Moves after the key's retirement are a
+/// thief's, and are ignored.
 pub(super) fn follow_own_moves(step: &mut Step<'_>, seen: &Observed) {
     let me = step.account.me;
     let mut own_moves: Vec<_> = seen.moves.iter().filter(|moved| moved.author == me).collect();
@@ -197,8 +202,8 @@ pub(crate) fn names(
     };
     let new = new.ok_or(PrivateError::Label)?;
     let alias = Alias::redacting(&new);
-    let is_own = *alias == *room || (room.is_private() && old.expose().label() == new.label());
-    if !is_own && rooms.is_taken(&alias) {
+    let keeps_label = *alias == *room || (room.is_private() && old.expose().label() == new.label());
+    if !keeps_label && rooms.is_taken(&alias) {
         return Err(PrivateError::LabelTaken(alias.name()));
     }
     Ok((old, new.into()))
@@ -264,15 +269,17 @@ pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, seen: &Obse
     let account = &step.account;
     let entry = account.rooms.get(room).ok_or(PrivateError::NoInvitation)?;
     // Older releases recognise a successor only by its predecessor's mark.
-    let private = account.rooms.predecessors(&entry.name).next().map(|old| old.name.mark);
-    let public = entry.continues.as_ref().map(|(public, _)| private::Invitation::mark(public));
+    let private_predecessor = account.rooms.predecessors(&entry.name).next().map(|old| old.name.mark);
+    let public_predecessor = entry.continues.as_ref().map(|(public, _)| private::Invitation::mark(public));
     let mut invited = Vec::new();
-    if private.is_some() {
-        // The list has those who have yet to follow, or a removal by the newcomer would drop them.
+    if private_predecessor.is_some() {
+        // The newcomer learns only from this list who has yet to follow. A move by the newcomer would otherwise leave
+        // them out.
         invited.push(to);
         invited.extend(members::all(account, seen, room).into_iter().filter(|member| *member != to));
         invited.truncate(MAX_INVITED);
     }
-    step.intend(IntentKind::Invite { room: entry.name.clone(), replaces: public.or(private), invited, to: vec![to] });
+    let replaces = public_predecessor.or(private_predecessor);
+    step.intend(IntentKind::Invite { room: entry.name.clone(), replaces, invited, to: vec![to] });
     Ok(())
 }

@@ -33,8 +33,9 @@ pub(super) fn decided(entry: &RoomEntry, ledger: &Ledger) -> Vec<Alias> {
     let mut all: Vec<Alias> = ledger.concurrent(&Field::Alias(entry.topic())).filter_map(alias).collect();
     all.retain(|alias| alias.is_conversation() == entry.partner.is_some());
     match &entry.partner {
-        // A device that has not known the person's name has taken their key.
+        // Digits of the key come last: a device uses them only if it does not know the person's name.
         Some(partner) => all.sort_by_key(|alias| alias.label() == partner.author.short()),
+        // For a private room, the newest decision comes first.
         None => all.reverse(),
     }
     all
@@ -45,11 +46,14 @@ fn new_alias(entry: &RoomEntry, wanted: &FieldChanges<'_>, ledger: &Ledger) -> O
     let author = entry.partner.as_ref()?.author;
     let mut all = decided(entry, ledger);
     let is_wanted = |field: Field| wanted.iter().any(|(wanted, _)| **wanted == field);
-    if !is_automatic(entry) && (all.contains(&entry.alias) || !is_wanted(Field::Alias(entry.topic()))) {
+    let is_overruled = || !all.contains(&entry.alias) && is_wanted(Field::Alias(entry.topic()));
+    let may_change = is_automatic(entry) || is_overruled();
+    if !may_change {
         return None;
     }
     if is_wanted(Field::Contact(author)) {
-        // The device that has accepted the request knows better, unless it knows only the key.
+        // Prefer the alias of the device that has accepted the request to the one here, but any name to digits of the
+        // key.
         all.sort_by_key(|alias| (alias.label() == author.short(), *alias == entry.alias));
     }
     all.into_iter().next().filter(|alias| *alias != entry.alias)
@@ -77,7 +81,7 @@ pub(super) fn follow(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Le
             && let Some(Value::Text(text)) = value
             && let Some(alias) = Alias::parse(text)
             && alias.is_conversation()
-            && holder(rooms, &alias, ledger).is_none()
+            && meant_by(rooms, &alias, ledger).is_none()
         {
             contacts::displace(rooms, &alias);
             set_called(rooms, *author, Some(alias));
@@ -115,12 +119,13 @@ fn is_unused(entry: &RoomEntry, ledger: &Ledger) -> bool {
 }
 
 /// Returns the conversation that the user means by an alias.
-fn holder<'a>(rooms: &'a Rooms, alias: &Alias, ledger: &Ledger) -> Option<&'a RoomEntry> {
+fn meant_by<'a>(rooms: &'a Rooms, alias: &Alias, ledger: &Ledger) -> Option<&'a RoomEntry> {
     rooms.called(alias).filter(|entry| !is_unused(entry, ledger))
 }
 
 /// Renames conversations together, since a rebind exchanges their aliases.
 fn rename(rooms: &mut Rooms, mut targets: BTreeMap<Topic, Alias>, ledger: &Ledger) {
+    // A room that cannot be renamed keeps its alias, which may block another. So this repeats until none is blocked.
     while let Some((&room, _)) =
         targets.iter().find(|(room, alias)| is_alias_unavailable(rooms, **room, alias, &targets, ledger))
     {
@@ -148,12 +153,13 @@ fn is_alias_unavailable(
 ) -> bool {
     // One request does not displace another.
     let is_request = rooms.get(room).is_some_and(|entry| is_unused(entry, ledger));
-    let holder = if is_request { rooms.called(alias) } else { holder(rooms, alias, ledger) };
-    if let Some(holder) = holder {
-        let gives_it_up = holder.alias == *alias && targets.contains_key(&holder.topic());
-        if holder.topic() != room && !gives_it_up {
+    let occupant = if is_request { rooms.called(alias) } else { meant_by(rooms, alias, ledger) };
+    if let Some(occupant) = occupant {
+        let gives_it_up = occupant.alias == *alias && targets.contains_key(&occupant.topic());
+        if occupant.topic() != room && !gives_it_up {
             return true;
         }
     }
+    // Of several rooms that want one alias, the one with the least topic gets it.
     targets.range(..room).any(|(_, other)| other == alias)
 }

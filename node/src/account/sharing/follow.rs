@@ -28,8 +28,10 @@ pub(super) fn all(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledge
     for (field, value) in wanted {
         add(step, field, *value, ledger);
     }
+    // The rooms that were just added may have successors, too.
     follow_moves(step, wanted, ledger);
-    // This comes before a request is accepted, after which its alias counts as decided.
+    // This must precede `edit`: once that has accepted a request, the request's automatic alias counts as the user's
+    // choice.
     aliases::follow(step, wanted, ledger);
     for (field, value) in wanted {
         step.account.devices.follow(field, *value);
@@ -102,6 +104,7 @@ fn add(step: &mut Step<'_>, field: &Field, value: Option<&Value>, ledger: &Ledge
         _ => return None,
     };
     let topic = entry.topic();
+    // A room that the user has forgotten has neither of these values.
     let is_kept = ledger.get(&Field::Alias(topic)).is_some() || ledger.get(&Field::Member(topic)).is_some();
     if is_kept && rooms.get(topic).is_none() {
         let alias = match aliases::decided(&entry, ledger).first() {
@@ -121,6 +124,7 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
             step.account.teams.add(*team, alias);
         }
         (Field::Left(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_none()),
+        // These decisions do not apply to a team's room, which follows the roster.
         (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)
             if rooms.get(*room)?.team.is_some() => {}
         (Field::Member(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_some()),

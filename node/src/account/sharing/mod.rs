@@ -148,7 +148,8 @@ pub(super) fn note_copy(step: &mut Step<'_>) {
     }
 }
 
-/// On its first day, a copy asks the members of its private rooms whether the original has moved on.
+/// Whether this is a copy on its first day, whose original may have removed somebody from a private room or a team. Its
+/// posts then wait until it has heard from the members.
 pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
     let is_first_day = account.baseline.as_ref().is_some_and(|baseline| now_ms < baseline.at_ms + DAY_MS);
     if !is_first_day {
@@ -164,18 +165,11 @@ pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
         .take_if(|baseline| context.now_ms > baseline.at_ms + BASELINE_LIFETIME_MS && !account.devices.has_others());
 }
 
-/// Lets the ledger overrule what a copy has inherited. What the user has decided on the copy is posted as usual.
+/// Lets the original's decisions overrule the values with which a copy began. What the user has decided on the copy
+/// since is posted as usual.
 pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
     let Some(Baseline { values: mut inherited, .. }) = step.account.baseline.take() else { return };
-    // An original without other devices posts nothing when it undoes a decision. So if the ledger has the contact or
-    // the room, a missing value means that the decision was undone.
-    inherited.retain(|(field, _)| match field {
-        Field::Blocked(author) | Field::Trust(author) | Field::Called(author) => {
-            ledger.get(&Field::Contact(*author)) == Some(&Value::Number(ACCEPTED))
-        }
-        Field::Relay(room) | Field::Answered(room) | Field::Member(room) => ledger.has(&Field::Alias(*room)),
-        _ => ledger.has(field),
-    });
+    inherited.retain(|(field, _)| is_settled_by(ledger, field));
     let present = values(&step.account);
     for pair @ (field, _) in &inherited {
         let is_undone = present.contains(pair) && ledger.get(field).is_none();
@@ -193,6 +187,20 @@ pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
     }
     inherited.retain(|(field, _)| ledger.has(field));
     step.account.agreed.assume(inherited);
+}
+
+/// Whether the ledger tells what the original has decided about a field.
+///
+/// An original without other devices posts nothing when it undoes a decision. So if the ledger has the contact or the
+/// room, a missing value means that the decision was undone.
+fn is_settled_by(ledger: &Ledger, field: &Field) -> bool {
+    match field {
+        Field::Blocked(author) | Field::Trust(author) | Field::Called(author) => {
+            ledger.get(&Field::Contact(*author)) == Some(&Value::Number(ACCEPTED))
+        }
+        Field::Relay(room) | Field::Answered(room) | Field::Member(room) => ledger.has(&Field::Alias(*room)),
+        _ => ledger.has(field),
+    }
 }
 
 pub(super) fn inherit(Step { account, context, .. }: &mut Step<'_>, old: &Account) {

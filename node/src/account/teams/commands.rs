@@ -26,7 +26,7 @@ const MAX_CHANGES: usize = team::MAX_ENTRIES - 2000;
 
 #[derive(Clone, Debug)]
 pub(crate) enum TeamCommand {
-    /// The tips are those of whoever leaves or is removed.
+    /// With a change by which somebody leaves or is removed come their tips: how far they have written in each room.
     Change(TeamChange, Vec<Tip>),
     Room {
         label: RoomName,
@@ -125,7 +125,7 @@ fn retire(step: &mut Step<'_>, id: TeamId, heir: AuthorId, nick: String, tips: V
     append(step, id, &Action::Leave(tips))
 }
 
-/// Fails if the user may not make a change to the members. Front ends ask before they have it confirmed.
+/// Fails if the user may not make a change to the members. Front ends check this before they ask the user to confirm.
 pub(crate) fn check(record: &TeamRecord, me: AuthorId, change: &TeamChange) -> Result<(), TeamError> {
     let own_role = record.check_member(me)?;
     let role = |who: &AuthorId| record.team().role(*who).ok_or_else(|| TeamError::NoMember(who.short()));
@@ -175,8 +175,8 @@ fn action_of(
     })
 }
 
-/// An admin sets the relay for the team, and anybody else only for their own device. They need that when the relay's
-/// token is replaced: without the new token, they cannot fetch the roster that contains it.
+/// An admin sets the relay for the team, and anybody else only for their own device. A member needs that when the
+/// relay's token is replaced: without the new token, they cannot fetch the roster that contains it.
 fn set_relay(step: &mut Step<'_>, id: TeamId, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
     let record = step.account.teams.get_or_add(id);
     match action_of(record, step.account.me, &TeamChange::Relay(relay.clone()), None, Vec::new()) {

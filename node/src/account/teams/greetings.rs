@@ -42,30 +42,25 @@ pub(crate) fn compose(
     }
     let Some(theirs) = theirs else { return greeting };
 
-    let mut missing = record.roster.since(&theirs.heads);
+    let after_their_heads = record.roster.since(&theirs.heads);
+    let lacks_their_heads = after_their_heads.is_none();
     // An outsider gets no entries, so it cannot tell from this node's heads what this node lacks.
     let is_diverged_outsider = !is_member && theirs.heads != greeting.heads && !theirs.heads.is_empty();
-    if missing.is_none() || is_diverged_outsider {
+    if lacks_their_heads || is_diverged_outsider {
         let id_prefixes = record.roster.entries().flat_map(|entry| entry.id().0.into_iter().take(PREFIX));
         greeting.have = Blob::new(id_prefixes.collect());
     }
-    if missing.is_none()
-        && let Some(have) = &theirs.have
-    {
-        let their_prefixes: BTreeSet<&[u8]> = have.chunks(PREFIX).collect();
-        let unlisted = record.roster.entries().filter(|entry| !their_prefixes.contains(&entry.id().0[..PREFIX]));
-        missing = Some(unlisted.collect());
-    }
-    if !is_member && !Bug::GivesRoster.is_planted() {
-        missing = Some(Vec::new());
-    }
+    let gets_entries = is_member || Bug::GivesRoster.is_planted();
+    // This is `None` while it is not known what the peer lacks.
+    let to_send = if gets_entries { after_their_heads.or_else(|| unlisted(record, theirs)) } else { Some(Vec::new()) };
 
     // The claim comes last: the entries may show that the user has joined already.
-    let is_outside = theirs.unaware.is_none() && missing.as_ref().is_some_and(Vec::is_empty);
-    if is_outside && !theirs.heads.is_empty() {
+    let has_sent_all = to_send.as_ref().is_some_and(Vec::is_empty);
+    let peer_has_roster = !theirs.heads.is_empty();
+    if has_sent_all && peer_has_roster && !is_between_members(theirs) {
         greeting.claim = record.claim.clone();
     }
-    greeting.entries = pages(missing.unwrap_or_default()).next().unwrap_or_default();
+    greeting.entries = pages(to_send.unwrap_or_default()).next().unwrap_or_default();
 
     if !is_member && record.standing(me) == TeamStanding::Member {
         let claim = theirs.claim.clone().or_else(|| void_claim(record, to, theirs));
@@ -78,12 +73,24 @@ pub(crate) fn compose(
     greeting
 }
 
+/// Returns the entries that a peer's list lacks, or `None` if it has sent no list.
+fn unlisted<'a>(record: &'a TeamRecord, theirs: &Greeting) -> Option<Vec<&'a Entry>> {
+    let their_prefixes: BTreeSet<&[u8]> = theirs.have.as_ref()?.chunks(PREFIX).collect();
+    let unlisted = record.roster.entries().filter(|entry| !their_prefixes.contains(&entry.id().0[..PREFIX]));
+    Some(unlisted.collect())
+}
+
+/// Whether the sender of a greeting treats the receiver as a fellow member. Only then does it send `unaware`.
+fn is_between_members(greeting: &Greeting) -> bool {
+    greeting.unaware.is_some()
+}
+
 /// Finds the claim in the void join of a peer that still believes that it is a member. The peer may be a second
 /// device, which has no claim to send.
 fn void_claim(record: &TeamRecord, peer: AuthorId, theirs: &Greeting) -> Option<Claim> {
     let former = record.team().former.get(&peer)?;
-    let acts_as_member = theirs.unaware.is_some();
-    if !former.revocations.is_empty() || !acts_as_member {
+    let is_out = !former.revocations.is_empty();
+    if is_out || !is_between_members(theirs) {
         return None;
     }
     // Entries that are not here yet may have a later join.
@@ -134,12 +141,10 @@ pub(super) fn receive(step: &mut Step<'_>, id: TeamId, from: AuthorId, mut greet
     }
 }
 
-fn take_news(
-    record: &mut TeamRecord,
-    me: AuthorId,
-    from: AuthorId,
-    Greeting { entries, unaware, removal, refusal, .. }: Greeting,
-) {
+/// Merges a greeting's entries, and notes what it says about the user's own membership.
+fn take_news(record: &mut TeamRecord, me: AuthorId, from: AuthorId, greeting: Greeting) {
+    let treats_user_as_member = is_between_members(&greeting);
+    let Greeting { entries, removal, refusal, .. } = greeting;
     let mut roster = record.roster.clone();
     let removal = removal.filter(|entry| {
         roster.get(&entry.id()).is_none() && entry.excludes().is_some() && entry.is_authentic(roster.id())
@@ -148,20 +153,24 @@ fn take_news(
     roster.merge(entries.into_iter().chain(removal.clone())).ok();
     let team = roster.team();
 
+    // A user who is a member believes only other members. Anybody else cannot tell who is one.
     let is_believed = team.role(from).is_some() || record.role(me).is_none();
+    let is_refused = refusal.is_some() && is_believed;
     if removal.is_some() {
+        // A removal whose parents are here is in the roster by now, and needs no notice.
         let lacks_parent = removal.iter().flat_map(Entry::parents).any(|parent| roster.get(parent).is_none());
         let notice = RemovalNotice { from, removal };
         if lacks_parent && notice.is_believed(team, me) {
             record.notice = Some(notice);
         }
-    } else if refusal.is_some() && is_believed && team.role(me).is_some() {
+    } else if is_refused && team.role(me).is_some() {
+        // The roster here has the user's join, but the sender knows that it does not count.
         record.notice.get_or_insert(RemovalNotice { from, removal: None });
-    } else if unaware.is_some() && from != me && team.role(from) >= Some(Role::Admin) {
+    } else if treats_user_as_member && from != me && team.role(from) >= Some(Role::Admin) {
         // An admin treats the user as a member, which overrules an unproven notice.
         record.notice.take_if(|notice| !notice.is_proven(team, me));
     }
-    if refusal.is_some() && is_believed && record.is_joining {
+    if is_refused && record.is_joining {
         record.refusal = refusal;
     }
     record.adopt(roster, me);

@@ -83,7 +83,8 @@ pub(super) fn invite(
     Ok(())
 }
 
-/// Begins to join a team. A member does not use up the invitation, unless they turn out to have been removed.
+/// Begins to join a team. If the user is a member already, the invitation is used only if they turn out to have been
+/// removed.
 pub(in crate::account) fn accept(step: &mut Step<'_>, invitation: &Invitation, nick: String) -> Result<(), TeamError> {
     let Account { me, teams, .. } = &mut step.account;
     teams.check_space(invitation.team)?;
@@ -102,6 +103,7 @@ pub(in crate::account) fn accept(step: &mut Step<'_>, invitation: &Invitation, n
     Ok(())
 }
 
+/// Gives up joining. The team is forgotten if nothing of it has arrived.
 pub(super) fn abandon(account: &mut Account, id: TeamId) {
     let record = account.teams.get_or_add(id);
     record.claim = None;
@@ -162,7 +164,9 @@ fn is_pending(account: &Account, seen: &Observed, invitation: &ObservedMessage<I
     let Some(record) = account.teams.get(team) else { return true };
     let key = invitation.content.key();
     let is_claimed = record.claim.as_ref().is_some_and(|claim| claim.invitation == key);
-    !is_claimed && !record.team().invitations.contains_key(&key)
+    // Only members get entries. So if the roster here has the invitation, the user has been a member since.
+    let is_in_roster = record.team().invitations.contains_key(&key);
+    !is_claimed && !is_in_roster
 }
 
 pub(crate) fn describe_pending(account: &Account, seen: &Observed) -> Vec<private::Invitation> {

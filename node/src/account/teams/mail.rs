@@ -3,7 +3,8 @@
 //! The invariant: messages are deposited under a key that descends from all revocations known here, and the roster, which has the
 //! keys, is sealed only for members.
 //!
-//! A *parcel* is a part of the roster in the relay's mailbox, sealed for each of its readers.
+//! A *parcel* is a part of the roster in the relay's mailbox, sealed for each of its readers. A *receipt* here is a
+//! parcel by which a member says that they have heard of a removal.
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
@@ -25,7 +26,7 @@ use crate::{
 
 /// How often the roster is deposited again, and for how long a former relay is tried.
 const RENEWAL_MS: u64 = 7 * DAY_MS;
-/// How many of the last removed are told with each deposit of the roster.
+/// Each deposit of the roster tells this many former members that they are out, the most recent first.
 const MAX_REMOVAL_NOTICES: usize = 16;
 /// How many members get a receipt, admins first.
 const RECEIPT_READERS: usize = 32;
@@ -54,8 +55,8 @@ impl Mail {
         }
     }
 
-    /// Remembers the present relay as the former one, unless the new one has the same key: a node has only one link
-    /// for each key, so it could not reach both.
+    /// Remembers the present relay as the former one. If the new one has the same key, none is remembered: a node has
+    /// only one link for each key, so it could not reach both.
     pub(super) fn leave_for(&mut self, new: Option<&RelayAddress>, now_ms: u64) {
         let new_key = new.map(RelayAddress::key);
         self.former = match &self.relay {
@@ -69,6 +70,7 @@ impl Mail {
         if now_ms < left_ms + RENEWAL_MS { Some(relay) } else { None }
     }
 
+    /// The position after which to fetch. A mailbox with another id is read from its start.
     pub(crate) fn position(&self, mailbox: u64) -> u64 {
         let (known_mailbox, position) = self.cursor;
         if known_mailbox == mailbox { position } else { 0 }
@@ -96,6 +98,7 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Resul
         MailInput::Fetched { mailbox, position, parcels } => {
             let (known_mailbox, _) = mail.cursor;
             if known_mailbox != mailbox {
+                // A new mailbox does not have the roster.
                 mail.deposited = Default::default();
             }
             mail.cursor = (mailbox, position);
@@ -136,6 +139,7 @@ pub(crate) fn relay(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> 
     let relay = record.mail.relay.as_ref()?;
     let is_needed = match record.standing(me) {
         TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind => true,
+        // With a notice, the leave is not in the roster here, so there is nothing to deposit.
         TeamStanding::Left => record.notice.is_none() && !is_deposited(record),
         TeamStanding::Removed | TeamStanding::Refused(_) => false,
     };
@@ -166,7 +170,8 @@ pub(crate) fn key(record: &TeamRecord, me: AuthorId) -> Option<MailboxKey> {
 /// A greeting, and for whom it is sealed.
 pub(crate) type Parcel = (Vec<AuthorId>, Greeting);
 
-/// The whole roster for the members, and their removal for the removed. Only the last parcel has the heads.
+/// Returns what to deposit: for each former member the entry by which they are out, and then the whole roster for the
+/// members. Only the last parcel has the heads, so a deposit that breaks off does not pass for a complete one.
 pub(crate) fn parcels(record: &TeamRecord, me: AuthorId, now_ms: u64) -> Vec<Parcel> {
     let team = record.team();
     let mut removed = Vec::new();

@@ -51,8 +51,10 @@ pub(crate) struct TeamRecord {
     notice: Option<RemovalNotice>,
     /// The members who are not known to have heard of the last removal.
     pub(crate) unaware: BTreeSet<AuthorId>,
-    /// By room: the revocations that imported messages were written after.
+    /// By room: the revocations that imported messages were written after. The team stays offline until its roster has
+    /// them.
     awaited: BTreeMap<Topic, BTreeSet<EntryId>>,
+    /// The rooms whose history the user has deleted.
     forgotten: BTreeSet<Topic>,
     pub(crate) mail: Mail,
 }
@@ -69,6 +71,7 @@ impl RemovalNotice {
         self.is_proven(team, me) || team.members.contains_key(&self.from) || team.members.is_empty()
     }
 
+    /// Whether the notice has an entry that an admin, or the user, has signed.
     fn is_proven(&self, team: &team::Team, me: AuthorId) -> bool {
         let Some(removal) = &self.removal else { return false };
         removal.author() == me || team.role(removal.author()) >= Some(Role::Admin)
@@ -113,6 +116,7 @@ impl TeamRecord {
         self.roster.team()
     }
 
+    /// Whether any entry of the roster is here.
     pub(crate) fn has_roster(&self) -> bool {
         !self.roster.heads().is_empty()
     }
@@ -133,6 +137,7 @@ impl TeamRecord {
         self.team().former.get(&author)?.revocations.last()
     }
 
+    /// Whether the roster is missing, or is older than imported messages.
     fn is_behind(&self) -> bool {
         let awaits_revocations = !self.awaited.is_empty() && !Bug::ServesImport.is_planted();
         !self.has_roster() || awaits_revocations
@@ -219,6 +224,7 @@ impl TeamRecord {
         self.notice.take_if(|notice| notice.is_obsolete(roster, me, has_joined));
 
         if self.role(me).is_some() {
+            // A member whose roster lacks the invitation that they have accepted may have missed their own removal.
             let awaits_invitation =
                 self.claim.as_ref().is_some_and(|claim| !team.invitations.contains_key(&claim.invitation));
             if !awaits_invitation {
@@ -321,9 +327,11 @@ pub(crate) enum TeamInput {
     Command(TeamCommand),
     /// A peer with this author has sent a greeting.
     Greeted(AuthorId, Box<Greeting>),
-    /// A peer has answered a greeting with this claim. The user may have accepted another invitation since.
+    /// A peer has answered a greeting of this node, which carried this claim. The user may have accepted another
+    /// invitation since.
     Answered(AuthorId, Box<Greeting>, Option<Box<Claim>>),
-    /// What these members have said in their greetings. It is collected, because each change is a write.
+    /// Who has not heard of the last removal, as each of these members says. The reports come together, because each
+    /// change of the account is a write.
     Heard(Vec<(AuthorId, Unaware)>),
     Mail(mail::MailInput),
     /// Messages are about to be imported that were written after these revocations.
@@ -365,6 +373,7 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Resul
     match input {
         TeamInput::Command(command) => commands::run(step, id, command)?,
         TeamInput::Greeted(from, greeting) => {
+            // A refusal counts only in an answer, where it is known which claim it is about.
             greetings::receive(step, id, from, Greeting { refusal: None, ..*greeting })
         }
         TeamInput::Answered(from, greeting, claim) => {
@@ -380,6 +389,7 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Resul
         TeamInput::Mail(input) => mail::handle(step, id, input)?,
         TeamInput::Importing(room, revocations) => {
             record.awaited.entry(room).or_default().extend(revocations);
+            // Merging nothing ends the wait at once if the roster has these revocations.
             record.merge(Vec::new(), me);
         }
         TeamInput::Recover(entries) => record.merge(entries, me),

@@ -103,7 +103,7 @@ impl Report<'_> {
         open
     }
 
-    /// The latest events, without those that an earlier state of the record has had.
+    /// The latest events, the oldest first. With `since`, only those that are new since that state of the record.
     pub(crate) fn log(&self, since: Option<&TeamRecord>) -> Vec<TeamEvent> {
         fn entries(record: &TeamRecord) -> impl DoubleEndedIterator<Item = &Entry> {
             record.team().log.iter().chain(record.notice.iter().flat_map(|notice| &notice.removal))
@@ -200,10 +200,16 @@ impl Report<'_> {
         let team = self.record.team();
         let alias = Alias::of_nick(who);
         let called = alias.as_ref().map(|alias| self.people.called_in_rooms(alias)).unwrap_or_default();
-        let fits = |author: &AuthorId| match &alias {
-            _ if is_key(who) => author.to_string().starts_with(&who.to_ascii_lowercase()),
-            Some(_) => called.contains(author) || team.nicks.get(author).and_then(|nick| Alias::of_nick(nick)) == alias,
-            None => self.person(*author).nick.as_deref() == Some(who),
+        let fits = |author: &AuthorId| {
+            if is_key(who) {
+                return author.to_string().starts_with(&who.to_ascii_lowercase());
+            }
+            if alias.is_none() {
+                // A name that makes no alias must match exactly.
+                return self.person(*author).nick.as_deref() == Some(who);
+            }
+            let joined_as = || team.nicks.get(author).and_then(|nick| Alias::of_nick(nick));
+            called.contains(author) || joined_as() == alias
         };
         // The user may have pasted an invitation, whose secret after the `~` must not appear in an error.
         let shown: String = who.chars().take_while(|character| *character != '~').take(MAX_SHOWN).collect();
@@ -218,10 +224,10 @@ impl Report<'_> {
 
 /// The other members who have used the same invitation as this one.
 pub(crate) fn came_with(record: &TeamRecord, author: AuthorId) -> impl Iterator<Item = AuthorId> {
-    let key_of = |author| record.team().members.get(&author)?.invitation;
-    let invite = key_of(author).and_then(|key| record.team().invitations.get(&key));
+    let invitation_of = |author| record.team().members.get(&author)?.invitation;
+    let invite = invitation_of(author).and_then(|key| record.team().invitations.get(&key));
     let users = invite.into_iter().flat_map(|invite| &invite.used_by);
-    users.copied().filter(move |other| *other != author && key_of(*other) == key_of(author))
+    users.copied().filter(move |other| *other != author && invitation_of(*other) == invitation_of(author))
 }
 
 /// The rooms outside of teams that the user has not left, and that an author is known to be in.

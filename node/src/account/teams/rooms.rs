@@ -33,6 +33,7 @@ pub(super) fn create(
     lifetime: Option<Lifetime>,
     from: Option<&RoomName>,
 ) -> Result<(), PrivateError> {
+    // The check for a free alias must see all rooms that the roster has so far.
     follow(step);
     let record = step.account.teams.get_or_add(id).clone();
     let source = check_new(&step.account, &record, label, from)?;
@@ -53,8 +54,9 @@ pub(super) fn create(
     step.intend(IntentKind::Cut { room: source.clone(), successor: room.clone(), at_ms });
     step.intend(IntentKind::Topic { room: source.clone(), successor: room });
     if let Some(other) = source.expose().team_id() {
+        let is_archived = true;
         // This fails if the user has left that team.
-        commands::append(step, other, &Action::Archive(source.topic, true)).ok();
+        commands::append(step, other, &Action::Archive(source.topic, is_archived)).ok();
     } else if source.expose().is_secret() {
         step.edit(source.topic, RoomEntry::begin_notice);
         let team = &record.team().label;
@@ -194,7 +196,8 @@ fn name_team(Account { teams, rooms, .. }: &mut Account, id: TeamId, label: &str
     }
 }
 
-/// Whether the user lets an author end a room. For a room of one of the user's teams, that takes an admin of that team.
+/// Whether an author may make a room read-only for the user, by bringing it into a team. If the room belongs to a team
+/// that the user is in, only the user and that team's admins may.
 fn may_end_room(account: &Account, author: AuthorId, room: &RoomEntry) -> bool {
     let Some(record) = room.team.and_then(|team| account.teams.get(team)) else { return true };
     author == account.me || record.role(account.me).is_none() || record.team().role(author) >= Some(Role::Admin)
@@ -219,7 +222,7 @@ fn bring_along(step: &mut Step<'_>, id: TeamId, room: &TeamRoom) -> Option<()> {
         }
 
         let mut entry = known.clone().unwrap_or_else(|| RoomEntry::new(name, Membership::Joined, None));
-        let was_written_in = known.is_some() && entry.departure().is_none();
+        let was_writable = known.is_some() && entry.departure().is_none();
         if entry.successor().is_none() {
             entry.depart(*moved_ms, Some(next));
             entry.followed_ms = Some(step.context.now_ms);
@@ -232,15 +235,17 @@ fn bring_along(step: &mut Step<'_>, id: TeamId, room: &TeamRoom) -> Option<()> {
             Some(_) => rooms.insert(entry),
             None => rooms.add(&format!("{}-old", rooms.get(room.topic)?.alias), entry),
         }
-        if was_written_in && step.account.teams.get(id)?.role(step.account.me).is_some() {
-            // The new room shows what the user wrote in the old one until they post their name in the new one.
+        if was_writable && step.account.teams.get(id)?.role(step.account.me).is_some() {
+            // Posting their name marks when the user has followed. The new room shows what they wrote in the old one
+            // before.
             step.intend(IntentKind::Introduce(room.name.clone().into()));
         }
     }
     Some(())
 }
 
-/// A forgotten room stays known, or the roster would bring it back. A team that the user is out of goes with its last room.
+/// Notes that a team's room was erased. It keeps its entry, or the roster would bring it back. Once the user is out of
+/// the team and has erased all its rooms, the team is forgotten, too.
 pub(in crate::account) fn forget(Account { me, rooms, teams, .. }: &mut Account, id: TeamId, room: Topic) {
     rooms.set_joined(room, false);
     let record = teams.get_or_add(id);
