@@ -1,6 +1,7 @@
 //! Reads and writes `account.cbor`. The account has a file of its own, so that it survives damage to the history.
 //!
-//! The invariant: a change is on disk before anybody sees it.
+//! The invariant: a change is on disk before anybody sees it. The one exception is a roster from another member, which
+//! the gate enforces at once.
 
 use std::{
     io::{self, ErrorKind},
@@ -96,8 +97,10 @@ pub(super) struct AccountFile {
 }
 
 impl AccountFile {
-    /// Reads the account, or imports an earlier release's files. The history must have its newest schema by then, so that this earlier
-    /// release refuses the profile. Blocks.
+    /// Reads the account, or imports an earlier release's files. Blocks.
+    ///
+    /// Migrate the history first, so that the earlier release refuses the profile. Without its files, it would treat
+    /// nobody as blocked.
     pub(super) fn load(
         profile: &Profile,
         has_conversations: bool,
@@ -192,7 +195,7 @@ impl AccountFile {
         Ok((entry, effects))
     }
 
-    /// Like [`Self::apply`], for an input that is never refused, and has no effect on open rooms.
+    /// Like [`Self::apply`], for an input that the open rooms need not follow. Its effects are dropped.
     pub(super) async fn note(&self, input: AccountInput) -> Result<(), RoomError> {
         Box::pin(self.apply(input)).await?;
         Ok(())
@@ -232,12 +235,14 @@ pub(super) fn peek(directory: &Path) -> io::Result<Account> {
     }
     let private = saved::read(&directory.join(OLD_PRIVATE_FILE))?;
     let devices = saved::read(&directory.join(OLD_DEVICES_FILE))?;
-    // No caller looks at the author.
-    Ok(import::account(AuthorId([0; 32]), private, devices, import::HomesFile::default()))
+    // Callers need the author only for teams, which these releases do not have.
+    let unknown_author = AuthorId([0; 32]);
+    Ok(import::account(unknown_author, private, devices, import::HomesFile::default()))
 }
 
 fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Account, ProfileError> {
     let path = directory.join(FILE);
+    // Only the version is read here, because a newer account might look damaged.
     let header = saved::read::<Option<Stored<serde::de::IgnoredAny>>>(&path).ok().flatten();
     if header.is_some_and(|header| header.version > VERSION) {
         return Err(ProfileError::Newer(path));

@@ -67,8 +67,9 @@ impl Builder {
 
     /// Whether public rooms hold back strangers outside of their home networks: see [`Node::held_peers`]. Off by default.
     ///
-    /// Unless this is [`HomeGuard::Off`], a new profile has the guard on, and the choice of [`Node::set_home_guard`] holds.
-    /// The other two values differ only for a profile that is older than the guard.
+    /// With [`HomeGuard::On`] or [`HomeGuard::Undecided`], a new profile has the guard on, and the choice of
+    /// [`Node::set_home_guard`] holds. The two differ for a profile from before the guard existed: `On` turns its guard
+    /// on, while `Undecided` lets strangers in with a warning until the user chooses.
     pub fn home_guard(mut self, guard: HomeGuard) -> Self {
         self.home_guard = guard;
         self

@@ -38,9 +38,11 @@ pub struct Config {
     /// Only read and write what is on disk: do not listen, dial, or look for other nodes. New messages are kept for a
     /// later run. `listen`, `connect`, `mdns` and `same_machine` are ignored.
     pub offline: bool,
-    /// The nick, of 1 to 32 characters. With `None`, the node uses the last nick in the room or that of the
-    /// [state](crate::ProfileState::nick), whichever is newer, or else the profile's name. In the profile `default`, the
-    /// first digits of the key take the place of that name.
+    /// The nick, of 1 to 32 characters.
+    ///
+    /// With `None`, the node uses the newer of two: the user's last nick in the room, and that of the
+    /// [state](crate::ProfileState::nick). Without either, it uses the profile's name, or for the profile `default` the
+    /// first digits of the key.
     pub nick: Option<String>,
     /// The addresses to listen on. If empty, the node listens on all interfaces, at [`crate::DEFAULT_PORT`]. If that is
     /// taken, it chooses another port, which the profile remembers.

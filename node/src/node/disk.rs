@@ -14,6 +14,7 @@ pub(crate) async fn watch_for_replacement(shared: &RoomContext, poller: &Poller)
     let mut reported = None;
     while shared.store.has_place() {
         let is_displaced = shared.store.displacement_check();
+        // After a replacement, each poll checks again, to notice when the history is back.
         let was_displaced = reported.is_some();
         poller.until(move || (was_displaced || is_displaced()).then_some(())).await;
         let displaced = shared.store.check_place().await.err().filter(StoreError::is_displaced);
@@ -31,12 +32,12 @@ pub(crate) async fn watch_for_replacement(shared: &RoomContext, poller: &Poller)
 /// Tests a failing disk until it takes writes again, and warns the user. The rooms themselves report when they resume.
 /// Runs until it is stopped.
 pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
-    let mut disk = shared.store.disk();
+    let mut disk_error = shared.store.disk();
     let mut backoff = Backoff::default();
     loop {
         let failing = tokio::select! {
             () = stop.cancelled() => return,
-            failing = disk.wait_for(Option::is_some) => failing.ok().and_then(|failing| failing.clone()),
+            failing = disk_error.wait_for(Option::is_some) => failing.ok().and_then(|failing| failing.clone()),
         };
         let Some(error) = failing else { return };
         // A disk may work and fail by turns. If it has failed recently, warn again only if a test write fails as well.

@@ -146,7 +146,8 @@ impl std::fmt::Debug for Node {
 }
 
 impl Node {
-    /// Starts a node: opens its profile and history, and joins the network. No room is open yet.
+    /// Starts a node: opens its profile and history, and joins the network. It opens the private rooms that the user
+    /// has joined, but no public room.
     ///
     /// ```
     /// # #[tokio::main]
@@ -208,8 +209,8 @@ impl Node {
 
     /// What the user should know about the profile, such as tightened permissions or a key that was created anew.
     ///
-    /// Findings about a damaged history are kept until this is called for the first time. If a start fails before that,
-    /// or the process is killed, the next start reports them.
+    /// Calling this marks the findings about a damaged history as reported. Until then they stay on disk, so that the
+    /// next start reports them if this one fails or is killed.
     pub fn warnings(&self) -> &[String] {
         self.inner.shared.store.clear_reports();
         &self.inner.warnings
@@ -277,8 +278,8 @@ impl Node {
         self.inner.rooms.infos()
     }
 
-    /// Leaves a room. Its history stays on disk, and is there when the room is opened again. The node does not open it by
-    /// itself until it is [joined](Node::join), and removes it from the [joined rooms](crate::ProfileState::joined).
+    /// Leaves a room, and removes it from the [joined rooms](crate::ProfileState::joined). The node does not open it by
+    /// itself until it is [joined](Node::join) again. Its history stays on disk.
     ///
     /// Rooms are opened and left one after the other. Once it is this room's turn, it is left even if the caller stops
     /// waiting.

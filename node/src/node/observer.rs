@@ -52,9 +52,10 @@ impl Observer {
 
     fn add_online(&self, people: &mut People, only: Option<AuthorId>) {
         for slot in self.rooms.slots() {
+            let no_nick: &[u8] = b"";
             let present = self.network.present(slot.handle());
             let mut online: Vec<(AuthorId, &[u8])> =
-                slot.status.borrow().peers.iter().map(|peer| (peer.author, &b""[..])).collect();
+                slot.status.borrow().peers.iter().map(|peer| (peer.author, no_nick)).collect();
             online.extend(present.iter().map(|member| (member.author, &member.nick[..])));
             online.retain(|(author, _)| only.is_none_or(|only| only == *author));
             if !online.is_empty() {
@@ -89,8 +90,11 @@ impl Observer {
         Ok(people.person(me).nick)
     }
 
-    /// Collects the people needed to make an author a contact. If the author has a name, that is everybody, because
-    /// others may have the same name.
+    /// Collects the people needed to make an author a contact:
+    ///
+    /// - nobody, if they are a contact already
+    /// - everybody, if they have a name, because others may have the same one
+    /// - otherwise only the author
     pub(super) async fn people_for(&self, author: AuthorId) -> Result<People, RoomError> {
         let is_contact = self.account.read().rooms.conversation_with(author).is_some();
         if is_contact {
@@ -121,7 +125,7 @@ impl Observer {
     }
 
     /// Like [`Self::all`], but spares reading the authors if no plan and no report depends on them.
-    pub(super) async fn news(&self) -> Result<Arc<Observed>, RoomError> {
+    pub(super) async fn relevant(&self) -> Result<Arc<Observed>, RoomError> {
         let account = self.account.read();
         let has_rooms = account.rooms.iter().next().is_some();
         let seen = if has_rooms { Box::pin(self.messages()).await? } else { Observed::default() };
@@ -144,7 +148,8 @@ impl Observer {
     }
 }
 
-/// Whether the plan admits peers by their authors because of this room.
+/// Whether the plan needs to know a room's authors: to admit them to an earlier room, or to admit far peers to public
+/// rooms.
 fn is_guarded(room: &RoomEntry) -> bool {
     let is_earlier = room.departure().is_some();
     let uses_relay = room.is_current() && room.via.relay.is_some();

@@ -288,9 +288,8 @@ fn parse_seed(text: &[u8]) -> Option<[u8; 32]> {
     Some(seed)
 }
 
-/// Makes the names of a directory and of all its parents durable. Nobody knows which of them are new, because an
-/// earlier start may have created them and then failed. So all of them are synced, and an error counts unless it shows
-/// that nothing can have been created there.
+/// Makes the names of a directory and of all its parents durable. All are synced, because an earlier start may have
+/// created any of them and then failed. A parent that is forbidden or read-only is skipped.
 fn sync_ancestors(dir: &Path, sync: impl Fn(&Path) -> io::Result<()>) -> Result<(), ProfileError> {
     let io = |path: &Path, error| ProfileError::Io { path: path.to_owned(), error };
     // The directories that were created are behind any symbolic links on the path.

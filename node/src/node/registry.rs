@@ -23,6 +23,7 @@ const MAX_LEFT: usize = MAX_ROOMS;
 
 #[derive(Default)]
 pub(super) struct Registry {
+    /// By a number that gives the order of opening.
     slots: BTreeMap<u64, Arc<Slot>>,
     by_name: BTreeMap<RoomName, u64>,
     next_number: u64,
@@ -70,6 +71,11 @@ impl Registry {
             return own_posts;
         }
         OwnPosts::default()
+    }
+
+    /// Drops what is remembered under a name that no longer means the same room.
+    pub(super) fn forget_own_posts(&mut self, name: &RoomName) {
+        drop(self.recall(name));
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Slot>> {

@@ -124,8 +124,8 @@ impl Node {
         Ok(seen)
     }
 
-    /// Verifies the whole history, step by step: each message by its bytes, and its signature or voucher, and all other
-    /// data by deriving it from the messages again.
+    /// Verifies the whole history, step by step: each message must be signed, or be vouched for by a later one of
+    /// its author. All other data is derived from the messages again, and compared.
     ///
     /// This changes nothing, and rooms may be open meanwhile.
     ///

@@ -99,6 +99,7 @@ impl Search<'_> {
 
         for part in &self.earlier {
             let Some(name) = earlier_name(part) else { continue };
+            // A period has a store of its own, which `search_period` searches.
             if part.period.is_some() {
                 continue;
             }
@@ -117,10 +118,12 @@ impl Search<'_> {
 
     async fn search_period(&mut self, stored: StoredPeriod) -> Result<(), SearchError> {
         let StoredPeriod { room, id, period, store, .. } = stored;
-        // The room may be the query's only filter. A time takes its place, because an empty query is refused.
+        // A period's store needs no filter by room. But that may have been the only filter, and an empty query is
+        // refused. So the query gets an end that excludes nothing.
         let store_query = self.store_query_until(&[], Timestamp::MAX.millis())?;
         let found = match store.find(store_query, self.limit).await {
             Ok(found) => found,
+            // The period has expired during the search, and may be erased.
             Err(_) if period.expiry_ms() <= now_ms() => return Ok(()),
             Err(error) => return Err(error),
         };
@@ -179,6 +182,7 @@ impl Search<'_> {
     /// but a hit has no field for the mark.
     fn is_vouched(&self, room: &RoomName, period: Option<Topic>, hit: &StoredHit) -> bool {
         let Some(entry) = self.account_rooms.find(room) else { return true };
+        // In an earlier room, the cut decides instead of the roster.
         if entry.departure().is_some() {
             return true;
         }

@@ -81,6 +81,7 @@ impl Node {
                 tracing::warn!(%error, "the last name is looked up again at the next start");
             }
         }
+        // From here on, rooms can reach the node's parts.
         shared.overlay.get_or_init(|| Arc::<NodeParts>::downgrade(inner));
         // Even the shortest command erases what has expired. The task tells users if that fails.
         inner.periods.follow_clock().await.ok();
@@ -111,7 +112,8 @@ pub(super) fn start(builder: Builder) -> BoxFuture<'static, Result<Node, StartEr
 }
 
 async fn assemble(builder: Builder) -> Result<Node, StartError> {
-    let Builder { config, defer_rooms, conversations, backlog, no_envelopes, home_guard, files } = builder;
+    let Builder { config, defer_rooms, conversations, backlog, no_envelopes, home_guard, files: file_settings } =
+        builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
@@ -120,8 +122,9 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let memory = config.memory;
     let name = config.profile.clone();
     let data_dir = config.data_dir.clone();
-    let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota, conversations)).await;
-    let OpenedProfile { profile, store, periods, book, homes, account, state, catalog, warnings } =
+    let opened =
+        tokio::task::spawn_blocking(move || open(memory, &name, data_dir, file_settings.quota, conversations)).await;
+    let OpenedProfile { profile, store, period_stores, book, public_rooms, account, state, catalog, warnings } =
         opened.map_err(|_| StartErrorKind::Thread)??;
     fill_in_state(&state, config.nick, &account);
 
@@ -149,7 +152,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         presence: Some(presence_signs),
         devices: Some(device_requests),
         teams: Some(greetings),
-        // A peer's gate learns this node's author from the reception, too.
+        // The reception tells peers this node's author, and learns theirs. Conversations need that, and so does the home
+        // guard, which admits known authors.
         has_reception: conversations || home_guard != HomeGuard::Off,
         gate: Some(Gate::new(home_guard != HomeGuard::Off, account.clearances().clone())),
         poller: poller.clone(),
@@ -173,7 +177,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let default_nick = account.read().devices.default_nick(nick_of_profile(&config.profile));
     let shared = Arc::new(RoomContext {
         store,
-        periods: Arc::new(periods),
+        periods: Arc::new(period_stores),
         network,
         events,
         signer: profile.key().clone(),
@@ -211,7 +215,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         network: tokio::spawn(watcher),
         disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), poller, stop.clone())),
         presence: tokio::spawn(tell_presence(shared.clone(), presence_receiver, rooms.clone(), stop.clone())),
-        saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
+        saver: tokio::spawn(save(shared.clone(), book.clone(), public_rooms.clone(), stop_network.clone())),
     };
 
     // Build the parts, each from those before it.
@@ -220,8 +224,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         stored: Arc::new(StoredRooms::new(&shared, account.clone())),
         observer: Arc::new(Observer::new(&shared, account.clone(), rooms.clone())),
         state: Arc::new(UserState::new(shared.state.clone(), shared.events.clone(), stop.clone())),
-        public_rooms: homes,
-        files: files::FileService::start(shared.clone(), files, catalog, file_request_receiver),
+        public_rooms,
+        files: files::FileService::start(shared.clone(), file_settings, catalog, file_request_receiver),
         turns: Turns::default(),
         services: Services::new(shared.events.clone()),
         team_news: Arc::default(),
@@ -236,7 +240,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let opener = Arc::new(Opener::new(&wiring, launcher, periods.clone()));
     let homes = Arc::new(HomeNetworks::new(&wiring, home_guard));
     let driver = Arc::new(AccountDriver::new(&wiring, &opener, &periods, &homes));
-    let private = Private::new(&wiring, &driver, &homes, !no_envelopes);
+    let sends_envelopes = !no_envelopes;
+    let private = Private::new(&wiring, &driver, &homes, sends_envelopes);
     let team_driver = Arc::new(TeamDriver::new(&wiring, greeting_receiver, &driver.upkeep, &private.relays));
     let teams = Teams::new(&wiring, &team_driver, &driver, &private.relays, &periods);
     let devices = Devices::new(&wiring, device_request_receiver, &driver, &homes, &private, &team_driver);
@@ -283,8 +288,9 @@ fn fill_in_state(state: &Saved<StoredState>, nick: Option<String>, account: &Acc
     state.edit(|stored| {
         stored.configured_nick = nick.map(|nick| nick.trim().to_owned());
         let rooms = &account.read().rooms;
-        let notes = rooms.notes_alias(account.me()).map(|alias| alias.name());
-        stored.state.notes = notes.filter(|alias| !alias.is_notes());
+        let own_room_alias = rooms.notes_alias(account.me()).map(|alias| alias.name());
+        // The state has this alias only if it is not the usual `dm/me`, which an older release may have given to a contact.
+        stored.state.notes = own_room_alias.filter(|alias| !alias.is_notes());
         stored.state.past = rooms.iter().filter(|room| is_past(room)).map(|room| room.alias.name()).collect();
         // Each start derives these fields again, so nothing needs saving.
         false
@@ -310,7 +316,8 @@ fn nick_of_profile(profile: &str) -> Option<String> {
     Some(profile.chars().take(MAX_NICK).collect())
 }
 
-/// Whether a room has a successor, and is a team's or was replaced long ago.
+/// Whether an earlier room is no longer listed for the user. That of a team is hidden at once, and any other once the
+/// move is no longer recent.
 fn is_past(room: &RoomEntry) -> bool {
     let Some(departure) = room.departure() else { return false };
     room.alias.team().is_some() || !plan::is_recent(departure, now_ms())
@@ -320,9 +327,9 @@ fn is_past(room: &RoomEntry) -> bool {
 struct OpenedProfile {
     profile: Profile,
     store: Store,
-    periods: PeriodStores,
+    period_stores: PeriodStores,
     book: AddressBook,
-    homes: Saved<PublicRooms>,
+    public_rooms: Saved<PublicRooms>,
     account: AccountFile,
     state: Saved<StoredState>,
     catalog: Catalog,
@@ -338,22 +345,27 @@ fn open(
     conversations: bool,
 ) -> Result<OpenedProfile, StartError> {
     let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
-    let periods = PeriodStores::load(profile.dir(), profile.key().author())?;
+    let period_stores = PeriodStores::load(profile.dir(), profile.key().author())?;
     let (store, mut warnings) = match profile.history() {
         Some(path) => store::open(&path, profile.key().author())?,
         None => (Store::open(None)?, Vec::new()),
     };
     let account = AccountFile::load(&profile, conversations, &mut warnings)?;
     let (book, addresses_lost) = AddressBook::load(profile.dir());
-    let (homes, homes_lost) = homes::load(profile.dir(), profile.is_new());
+    let (public_rooms, homes_lost) = homes::load(profile.dir(), profile.is_new());
     let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
     warnings.extend([addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));
-    Ok(OpenedProfile { profile, store, periods, book, homes, account, state, catalog, warnings })
+    Ok(OpenedProfile { profile, store, period_stores, book, public_rooms, account, state, catalog, warnings })
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.
-async fn save(shared: Arc<RoomContext>, addresses: AddressBook, homes: Saved<PublicRooms>, stop: CancellationToken) {
+async fn save(
+    shared: Arc<RoomContext>,
+    addresses: AddressBook,
+    public_rooms: Saved<PublicRooms>,
+    stop: CancellationToken,
+) {
     let events = &shared.events;
     let warn = |code: &'static str, content: &'static str| {
         move |why| {
@@ -363,7 +375,7 @@ async fn save(shared: Arc<RoomContext>, addresses: AddressBook, homes: Saved<Pub
     };
     tokio::join!(
         addresses.saved.save(&stop, warn("addresses-unsaved", "addresses")),
-        homes.save(&stop, warn("homes-unsaved", "trusted networks")),
+        public_rooms.save(&stop, warn("homes-unsaved", "trusted networks")),
         shared.state.save(&stop, warn("state-unsaved", "name, joined rooms, reading positions and mutes")),
     );
 }
@@ -426,10 +438,11 @@ fn warn_network_stopped(events: &EventHub, ended: Result<(), JoinError>) {
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.
 async fn watch_disk(shared: Arc<RoomContext>, rooms: OpenRooms, poller: Poller, stop: CancellationToken) {
-    let mut disk = shared.store.disk();
+    let mut disk_error = shared.store.disk();
     let resume = async {
-        while disk.changed().await.is_ok() {
-            if disk.borrow_and_update().is_none() {
+        while disk_error.changed().await.is_ok() {
+            let disk_works = disk_error.borrow_and_update().is_none();
+            if disk_works {
                 for slot in rooms.slots() {
                     slot.disk_works(&shared.events);
                 }

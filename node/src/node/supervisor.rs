@@ -4,7 +4,7 @@
 //! starts a new one, which loads the room from the store. The other rooms do not notice.
 //!
 //! Restarts have a limit, which [`crate::util::restart`] defines. A room that crashes too often stays down, in the state
-//! [`RoomState::Failed`], until a user restarts it.
+//! [`RoomState::Failed`], until a user restarts it. A room whose history is damaged stays down at its first crash.
 //!
 //! A room's [`Slot`] outlives its tasks. It holds the mailbox and the record of crashes, so a handle to the room stays
 //! valid across restarts.
@@ -58,7 +58,7 @@ impl Supervisor {
         self.children.wait_for_all().await;
     }
 
-    /// Handles the end of a room's task: restarts a room that has crashed, unless it has reached the limit.
+    /// Handles the end of a room's task: restarts a room that has crashed, unless it is to stay down.
     async fn ended(&mut self, slot: Arc<Slot>, reason: ExitReason) {
         let crash = match reason {
             ExitReason::Normal => return,
@@ -106,7 +106,7 @@ impl Supervisor {
 
     /// Marks a room as failed, and takes it off the network.
     async fn give_up(&self, slot: Arc<Slot>, crash: &Crash) {
-        tracing::error!(room = %slot.name, failure = crash.description, "the room crashed too often and stays down");
+        tracing::error!(room = %slot.name, failure = crash.description, "the room crashed and stays down");
         // Commits that were handed to the store before the crash may still succeed, and the store itself answers their
         // callers. Only after that may all other callers be told that nothing was stored.
         slot.store.settle().await.ok();

@@ -39,6 +39,7 @@ impl Contacts {
     /// Finds a person, and changes nothing. Also returns the people among whom they were found.
     pub(in crate::node) async fn look_up(&self, who: &str) -> Result<(FoundPerson, People), PrivateError> {
         let people = self.observer.people(None).await?;
+        // Digits may also stand for a connected author, or for a key that replaces a retired one.
         let mut keys = self.pins.authors();
         for retirement in self.retirements.all() {
             keys.extend(retirement.offered);
@@ -78,7 +79,8 @@ impl Contacts {
         Ok(Contact { namesakes, ..contact })
     }
 
-    /// Finds the other author of a conversation that has no alias.
+    /// Adds a conversation that the account lacks. Its name does not tell the other author, so each known author, and
+    /// each of `authors`, is tried.
     pub(super) async fn restore(&self, name: &RoomName, authors: &[AuthorId]) -> Result<Contact, PrivateError> {
         let people = self.observer.people(None).await?;
         let mut candidates: BTreeSet<AuthorId> = people.authors().collect();

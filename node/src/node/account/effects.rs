@@ -143,7 +143,7 @@ impl Committer {
         let account = self.account.read();
         let mut to_open = Vec::new();
         for (Renamed { from, to, is_taken_over }, slot) in renamed.iter().zip(slots) {
-            drop(self.rooms.registry().recall(from));
+            self.rooms.registry().forget_own_posts(from);
             let was_open = slot.is_some();
             let is_earlier = account.rooms.find(to).is_some_and(|entry| entry.departure().is_some());
             let is_open_conversation = from.is_conversation() && was_open;
@@ -182,13 +182,16 @@ impl Committer {
         Ok(())
     }
 
-    /// Whether the room now uses a relay with another key that has answered, and so replaces the old mailbox by itself.
-    /// A copy of the old relay on another host does not: its mailbox has the same id, but other content.
+    /// Whether the room now uses a different relay, and that has answered. Its mailbox then replaces the old one by
+    /// itself.
+    ///
+    /// The old relay on another host does not count: its mailbox has the same id, but other content.
     fn has_other_relay(&self, room: &SecretName, left: &RelayAddress) -> bool {
         let account = self.account.read();
         let Some(entry) = account.rooms.get(room.topic) else { return false };
         let Some(new) = &entry.via.relay else { return false };
         let Some(links) = self.network.links() else { return false };
-        new.key() != left.key() && links.status(new).welcome.is_some()
+        let has_answered = links.status(new).welcome.is_some();
+        new.key() != left.key() && has_answered
     }
 }

@@ -1,4 +1,6 @@
 //! Carries out the account's intents that erase a room, or an author's messages in it.
+//!
+//! Erasing a whole room is called *forgetting*, and erasing one author's messages *thinning*.
 
 use std::sync::Arc;
 
@@ -89,8 +91,10 @@ impl Eraser {
         let mut deleted_first = 0;
         let is_saved = self.account.note(intent.clone()).await.is_ok();
         if !is_saved {
-            // Forgetting is how users free a full disk. Thinning must be on disk first, or the messages would come back.
-            if author.is_none() {
+            // The disk may be full, and forgetting a room is how users free it. So the room is deleted first. Thinning
+            // must wait until the account has noted it, or peers would bring the messages back.
+            let is_whole_room = author.is_none();
+            if is_whole_room {
                 deleted_first = self.delete(&full_name.into(), None).await?;
             }
             self.account.note(intent).await?;
@@ -99,7 +103,8 @@ impl Eraser {
         Ok(deleted.max(deleted_first))
     }
 
-    /// An intent that fails is given up: later, the room may be in use again. Must be called in turn.
+    /// Returns the result of the last erasure. An intent that fails is given up, because by a later attempt the room
+    /// may be in use again. Must be called in turn.
     async fn carry_out_intents(&self) -> Result<u64, RoomError> {
         let account = self.account.read();
         let mut result = Ok(0);
@@ -122,16 +127,17 @@ impl Eraser {
         let full_name = room.expose();
         let alias = account.rooms.alias(full_name);
         let closed = self.opener.close_unreported(&alias).await;
-        let mut holders = account.rooms.later(room.topic);
+        let mut fetched_through = account.rooms.later(room.topic);
         if author.is_some() {
-            holders.push(full_name.clone());
+            fetched_through.push(full_name.clone());
         }
-        let copies_removed = self.files.remove_shared(full_name, author, &holders).await;
+        let copies_removed = self.files.remove_shared(full_name, author, &fetched_through).await;
         let mut rooms_to_reload: Vec<RoomName> =
             self.rooms.successors(room.topic).iter().map(|slot| slot.name.clone()).collect();
         let deleted = if let Some(author) = author {
             let thinned = self.thin(full_name, author, copies_removed).await;
-            if closed.is_some() {
+            let was_open = closed.is_some();
+            if was_open {
                 self.opener.open(&alias).await?;
             }
             rooms_to_reload.push(alias);
@@ -140,7 +146,7 @@ impl Eraser {
             if let Some(slot) = closed {
                 self.events.emit(slot.event());
             }
-            drop(self.rooms.registry().recall(&alias));
+            self.rooms.registry().forget_own_posts(&alias);
             let was_stored = self.forget(room, copies_removed).await?;
             let shown = account.rooms.shown(full_name);
             match self.state.change(StateChange::Forgotten(shown)) {

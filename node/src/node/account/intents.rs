@@ -65,7 +65,8 @@ impl Poster {
         }
     }
 
-    /// Carries out the intents that are due. One that fails stays, unless its room refuses. The caller holds the upkeep's lock.
+    /// Carries out the intents that are due. One that fails is tried again later, unless [`Self::give_up`] drops it.
+    /// With a retired key, all count as done. The caller holds the upkeep's lock.
     pub(super) async fn post(&self, is_due: impl Fn(&Intent) -> bool) -> Result<(), RoomError> {
         let account = self.account.read();
         let mut due: Vec<&Intent> = account.intents.iter().collect();
@@ -107,7 +108,7 @@ impl Poster {
     }
 }
 
-/// Returns the warning for a task that is given up because its room is full. An invitation is never given up.
+/// Returns the warning for a task that is given up because its room refuses it. An invitation is never given up.
 fn consequence(task: &IntentKind) -> Option<(&'static str, &'static str)> {
     Some(match task {
         IntentKind::Introduce(_) => ("name-unsent", "the members do not see that you have joined"),
@@ -136,7 +137,7 @@ impl IntentBatch<'_> {
         let name = room.expose();
         if name.is_public() && !self.poster.rooms.is_open(name) {
             self.opened.push(name.clone());
-            self.poster.homes.guard_carrier(name).await;
+            self.poster.homes.enforce_guard(name).await;
         }
         self.poster.resolver.open_room(name).await
     }

@@ -110,10 +110,11 @@ impl AccountDriver {
     async fn open_joined(&self) {
         let account = self.account.read();
         for entry in account.rooms.sorted() {
-            if entry.partner.is_some() && !self.account.has_conversations() {
+            let is_conversation = entry.partner.is_some();
+            if is_conversation && !self.account.has_conversations() {
                 continue;
             }
-            // The user may have left the room while earlier ones were opened.
+            // The user may have left the room while those before it in the list were opened.
             let latest = self.account.read();
             let is_due = latest.rooms.get(entry.topic()).is_some_and(|entry| plan::is_open(&latest, entry, now_ms()));
             if !is_due {
@@ -129,7 +130,7 @@ impl AccountDriver {
     pub(super) async fn join(&self, name: &RoomName) -> Result<Room, PrivateError> {
         if name.is_public() {
             let room = self.resolver.open_room(name).await?;
-            self.opener.note_public(name, true).await;
+            self.opener.note_public_joined(name).await;
             return Ok(room);
         }
         let alias = Box::pin(self.resolver.resolve(name, &[])).await?;

@@ -55,6 +55,7 @@ impl Resolver {
             return Ok(entry.alias.name());
         }
         if let Some(team) = name.team() {
+            // The account has no such room. These checks only choose the most helpful error.
             let record = account.teams.find(team)?;
             record.check_member(account.me)?;
             return Err(TeamError::UnknownRoom(name.clone()).into());
@@ -92,10 +93,13 @@ impl Resolver {
     /// See [`crate::Node::open_room`].
     pub(in crate::node) async fn open_room(&self, name: &RoomName) -> Result<Room, RoomError> {
         let mut alias = self.account.read().rooms.alias(name);
-        if alias.is_secret() {
+        let is_unknown_full_name = alias.is_secret();
+        if is_unknown_full_name {
+            // Resolving adds the room to the account, without which it cannot be opened.
             alias = Box::pin(self.resolve(name, &[])).await.map_err(NodeError::NoAlias)?;
         }
         let opener = self.opener.clone();
+        // The alias serves only for the error: it may pass to a successor before this call has its turn.
         let name = name.clone();
         let opening = Box::pin(async move { opener.open(&name).await });
         let opened = self.turns.run(opening).await;

@@ -36,7 +36,7 @@ const REPLAN_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// Something that users are told of once.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Reported {
-    /// The relay may arrive after its invitation, and accepting would dial it.
+    /// An invitation is reported again if its relay arrives later, because accepting would then dial that relay.
     Invitation(Key, Option<RelayAddress>),
     Move(Mark),
     Proposal(Key),
@@ -70,7 +70,8 @@ pub(super) fn waiting_at_start(account: &Account, seen: &Observed) -> BTreeSet<R
 }
 
 pub(in crate::node) struct Upkeep {
-    /// Held while intents are carried out, or a plan is made. So each invitation is either intended or observed.
+    /// Held while intents are carried out, or a plan is made. So a plan misses no invitation: each is either still an
+    /// intent, or already in the history.
     work: Mutex<()>,
     plan: watch::Sender<Arc<AccessPlan>>,
     account: Arc<AccountFile>,
@@ -129,7 +130,7 @@ impl Upkeep {
                 () = sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
                 () = sleep(REPLAN_INTERVAL), if has_earlier_rooms => self.relay_work.notify_one(),
             }
-            // A peer that has entered is in its room's status by then.
+            // If a peer's arrival has woken this task, the pause lets the peer appear in its room's status.
             sleep(PAUSE).await;
         }
     }
@@ -187,8 +188,9 @@ impl Upkeep {
 
     /// The caller holds the lock `work`.
     async fn replan(&self) -> Result<Arc<Observed>, RoomError> {
-        let seen = self.observer.news().await?;
-        // Without a disk, the plan matters all the more: it refuses posts in a room that could not follow.
+        let seen = self.observer.relevant().await?;
+        // The plan is made even if the account cannot be saved. It then refuses posts in a room whose move could not be
+        // followed.
         if let Err(error) = self.committer.commit(AccountInput::Review(seen.clone())).await {
             tracing::debug!(%error, "the account is reviewed again later");
         }
@@ -212,14 +214,14 @@ impl Upkeep {
         for (&topic, earlier) in &plan.earlier {
             let Some(entry) = account.rooms.get(topic) else { continue };
             let Some(room) = self.rooms.get(entry.name.expose()) else { continue };
-            let mut outsiders: Vec<AuthorId> =
-                room.slot().status.borrow().peers.iter().map(|peer| peer.author).collect();
-            outsiders.retain(|author| {
+            let mut to_tell: Vec<AuthorId> = room.slot().status.borrow().peers.iter().map(|peer| peer.author).collect();
+            to_tell.retain(|author| {
                 let is_member = earlier.admitted.contains(author);
-                !is_member && plan.admits(topic, *author, false) == Some(true)
+                let is_far = false;
+                !is_member && plan.admits(topic, *author, is_far) == Some(true)
             });
             let has_unposted = account.intents.iter().any(|intent| intent.room().topic == topic);
-            if outsiders.is_empty() || has_unposted {
+            if to_tell.is_empty() || has_unposted {
                 continue;
             }
             is_move_in_transit = true;
@@ -227,9 +229,9 @@ impl Upkeep {
             let own_tip = room.store()?.tip(room.slot().number, account.me).await?;
             if let Some((last, _)) = own_tip {
                 let receipt = room.receipt(last).await?;
-                outsiders.retain(|author| receipt.on.contains(author));
+                to_tell.retain(|author| receipt.on.contains(author));
             }
-            self.account.note(AccountInput::Told(topic, outsiders)).await?;
+            self.account.note(AccountInput::Told(topic, to_tell)).await?;
         }
         Ok(is_move_in_transit)
     }

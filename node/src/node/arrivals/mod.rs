@@ -78,8 +78,10 @@ impl ArrivalReader {
 /// The lines of an open room in the order in which they reached this device: see [`Node::arrivals`](crate::Node::arrivals).
 ///
 /// A key cannot say where to resume, because a line that was written offline lands in the middle of the transcript. A [`Cursor`]
-/// can, also after a restart or a removal. Own and muted lines are included. Deleted ones and those of a team's former members are
-/// not, and a stranger's direct messages come once they are accepted.
+/// can, also after a restart or a removal.
+///
+/// Own and muted lines are included. Deleted lines and those of a team's former members are left out. A stranger's
+/// direct messages come once the user has accepted them.
 ///
 /// Save the cursor after handling a line, and answer with [`Room::post_once`]: then a crash neither skips nor repeats an answer.
 ///
@@ -177,7 +179,9 @@ impl Arrivals {
             };
             let has_pending = after.parts.values().any(|part| !part.pending.is_empty());
             let is_recent = u128::from(now_ms().abs_diff(after.read_ms)) < IDLE_POLL.as_millis();
-            let is_undecided = after.parts.is_empty() || (has_pending && is_recent);
+            // A cursor gets its parts once the user has accepted the conversation.
+            let is_unaccepted = after.parts.is_empty();
+            let is_undecided = is_unaccepted || (has_pending && is_recent);
             let pause = if is_undecided { UNDECIDED_POLL } else { IDLE_POLL };
             tokio::time::timeout(pause, changed).await.ok();
         }

@@ -4,6 +4,9 @@
 //!
 //! The *parts* are the room itself, its earlier rooms and their periods. A line is *pending* if it does not count yet,
 //! but may later.
+//!
+//! A position is *stale* if its log no longer has it, as after a restore. The reader then starts over, and is told of a
+//! *gap*.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -26,7 +29,8 @@ use crate::{
 const SKIP_BATCH: usize = 4096;
 /// How long after a join the members who are online may take to send the newcomer their newest lines.
 const JOINING_MS: u64 = 10_000;
-/// How often in a room's lifetime an idle cursor moves, so that a quiet room is not taken for an absence.
+/// How often in a room's lifetime an idle cursor gets a new time. A cursor that is a lifetime old reports a gap, as
+/// lines may have expired unread.
 const MOVES_PER_LIFETIME: u64 = 32;
 
 #[derive(Clone, Copy)]
@@ -54,7 +58,8 @@ struct Log<'a> {
 }
 
 impl Log<'_> {
-    /// Whether a line was written before the join. One that is dated shortly before the join may be a new one from a slow clock.
+    /// Whether a line was written before this device joined. A line that arrives afterwards may be a new one from a
+    /// slow clock, so its date gets a tolerance.
     fn is_history(&self, line: &Line, arrived_ms: u64) -> bool {
         let came_with_join = arrived_ms < self.joined_ms.saturating_add(JOINING_MS) && line.delay.is_none();
         let tolerance_ms = if came_with_join { 0 } else { FUTURE_LIMIT_MS };
@@ -161,9 +166,10 @@ impl PageBuilder<'_> {
                 line if may_count_later(log.part, entry, line.is_some()) => {
                     let earlier =
                         log.part.earlier.as_ref().and_then(|earlier| plan.earlier.get(&earlier.full_name.topic));
+                    let is_by_member = earlier.is_none_or(|earlier| earlier.admitted.contains(&entry.author));
                     if progress.pending.len() < MAX_PENDING {
                         progress.pending.insert(position.number);
-                    } else if earlier.is_none_or(|earlier| earlier.admitted.contains(&entry.author)) {
+                    } else if is_by_member {
                         // The list is full. Only a line whose author was not removed may displace another.
                         let displaced = progress.pending.pop_first();
                         *gap |= displaced.is_some();
@@ -196,13 +202,16 @@ impl PageBuilder<'_> {
         let mut count = self.at_most + 1;
         let progress = cursor.parts.entry(short(part.topic)).or_default();
         loop {
-            let from_ms = if self.with_history { 0 } else { joined_ms.saturating_sub(FUTURE_LIMIT_MS) };
-            let stale_ms = if self.with_history { 0 } else { cursor.stale_ms };
+            let with_history = self.with_history;
+            let from_ms = joined_ms.saturating_sub(FUTURE_LIMIT_MS);
+            let stale_ms = cursor.stale_ms;
             let choose = move |&Logged { key, author, kind, arrived_ms, .. }: &Logged<'_>| {
-                let is_wanted = KindRole::of(kind).is_line() && key.time.millis() >= from_ms && arrived_ms >= stale_ms;
+                let may_be_new = key.time.millis() >= from_ms && arrived_ms >= stale_ms;
+                let is_wanted = KindRole::of(kind).is_line() && (with_history || may_be_new);
                 is_wanted.then_some(LogEntry { key, author, arrived_ms })
             };
             match part.store.arrivals(part.number, progress.position, count, choose).await? {
+                // The position is stale.
                 None => {
                     *progress = Default::default();
                     cursor.stale_ms = cursor.read_ms;
@@ -254,6 +263,7 @@ fn choose_entries(logs: &mut [Log<'_>], at_most: usize) -> Vec<ChosenEntry> {
 /// Takes the new entry that arrived first. Returns `None` if there is none, or a log must be read further to tell.
 fn take_earliest(logs: &mut [Log<'_>]) -> Option<ChosenEntry> {
     let unread = logs.iter_mut().enumerate().filter(|(_, log)| log.has_unread());
+    // A log that must be read further has no front, and `None` sorts first. Its `pop_front` then ends the search.
     let (log_index, log) =
         unread.min_by_key(|(_, log)| log.new.front().map(|(_, entry)| (entry.arrived_ms, entry.key)))?;
     let (position, entry) = log.new.pop_front()?;

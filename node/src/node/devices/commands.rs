@@ -42,8 +42,9 @@ impl Node {
         self.inner.devices.offers.make()
     }
 
-    /// Returns the stored public rooms that were not left, open ones first. A new device catches up with those that are open.
-    /// From now on the others hold back strangers, even if the user has not chosen yet, so that they can be opened for it.
+    /// Returns the stored public rooms that were not left, open ones first. A new device catches up only with open
+    /// rooms. To make it safe to open the others, they hold back strangers from now on, even if the home guard is
+    /// undecided.
     ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.
@@ -55,11 +56,12 @@ impl Node {
     /// Posts what the user has decided here, and applies what has come from their other devices. The node does this by itself
     /// within a moment. A failure is only logged: the next round tries again.
     pub async fn agree_now(&self) {
-        self.inner.devices.decisions.agree_if_several().await;
+        self.inner.devices.decisions.sync_if_several().await;
     }
 
-    /// After the start, waits until another device has said what the user has decided there: for 2.5 s, or up to 10 s while the node
-    /// is catching up. If none has answered, the warning `devices-away` follows once. Otherwise this returns at once.
+    /// Waits until another device has said what the user has decided there. The wait ends 2.5 s after the start, or up
+    /// to 10 s after it while the node is catching up. Later calls return at once, as do those with nobody to wait for.
+    /// If no device has answered, the warning `devices-away` follows once.
     ///
     /// A post in a private room waits by itself, and is refused if the room was replaced meanwhile. Call this before opening the room
     /// to reach its successor instead.
@@ -72,9 +74,11 @@ impl Node {
         self.inner.shared.retirements.all()
     }
 
-    /// Retires the user's key, for good, in every room and conversation that has a message, and offers that of `new`, a new
-    /// profile. The own messages that are here now count as good, up to the time `until`. Others hear of it while either
-    /// profile runs. Returns the private rooms, which the old key can read until [`Node::replace_private`] moves them on.
+    /// Retires the user's key for good, and offers the key of the new profile `new` instead. This is posted in every
+    /// room and accepted conversation that has a message. Others hear of it while either profile runs.
+    ///
+    /// The user's messages that are here now, and dated up to `until`, count as genuine. Returns the private rooms,
+    /// which the old key can read until [`Node::replace_private`] moves them on.
     ///
     /// `new` takes over the name, the public and private rooms, contacts, blocks, trust, mutes and homes. Conversations, notes
     /// and files stay here. Both nodes should be offline, so that nothing of a thief arrives meanwhile. If this is interrupted,

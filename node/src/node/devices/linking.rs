@@ -66,7 +66,8 @@ impl Builder {
     /// Makes an unused profile a device of the person who has shown this code: see [`Node::offer_link`]. Start its node
     /// afterwards, with [conversations](Builder::conversations).
     ///
-    /// The other device must be found within `patience`. Then `asking` is called with the name under which its user is asked.
+    /// The other device must be found within `patience`. It then asks its user whether to link this device, and
+    /// `asking` is called with the name that it shows for this device.
     ///
     /// # Errors
     /// If the profile is used or in use, the code does not work, or the other side refuses. The profile is then as it was.
@@ -99,7 +100,11 @@ impl Builder {
         });
         let grant = fetch_grant(&node.inner.shared.network, code, patience, &device_name, asking).await;
         drop(stop);
-        let installed = spawn_blocking(move || install(&profile, &*grant?)).await;
+        let installing = spawn_blocking(move || {
+            let grant = grant?;
+            install(&profile, &grant)
+        });
+        let installed = installing.await;
         shutdown_task.await.map_err(|_| RoomError::Closed)?;
         installed.map_err(|_| RoomError::Closed)?
     }
@@ -181,7 +186,8 @@ async fn find_offering_peer(network: &Network, code: &LinkCode) -> PeerId {
     }
 }
 
-/// Returns a peer's answer, if it proves that the peer knows the code.
+/// Returns a peer's answer, if it proves that the peer knows the code. Given a `name`, the peer asks its user whether
+/// to link this device. Without one, this only tests the peer.
 async fn ask(network: &Network, code: &LinkCode, peer: PeerId, name: Option<&str>) -> Option<LinkOutcome> {
     let new_device = network.peer_id().to_bytes();
     let old_device = peer.to_bytes();

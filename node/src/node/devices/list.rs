@@ -30,6 +30,7 @@ impl DeviceList {
         let connected = self.own_peers.all();
         for device in &mut devices {
             let is_linked = device.kind == DeviceKind::Linked;
+            // A clone may have a device's id, so the kind must match, too.
             let is_connected = connected.values().any(|peer| Some(peer.id) == device.id && peer.is_device == is_linked);
             device.online |= is_connected;
         }
@@ -62,7 +63,8 @@ impl DeviceList {
         Ok(())
     }
 
-    /// Gives this device an identity that serves the purpose, unless it has one, and returns it.
+    /// Returns this device's identity, which is created if there is none. `purpose` is [`DeviceInput::Identify`] or
+    /// [`DeviceInput::Grant`].
     pub(super) async fn identify(&self, purpose: DeviceInput) -> Result<Identity, RoomError> {
         self.note(purpose).await?;
         self.account.read().devices.identity().ok_or(RoomError::Closed)

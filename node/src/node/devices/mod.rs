@@ -1,8 +1,8 @@
 //! One person with several devices, which all hold the same key.
 //!
 //! A new device gets the key from an [`offer`], by [`linking`]. [`meeting`] tells devices from clones, for the [`list`]. In the
-//! [`rounds`], they agree on the user's decisions, which posts wait for after a start: see [`readiness`]. After a loss, the user
-//! [`retire`]s the key.
+//! [`rounds`], devices exchange the user's decisions. After a start, posts wait for that: see [`readiness`]. After a
+//! loss, the user [`retire`]s the key.
 
 mod commands;
 mod linking;
@@ -71,7 +71,7 @@ impl Devices {
         // The decisions on disk must be applied before the user's first action. They also rebuild a lost account.
         let may_be_lost = account.devices.identity().is_none();
         if self.account.has_devices() || (may_be_lost && self.decisions.are_stored().await) {
-            self.decisions.agree().await;
+            self.decisions.sync().await;
         }
         self.own_peers.set_several(self.account.has_devices());
         let is_fresh_copy = sharing::is_fresh_copy(&account, now_ms());

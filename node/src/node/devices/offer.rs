@@ -177,7 +177,7 @@ impl Offers {
         rooms.truncate(MAX_GRANTED_ROOMS);
         for room in &rooms {
             if !self.rooms.is_open(room) {
-                self.homes.guard_carrier(room).await;
+                self.homes.enforce_guard(room).await;
             }
         }
         let (left, joined) = rooms.into_iter().partition(is_left);
@@ -185,7 +185,7 @@ impl Offers {
     }
 
     pub(super) async fn answer(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Result<Response, RoomError> {
-        let Some((proof, state)) = self.check_proof(peer, proof, name) else { return Ok(Response::Unknown) };
+        let Some((proof, state)) = self.take_request(peer, proof, name) else { return Ok(Response::Unknown) };
         let outcome = match state {
             LinkState::Open | LinkState::Asking { .. } => LinkOutcome::Waiting,
             LinkState::Refused => LinkOutcome::Refused,
@@ -206,8 +206,9 @@ impl Offers {
         Ok(Grant { seed: self.account.key().seed(), id, from, nick, rooms: rooms.joined, left: rooms.left })
     }
 
-    /// If a peer knows the code, returns this side's proof, and the state as that peer sees it.
-    fn check_proof(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
+    /// If a peer knows the code, returns this side's proof, and the state as that peer sees it. The first such peer to
+    /// give a `name` becomes the one that the user is asked about.
+    fn take_request(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
         let offer = lock(&self.newest).upgrade()?;
         let mut offer = lock(&offer);
         let new = peer.to_bytes();

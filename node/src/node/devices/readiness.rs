@@ -71,7 +71,7 @@ impl StartWait {
         }
     }
 
-    /// Lets posts wait, if there is anybody to wait for.
+    /// Makes posts wait, if there is anybody to wait for.
     pub(super) fn start(self: &Arc<Self>, services: &Services) {
         let is_retired = self.retirements.has(&self.account.me());
         if self.own_peers.may_have_moved() && self.is_online && !is_retired {
@@ -86,7 +86,7 @@ impl StartWait {
         let _release = ReleasePosts { own_peers: &self.own_peers };
         let readiness = loop {
             let is_ready = if self.own_peers.are_several() {
-                self.agree_with_devices().await
+                self.sync_with_devices().await
             } else {
                 self.has_heard_members().await
             };
@@ -114,12 +114,12 @@ impl StartWait {
     }
 
     /// Follows the other devices' decisions, if all have arrived. Returns whether this profile is up to date then.
-    async fn agree_with_devices(&self) -> bool {
+    async fn sync_with_devices(&self) -> bool {
         let Ok(own_room) = self.conversations.own_room().await else { return false };
         if own_room.info().sync != SyncState::InSync {
             return false;
         }
-        self.decisions.agree_if_several().await;
+        self.decisions.sync_if_several().await;
         // A round does nothing if further decisions have begun to arrive.
         let is_still_in_sync = own_room.info().sync == SyncState::InSync;
         is_still_in_sync && !self.account.read().is_behind()

@@ -25,7 +25,8 @@ impl Node {
         }
         new.inherit_from(self).await?;
         let rooms = self.announce_retirement(&*new.inner.shared.signer, until).await?;
-        // The new profile then carries the envelopes, too.
+        // The retirements in conversations are sealed before the rooms are copied, so the new profile carries their
+        // envelopes, too.
         self.hand_over().await?;
         for room in rooms {
             let heir = new.open_room(room.full_name()).await?;
@@ -49,7 +50,8 @@ impl Node {
         Ok(())
     }
 
-    /// Posts the retirement in each room and accepted conversation that has a message. Returns the rooms.
+    /// Posts the retirement in each room and accepted conversation that has a message. Returns these rooms, without
+    /// the conversations.
     async fn announce_retirement(&self, successor: &dyn Signer, until: Timestamp) -> Result<Vec<Room>, RoomError> {
         let contacts = self.contacts();
         let mut rooms = Vec::new();
@@ -91,7 +93,7 @@ impl Node {
             successor.author().short()
         );
         let notice = room.post_body(kind::TEXT, text.into_bytes(), None).await?;
-        // As a tip, it vouches for all own messages before it.
+        // Listed as a tip, the notice marks itself and all own messages before it as genuine.
         if until >= notice.time() {
             tips.insert(0, notice.key());
         }
@@ -117,6 +119,7 @@ async fn copy_messages(from: &Room, to: &Room) -> Result<(), RoomError> {
     loop {
         let page = from.export_slot(before, MAX_CARRY_PAGE).await?;
         match to.import(page.messages).await {
+            // A room that is full in the old profile fills up in the new one, too.
             Err(RoomError::Paused { .. }) if from.info().state == to.info().state => return Ok(()),
             Err(error) => return Err(error),
             Ok(_) => {}

@@ -62,6 +62,15 @@ pub(super) struct Decisions {
     events: Arc<EventHub>,
 }
 
+/// How a round has ended.
+#[derive(PartialEq)]
+enum RoundOutcome {
+    /// Nothing is left to do until something changes.
+    Done,
+    /// Only a part of the other devices' decisions may be here, so the round must be repeated.
+    Postponed,
+}
+
 /// What one round leaves to the next.
 #[derive(Debug, Default)]
 struct Rounds {
@@ -73,7 +82,7 @@ struct Rounds {
     in_sync_since: Option<Instant>,
     positions: Option<PositionsPost>,
     /// Whether reading positions are waiting to be posted.
-    has_positions: bool,
+    has_waiting_positions: bool,
     last_posted: Option<Key>,
 }
 
@@ -113,9 +122,9 @@ impl Decisions {
             }
             let mut rounds = self.rounds.lock().await;
             let result = Box::pin(self.round(&mut rounds)).await;
-            let next_round_at = if result != Ok(true) {
+            let next_round_at = if result != Ok(RoundOutcome::Done) {
                 Some(Instant::now() + RETRY)
-            } else if rounds.has_positions && self.is_device_connected() {
+            } else if rounds.has_waiting_positions && self.is_device_connected() {
                 Some(rounds.next_positions_at())
             } else {
                 None
@@ -141,7 +150,7 @@ impl Decisions {
     }
 
     /// Runs a round. It holds locks, so it has its own task, which goes on if the caller stops waiting.
-    pub(super) async fn agree(self: &Arc<Self>) {
+    pub(super) async fn sync(self: &Arc<Self>) {
         let decisions = self.clone();
         let round = tokio::spawn(async move {
             let mut rounds = decisions.rounds.lock().await;
@@ -153,9 +162,9 @@ impl Decisions {
     }
 
     /// Runs a round if the user has another device.
-    pub(super) async fn agree_if_several(self: &Arc<Self>) {
+    pub(super) async fn sync_if_several(self: &Arc<Self>) {
         if self.own_peers.are_several() {
-            self.agree().await;
+            self.sync().await;
         }
     }
 
@@ -174,7 +183,7 @@ impl Decisions {
     /// Posts the last decisions. Call this after the tasks have ended.
     pub(super) async fn stop(self: &Arc<Self>) {
         self.release_positions().await;
-        self.agree_if_several().await;
+        self.sync_if_several().await;
         let last_posted = self.rounds.lock().await.last_posted;
         if let Some(last_posted) = last_posted
             && self.is_device_connected()
@@ -203,28 +212,28 @@ impl Decisions {
         self.account.note(AccountInput::Device(DeviceInput::Saw(connected))).await
     }
 
-    /// Returns false if it has to wait, because only a part of the other devices' decisions is here.
-    async fn round(&self, rounds: &mut Rounds) -> Result<bool, PrivateError> {
+    async fn round(&self, rounds: &mut Rounds) -> Result<RoundOutcome, PrivateError> {
         let room = self.conversations.own_room().await?;
         if matches!(room.info().sync, SyncState::CatchingUp { .. }) {
-            return Ok(false);
+            return Ok(RoundOutcome::Postponed);
         }
         // What a thief decides must not reach this device.
         if self.retirements.has(&self.account.me()) {
-            return Ok(true);
+            return Ok(RoundOutcome::Done);
         }
         rounds.refresh(&room).await?;
         if self.account.read().is_behind() {
             rounds.note_sync(room.info().sync);
             if !rounds.has_settled() {
-                return Ok(!self.is_device_connected());
+                // A copy can catch up only while its original is connected.
+                return Ok(if self.is_device_connected() { RoundOutcome::Postponed } else { RoundOutcome::Done });
             }
             self.yield_to(&rounds.ledger).await?;
         }
         self.agree_on_account(rounds, &room).await?;
         self.agree_on_homes(rounds, &room).await?;
         self.agree_on_state(rounds, &room).await?;
-        Ok(true)
+        Ok(RoundOutcome::Done)
     }
 
     /// Lets a copied profile take the decisions of the original.
@@ -242,7 +251,8 @@ impl Decisions {
         rounds.post(room, news).await?;
         self.committer.commit(AccountInput::Agree(posted, rounds.ledger.clone())).await?;
         if has_moved || self.account.read().rooms != before.rooms {
-            // A device that is here now needs no earlier room to be found.
+            // An earlier room keeps its relay for the devices that were not seen since the move. Those here now need
+            // not be waited for.
             self.note_connected().await?;
         }
         Ok(())
@@ -304,16 +314,16 @@ impl Rounds {
         }
     }
 
-    /// Holds back reading positions, unless another device can take them now, and none were posted lately.
+    /// Leaves the reading positions in `news` only if a device is connected, and the pause since the last ones is over.
     fn pace_positions(&mut self, news: &mut Vec<Decision>, is_device_connected: bool) {
-        self.has_positions = news.iter().any(|decision| decision.field.is_position());
-        if self.has_positions && is_device_connected && self.next_positions_at() <= Instant::now() {
+        self.has_waiting_positions = news.iter().any(|decision| decision.field.is_position());
+        if self.has_waiting_positions && is_device_connected && self.next_positions_at() <= Instant::now() {
             let wait = match self.positions {
                 Some(last) if last.at.elapsed() < 2 * last.wait => (2 * last.wait).min(LONGEST_POSITIONS_PAUSE),
                 _ => POSITIONS_PAUSE,
             };
             self.positions = Some(PositionsPost { at: Instant::now(), wait });
-            self.has_positions = false;
+            self.has_waiting_positions = false;
         } else {
             news.retain(|decision| !decision.field.is_position());
         }

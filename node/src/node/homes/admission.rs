@@ -15,6 +15,14 @@ use crate::{
     room::Slot,
 };
 
+/// What to do about a peer that is in a room, or waits to enter it.
+enum Admission {
+    Admit,
+    SendAway,
+    /// It stays where it is, inside or outside.
+    Undecided,
+}
+
 pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), RoomError> {
     let mut visits = gate.visits();
     if visits.is_empty() {
@@ -29,9 +37,9 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
             if visit.topic != topic {
                 continue;
             }
-            match may_be_in(homes, &plan, &slot, visit).await? {
-                Some(true) if visit.is_waiting => homes.network.admit(visit.peer, topic, false).await,
-                Some(false) if visit.is_inside => homes.network.revoke(visit.peer).await,
+            match judge(homes, &plan, &slot, visit).await? {
+                Admission::Admit if visit.is_waiting => homes.network.admit(visit.peer, topic, false).await,
+                Admission::SendAway if visit.is_inside => homes.network.revoke(visit.peer).await,
                 _ => {}
             }
         }
@@ -39,26 +47,24 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
     Ok(())
 }
 
-/// Whether a peer may be in a room. Returns `None` if it is neither admitted nor sent away.
-async fn may_be_in(
-    homes: &HomeNetworks,
-    plan: &AccessPlan,
-    slot: &Slot,
-    visit: &Visit,
-) -> Result<Option<bool>, RoomError> {
+async fn judge(homes: &HomeNetworks, plan: &AccessPlan, slot: &Slot, visit: &Visit) -> Result<Admission, RoomError> {
     if slot.access.is_replaced {
         let room = slot.access.lineage.topic;
-        return Ok(visit.author.and_then(|author| plan.admits(room, author, visit.is_far)));
+        return Ok(match visit.author.and_then(|author| plan.admits(room, author, visit.is_far)) {
+            Some(true) => Admission::Admit,
+            Some(false) => Admission::SendAway,
+            None => Admission::Undecided,
+        });
     }
     if !visit.is_far {
-        return Ok(Some(true));
+        return Ok(Admission::Admit);
     }
-    let Some(author) = visit.author else { return Ok(None) };
+    let Some(author) = visit.author else { return Ok(Admission::Undecided) };
     if !plan.admits_from_afar(author) {
-        return Ok(Some(false));
+        return Ok(Admission::SendAway);
     }
     let may_enter = visit.is_waiting && is_known(homes, slot, author).await?;
-    Ok(may_enter.then_some(true))
+    Ok(if may_enter { Admission::Admit } else { Admission::Undecided })
 }
 
 async fn is_known(homes: &HomeNetworks, slot: &Slot, author: AuthorId) -> Result<bool, RoomError> {

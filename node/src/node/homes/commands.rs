@@ -34,8 +34,8 @@ impl Node {
         self.inner.homes.held_peers().await
     }
 
-    /// Notes that the user was asked about the peers that are held back from a room. They stay held, but none on their
-    /// networks [is new](HeldPeer::is_new) again.
+    /// Notes that the user was asked about the peers that are held back from a room. They stay held. From now on,
+    /// no held peer on their networks counts as [new](HeldPeer::is_new).
     ///
     /// # Errors
     /// If the room is not public.

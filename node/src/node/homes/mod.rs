@@ -79,16 +79,17 @@ impl HomeNetworks {
         }
     }
 
-    /// Lets a room that is opened only for a moment hold back strangers, even if the user has not chosen yet.
-    pub(super) async fn guard_carrier(&self, room: &RoomName) {
+    /// Makes a room hold back strangers for the rest of this run, even if the guard is undecided. This is for a room
+    /// that the node opens without the user.
+    pub(super) async fn enforce_guard(&self, room: &RoomName) {
         let mut review = self.review.lock().await;
         if let Ok(topic) = public_topic(room) {
-            review.rules.carriers.insert(topic);
+            review.rules.enforced.insert(topic);
         }
     }
 
-    /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home, so it waits a
-    /// little until the network can be identified.
+    /// Handles at once the peers at the gate, and waits a little until their network can be identified. A short run
+    /// would otherwise end before its rooms have got their first home.
     pub(super) async fn review_now(&self) {
         let Some(gate) = self.network.home_gate() else { return };
         let mut review = self.review.lock().await;
@@ -255,7 +256,8 @@ impl HomeNetworks {
 pub(super) fn load(directory: Option<&Path>, is_new: bool) -> (Saved<PublicRooms>, Option<String>) {
     let lost = "each public room will trust the network on which it next meets a member";
     let (rooms, warning) = Saved::load(directory, "homes.cbor", lost);
-    if is_new || warning.is_some() {
+    let is_lost = warning.is_some();
+    if is_new || is_lost {
         hold_by_default(&rooms);
     }
     (rooms, warning)

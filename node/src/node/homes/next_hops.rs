@@ -66,6 +66,7 @@ mod linux {
             let RouteNetlinkMessage::NewRoute(route) = message else { return };
             let destination = match (route.header.address_family, route.header.destination_prefix_length) {
                 (_, 0) => Destination::Default,
+                // The prefix is a whole IPv4 or IPv6 address.
                 (AddressFamily::Inet, 32) | (_, 128) => Destination::Host,
                 _ => Destination::Subnet,
             };
@@ -129,7 +130,8 @@ mod linux {
         loop {
             let (datagram, _) = socket.recv_from_full()?;
             let mut rest = &datagram[..];
-            while let Some(length_bytes) = rest.first_chunk() {
+            // Each message begins with its length.
+            while let Some(length_bytes) = rest.first_chunk::<4>() {
                 let length = u32::from_ne_bytes(*length_bytes) as usize;
                 if length == 0 {
                     break;

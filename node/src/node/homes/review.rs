@@ -32,7 +32,7 @@ const GRACE: Duration = Duration::from_secs(2);
 /// The shortest and the longest pause before a network that cannot be identified is surveyed again.
 const SHORTEST_RETRY: Duration = Duration::from_millis(10);
 const LONGEST_RETRY: Duration = Duration::from_millis(500);
-/// How often held peers are reviewed: a gateway can change without a sign.
+/// How often held peers are reviewed: nothing reports that a gateway has changed.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 /// How long the transport may take to end a connection from a network that this host has left.
 const MAX_LINGER: Duration = Duration::from_secs(15);
@@ -73,7 +73,7 @@ pub(super) struct Held {
 }
 
 impl Held {
-    /// The network under which it is noted that the user was asked.
+    /// The network under which it is noted that the user was asked. All unknown networks share the empty id.
     pub(super) fn network(&self) -> NetworkId {
         self.place.network().cloned().unwrap_or_default()
     }
@@ -206,6 +206,7 @@ impl Review {
                         let held = Held { slot: Arc::downgrade(slot), author, address, place: place.clone(), since };
                         all_held.insert((topic, peer), held);
                     }
+                    // The guard is undecided, so the stranger enters, and the user is warned.
                     GateDecision::Hold(author) => {
                         homes.edit_room(topic, |entry| entry.add_stranger(author));
                         self.warn_unguarded(&homes.events, slot, &place);

@@ -34,21 +34,32 @@ pub(super) enum GateDecision {
     Hold(AuthorId),
 }
 
+/// The networks that may become a room's first homes, because it was shared there.
+enum PossibleHomes {
+    None,
+    These(BTreeSet<NetworkId>),
+    /// They cannot be identified yet.
+    Unresolved,
+}
+
 /// What the rules depend on that holds only for this run.
 #[derive(Debug, Default)]
 pub(super) struct Rules {
     /// When a peer beyond the router became the first to enter a room. Those on the LAN may merely have been slower.
     first_beyond: BTreeMap<Topic, Instant>,
-    /// The rooms that were opened for an envelope. An earlier release may have left one without noting that.
-    pub(super) carriers: BTreeSet<Topic>,
+    /// The rooms that hold back strangers even if the guard is undecided, because the node has opened them without the
+    /// user. The user may have left them with an earlier release, which did not note that.
+    pub(super) enforced: BTreeSet<Topic>,
 }
 
 impl Rules {
     /// Whether strangers are held back from a room, and not only warned of.
     pub(super) fn is_enforced(&self, homes: &HomeNetworks, topic: &Topic) -> bool {
-        homes.guard() == HomeGuard::On || self.carriers.contains(topic)
+        homes.guard() == HomeGuard::On || self.enforced.contains(topic)
     }
 
+    /// Whether the room's first peer has just come from beyond the router, so that peers on the LAN still count as
+    /// first, too.
     fn awaits_lan(&self, topic: &Topic) -> bool {
         self.first_beyond.get(topic).is_some_and(|at| at.elapsed() < FIRST_PEERS_WINDOW)
     }
@@ -56,7 +67,10 @@ impl Rules {
     /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
     pub(super) fn note_arrival(&mut self, homes: &HomeNetworks, arrival: &ArrivalRoute, survey: &Survey) -> bool {
         match arrival {
-            ArrivalRoute::Import(topic) => self.note_shared(homes, *topic, survey.networks()),
+            ArrivalRoute::Import(topic) => {
+                let possible_homes = survey.networks().map_or(PossibleHomes::Unresolved, PossibleHomes::These);
+                self.note_shared(homes, *topic, possible_homes)
+            }
             // Meeting an own device says nothing about the network: the user takes their devices anywhere.
             ArrivalRoute::Peer { author, .. } if *author == homes.account.me() => true,
             ArrivalRoute::Peer { topic, author, route, is_away } => {
@@ -76,14 +90,14 @@ impl Rules {
     ) -> bool {
         let possible_homes = match place {
             PeerLocation::ThisHost => return true,
-            _ if homes.room(&topic).strangers.contains(&author) => Some(BTreeSet::new()),
-            PeerLocation::Unknown => Some(BTreeSet::new()),
-            PeerLocation::Unresolved => None,
+            _ if homes.room(&topic).strangers.contains(&author) => PossibleHomes::None,
+            PeerLocation::Unknown => PossibleHomes::None,
+            PeerLocation::Unresolved => PossibleHomes::Unresolved,
             PeerLocation::On(network) if is_away => {
                 homes.edit_room(topic, |entry| entry.add_away(network));
-                Some(BTreeSet::new())
+                PossibleHomes::None
             }
-            PeerLocation::On(network) => Some(BTreeSet::from([network])),
+            PeerLocation::On(network) => PossibleHomes::These(BTreeSet::from([network])),
             // This network does not become a home: the user may have dialled their team from a cafe.
             PeerLocation::Beyond(_) => {
                 if homes.room(&topic).stage == Stage::Alone {
@@ -96,22 +110,26 @@ impl Rules {
         self.note_shared(homes, topic, possible_homes)
     }
 
-    /// Notes that a room was shared with another host. `networks` may become its first homes, and is `None` while they
-    /// cannot be identified. Returns false if the call must be repeated once they can.
-    fn note_shared(&mut self, homes: &HomeNetworks, topic: Topic, networks: Option<BTreeSet<NetworkId>>) -> bool {
+    /// Notes that a room was shared with another host. Returns false if the call must be repeated once the networks can
+    /// be identified.
+    fn note_shared(&mut self, homes: &HomeNetworks, topic: Topic, possible_homes: PossibleHomes) -> bool {
         let may_get_home = homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
+        // One of several devices cannot know whether the room has a home on another.
         let takes_first_home = may_get_home && !homes.account.has_devices();
         homes.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
-            for network in networks.iter().flatten() {
+            let PossibleHomes::These(networks) = &possible_homes else { return };
+            for network in networks {
                 let becomes_home = takes_first_home && !entry.is_away(network);
+                // Adding a known home again records its new subnets.
                 if becomes_home || entry.is_home(network) {
                     entry.add_home(network);
                     self.first_beyond.remove(&topic);
                 }
             }
         });
-        networks.is_some() || !takes_first_home
+        let must_repeat = takes_first_home && matches!(possible_homes, PossibleHomes::Unresolved);
+        !must_repeat
     }
 
     pub(super) async fn judge(
@@ -133,7 +151,7 @@ impl Rules {
             return Ok(GateDecision::Admit);
         }
         let Some(author) = candidate.author else { return Ok(GateDecision::Wait) };
-        // Colleagues behind a router open new rooms together, too.
+        // A room that was never shared also admits those who are known from other rooms, even from beyond the router.
         let is_colleague = || homes.rooms.read().rooms.values().any(|other| other.authors.contains(&author));
         let is_known = author == homes.account.me()
             || entry.authors.contains(&author)
@@ -150,13 +168,15 @@ impl Rules {
     }
 }
 
-/// Whether a room was never shared with another host. That may have happened while the guard was off, or through
-/// another profile on this host, so its messages count, too. One of several devices cannot know what the others have shared.
+/// Whether a room was never shared with another host. With several devices this is false, because one cannot know what
+/// the others have shared.
 async fn is_alone_in(homes: &HomeNetworks, slot: &Slot) -> Result<bool, RoomError> {
     let entry = homes.room(&slot.id.topic());
     if entry.stage != Stage::Alone || homes.account.has_devices() {
         return Ok(false);
     }
+    // The stage misses what was shared while the guard was off, or through another profile on this host. The messages
+    // show it.
     let me = homes.account.me();
     let is_from_elsewhere =
         move |author, nick: &[u8]| author != me && !entry.authors.contains(&author) && !GuestId::is_nick(nick);

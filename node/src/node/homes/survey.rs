@@ -14,8 +14,9 @@ use crate::{model::home::NetworkId, net::Route};
 
 /// After this time, a gateway that does not answer counts as none.
 const GATEWAY_WAIT: Duration = Duration::from_secs(3);
-/// How long a route to a gateway may come after the address, and an address after the link-local one.
+/// How long an interface that has got its address may take to get a route to its gateway.
 const ROUTE_WAIT: Duration = Duration::from_secs(1);
+/// How long an interface with only a link-local address may take to get a proper one.
 const ADDRESS_WAIT: Duration = Duration::from_secs(10);
 /// How many routers of an interface are looked at.
 const MAX_ROUTERS: usize = 16;
@@ -158,7 +159,7 @@ impl Interface {
         self.addresses.iter().any(|own| own.addr() == ip)
     }
 
-    /// The subnets that are not link-local: those tell nothing, because every network has them.
+    /// The subnets, without the link-local ones, which are the same on every network.
     fn subnets(&self) -> BTreeSet<String> {
         let is_link_local = |own: &IpNet| match own {
             IpNet::V4(own) => own.addr().is_link_local(),
@@ -236,7 +237,8 @@ impl Survey {
     /// The networks that this host is on. `None` while one of them cannot be identified.
     pub(super) fn networks(&self) -> Option<BTreeSet<NetworkId>> {
         let outer = || self.interfaces.values().filter(|(interface, _)| !interface.is_own_bridge);
-        // Unused and virtual interfaces have link-local addresses, too.
+        // Unused and virtual interfaces have link-local addresses, too. So an interface with nothing else counts only
+        // if none has more.
         let has_subnets = outer().any(|(interface, _)| !interface.subnets().is_empty());
         let used = outer().filter(|(interface, _)| !has_subnets || !interface.subnets().is_empty());
         used.map(|(interface, since)| self.network(interface, *since)).collect()
@@ -251,10 +253,14 @@ impl Survey {
         let has_local_end = |interface: &Interface| local.is_some_and(|local| interface.has(local.to_canonical()));
         let has_remote_in_subnet = |interface: &Interface| interface.addresses.iter().any(|own| own.contains(&remote));
         let all = || self.interfaces.values();
-        // A container may dial any address of its host. But a network may use the same addresses as the bridge.
-        let is_outside = all().any(|(interface, _)| !interface.is_own_bridge && has_remote_in_subnet(interface));
-        let is_bridge_to_remote = |interface: &Interface| interface.is_own_bridge && has_remote_in_subnet(interface);
-        if all().any(|(interface, _)| is_bridge_to_remote(interface) && (has_local_end(interface) || !is_outside)) {
+        // A container may dial any address of its host, so a peer in a bridge's subnet is on this host. If a real
+        // network has the same subnet, the connection must also end at the bridge.
+        let is_in_real_subnet = all().any(|(interface, _)| !interface.is_own_bridge && has_remote_in_subnet(interface));
+        let leads_to_container = |interface: &Interface| {
+            let is_bridge_to_remote = interface.is_own_bridge && has_remote_in_subnet(interface);
+            is_bridge_to_remote && (has_local_end(interface) || !is_in_real_subnet)
+        };
+        if all().any(|(interface, _)| leads_to_container(interface)) {
             return PeerLocation::ThisHost;
         }
         let Some((interface, since)) = all().find(|(interface, _)| has_local_end(interface)) else {
@@ -279,6 +285,7 @@ impl Survey {
             Gateway::At(gateway) => Some(gateway.clone()),
             Gateway::None | Gateway::Unresolved(_) => None,
         });
+        // An interface that still lacks its address or its gateway gets some time for them.
         let wait = if subnets.is_empty() && since.has_changed {
             ADDRESS_WAIT
         } else if gateway.is_some() {

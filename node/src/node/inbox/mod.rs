@@ -34,8 +34,9 @@ const MIN_BATCH: usize = 32;
 
 /// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`](crate::Node::inbox). Each room keeps its newest 1,000.
 ///
-/// An item is read once the room's [position](crate::StateChange::Read) passes it, on any device. One that arrives behind the
-/// position stays unread until it is marked. The mark of a single item holds on this device only.
+/// An item is read once the room's [position](crate::StateChange::Read) passes it, on any device. One that arrives
+/// after the position has passed its place stays unread until it is marked. The mark of a single item holds on this
+/// device only.
 #[derive(Clone)]
 pub struct Inbox {
     /// Held while items are chosen and marked, so that each such call sees those before it.
@@ -60,6 +61,7 @@ struct Rank {
     is_unread: bool,
     at_ms: u64,
     key: Key,
+    /// A line that both a public room and its successor show is listed under the successor.
     is_private: bool,
     /// The index of its room.
     room: usize,
@@ -142,7 +144,8 @@ impl Inbox {
         let room = self.rooms.require(room)?;
         let mark = if unread { Mark::Unread } else { Mark::Read };
         let marked = self.mark_entries(&room, mark, |entry, _| entry.key == key).await?;
-        if marked.is_none() {
+        let is_in_inbox = marked.is_some();
+        if !is_in_inbox {
             return Err(NodeError::NotInInbox.into());
         }
         Ok(())
@@ -167,7 +170,7 @@ impl Inbox {
     pub async fn mark_all_read(&self) -> Result<(), RoomError> {
         for room in rooms_with_inbox(&self.rooms) {
             let marked = self.mark_entries(&room, Mark::Read, |_, is_unread| is_unread).await;
-            if let Some(up_to) = unless_gone(marked)? {
+            if let Some(up_to) = empty_if_gone(marked)? {
                 self.state.change_for_user(StateChange::InboxRead { room: room.name().clone(), up_to })?;
             }
         }
@@ -201,7 +204,7 @@ impl Inbox {
     async fn rank(&self, rooms: &[Room]) -> Result<Vec<Rank>, RoomError> {
         let mut ranked = Vec::new();
         for (index, room) in rooms.iter().enumerate() {
-            let parts = unless_gone(self.entries(room).await)?;
+            let parts = empty_if_gone(self.entries(room).await)?;
             let position = self.position(room);
             for entry in parts.iter().flat_map(|(_, entries)| entries) {
                 ranked.push(Rank {
@@ -219,7 +222,7 @@ impl Inbox {
 
     async fn entries(&self, room: &Room) -> Result<Vec<(RoomPart, Vec<InboxEntry>)>, RoomError> {
         let scanned = Box::pin(self.scanner.scan(room)).await;
-        if let Err(error) = unless_gone(scanned) {
+        if let Err(error) = empty_if_gone(scanned) {
             // A full disk must not hide what is in the inbox already.
             tracing::warn!(room = %room.name(), %error, "the inbox may lack the latest messages");
         }
@@ -249,7 +252,7 @@ async fn read_lines(rooms: &[Room], ranks: &[Rank]) -> Result<BTreeMap<(usize, K
     for (index, room) in rooms.iter().enumerate() {
         let keys = ranks.iter().filter(|rank| rank.room == index).map(|rank| rank.key).collect();
         let found = room.lines_at(keys).await;
-        for mut line in unless_gone(found)? {
+        for mut line in empty_if_gone(found)? {
             uphold(&mut line);
             lines.insert((index, line.key), (room.name().clone(), line));
         }
@@ -258,6 +261,6 @@ async fn read_lines(rooms: &[Room], ranks: &[Rank]) -> Result<BTreeMap<(usize, K
 }
 
 /// Treats a room that was left or has failed as an empty one.
-fn unless_gone<T: Default>(result: Result<T, RoomError>) -> Result<T, RoomError> {
+fn empty_if_gone<T: Default>(result: Result<T, RoomError>) -> Result<T, RoomError> {
     if matches!(result, Err(RoomError::Left(_) | RoomError::Failed(_))) { Ok(T::default()) } else { result }
 }

@@ -62,6 +62,7 @@ impl Notifier {
             for room in rooms_with_inbox(&self.rooms) {
                 let mut wait = waiting_before.remove(room.name());
                 if has_arrival(&room, &arrived) {
+                    // While a retry is pending, `since` lies in the future.
                     let since = match wait {
                         Some(wait) => wait.since.min(now),
                         None => now,

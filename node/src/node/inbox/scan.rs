@@ -1,6 +1,7 @@
 //! Searches what has arrived in a room for the inbox, and notifies.
 //!
-//! The store's thread picks candidates by a cheap test of their bytes. Only those are read as lines, which judges them.
+//! The store's thread picks candidates by a cheap test of their bytes. Only those are read as lines, and a line says
+//! whether it concerns the user. A candidate is *pending* if that cannot be decided yet.
 
 use std::{
     cmp::Reverse,
@@ -42,11 +43,14 @@ const BATCH: usize = 4096;
 const MAX_UNSAVED_ENTRIES: i64 = 256;
 /// How many of the newest messages a first scan also reads, because the room may be older than its arrival log.
 const BACKFILL: u32 = 2_000;
-/// How many notifications one scan causes, and how many lines of a batch are read only because all lines notify.
+/// How many notifications one scan causes at most.
 const MAX_NOTIFICATIONS: usize = 5;
+/// In a room where all lines notify: how many of a batch's newest lines are read, whether or not they may concern the
+/// user.
 const MAX_ORDINARY: usize = 32;
-/// For how long a pending line is judged again by itself, and for how long whenever something arrives.
+/// For this long, a pending line is judged again at intervals.
 const AWAITED_MS: u64 = 10 * 60 * 1000;
+/// For this long, a pending line is judged again whenever something arrives.
 const PENDING_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 /// What the scans since the node's start know.
@@ -62,6 +66,7 @@ pub(super) struct Scanner {
 
 #[derive(Default)]
 struct ScanProgress {
+    /// `None` before the first scan.
     position: Option<Position>,
     /// The number of the last position that was written to the store.
     saved: i64,
@@ -86,7 +91,7 @@ impl Scanner {
         !notified_before
     }
 
-    /// Brings a room's inbox up to date. Returns false while a line is awaited.
+    /// Brings a room's inbox up to date. Returns false if a pending line calls for another scan soon.
     pub(super) async fn scan(&self, room: &Room) -> Result<bool, RoomError> {
         let mut parts = room.parts().await?;
         // A public room goes on after a move, so it is scanned as itself.
@@ -154,6 +159,7 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
     }
 }
 
+/// The time since a line has arrived, or since its date if that is later.
 fn age_ms(entry: &InboxEntry) -> u64 {
     now_ms().saturating_sub(entry.at_ms.max(entry.key.time.millis()))
 }
@@ -197,6 +203,7 @@ impl Scan<'_> {
             let after = progress.position.unwrap_or_default();
             let Some(stretch) = store.arrivals(part.number, after, BATCH, candidate_filter(self.room, user)).await?
             else {
+                // The log no longer has this position, so the scan starts over.
                 *progress = ScanProgress::default();
                 continue;
             };
@@ -252,13 +259,14 @@ impl Scan<'_> {
             if concerns_user {
                 entries.push(entry);
             }
-            let is_new = self.is_fresh(candidate) && !progress.pending.contains_key(&line.key);
-            if is_unread && (concerns_user || is_new) {
+            let is_first_sight = self.is_fresh(candidate) && !progress.pending.contains_key(&line.key);
+            if is_unread && (concerns_user || is_first_sight) {
                 unread.push(line);
             }
         }
 
         let mut added = BTreeSet::new();
+        // The candidates of a first scan may be more than the log has.
         let unsaved = (end.number - progress.saved).max(candidates.len() as i64);
         let has_pending_changed = !pending.keys().eq(progress.pending.keys());
         if unsaved >= MAX_UNSAVED_ENTRIES || !entries.is_empty() || has_pending_changed {
@@ -269,16 +277,21 @@ impl Scan<'_> {
         progress.position = Some(end);
         progress.pending = pending;
         self.has_news |= !added.is_empty();
+        self.notify(unread, &added);
+        Ok(())
+    }
+
+    /// Queues notifications of unread lines. `added` has the keys that the inbox did not have before.
+    fn notify(&mut self, unread: Vec<Line>, added: &BTreeSet<Key>) {
         for line in unread {
-            let is_new = line.concern.is_none() || added.contains(&line.key);
-            if is_new && self.should_notify(&line) {
+            let was_in_inbox = line.concern.is_some() && !added.contains(&line.key);
+            if !was_in_inbox && self.should_notify(&line) {
                 if self.is_closed() {
                     self.reopen();
                 }
                 self.queue_notification(line);
             }
         }
-        Ok(())
     }
 
     /// Returns the candidates that are read as lines, together with the lines that are pending.
@@ -308,8 +321,12 @@ impl Scan<'_> {
         self.scanner.state.read().state.notify_level(self.room.name()) == NotifyLevel::All
     }
 
-    /// Returns the candidates that may concern the user later: once their time, their author's join, the start of their thread or the
-    /// cut of their room has come.
+    /// Returns the candidates that may concern the user later. Each waits for one of these:
+    ///
+    /// - its time, if it is dated in the future
+    /// - its author's join, in a team
+    /// - the start of its thread
+    /// - the cut, in an earlier room
     async fn undecided(
         &self,
         part: &RoomPart,
@@ -360,6 +377,7 @@ impl Scan<'_> {
         let is_recent = arrived_ms >= self.scanner.started_ms || Some(arrived_ms) > read_ms;
         let is_out_of_order = line.delay.is_some() || is_edited;
         let is_late = !is_history && ((is_recent && is_out_of_order) || state.was_passed(room, key, arrived_ms));
+        // The reading position has passed the line's place before the line was there.
         let is_missed = is_late && Some(key) <= position;
         let at_ms = if is_late { arrived_ms } else { arrived_ms.min(key.time.millis()) };
         let mark = if is_missed { Mark::Missed } else { Mark::None };
@@ -367,6 +385,7 @@ impl Scan<'_> {
         Ok((InboxEntry { key, at_ms, mark }, is_news))
     }
 
+    /// Whether the user has taken the room off their list. The node still has it open.
     fn is_closed(&self) -> bool {
         self.scanner.state.read().state.is_closed(self.room.name())
     }
@@ -390,10 +409,12 @@ impl Scan<'_> {
         line.concern.is_some() || !self.is_closed()
     }
 
-    /// Keeps the most pressing line of each author, and of their bots.
+    /// Queues a line, and keeps only the most pressing one of each sender. An author's bots count as one further
+    /// sender.
     fn queue_notification(&mut self, line: Line) {
         let mut lines = std::mem::take(&mut self.to_notify);
         lines.push(line);
+        // Lines that concern the user come first, by the kind of concern, and then the newest.
         lines.sort_by_key(|line| (line.concern.is_none(), line.concern, Reverse(line.key)));
         let mut senders = BTreeSet::new();
         for line in lines {

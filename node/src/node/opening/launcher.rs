@@ -1,4 +1,4 @@
-//! Starts and stops the slot of one room or period. All of this runs in turn.
+//! Starts and stops the slot of one room or period. All of this runs [in turn](super::turns).
 
 use std::{panic::AssertUnwindSafe, sync::Arc};
 
@@ -39,7 +39,8 @@ impl Launcher {
     /// Lets a room join the network, and adds it to the registry. Returns whether the room sleeps, which it does only
     /// with `may_sleep`.
     pub(super) async fn start(&self, slot: &Arc<Slot>, may_sleep: bool) -> Result<bool, RoomError> {
-        // If this fails, the room's task loads the history and handles the error.
+        // A room needs its summary to start asleep. If that cannot be read, the room's task starts, and handles the
+        // error.
         let summary = if may_sleep { room::read_summary(slot, &self.shared).await.ok() } else { None };
         slot.join(&self.shared.network).await;
         let sleeps = match summary {

@@ -106,7 +106,7 @@ impl Opener {
             // call that opens or leaves a room.
             room.fingerprint().await?;
         }
-        // The last run may have ended before it scanned the room.
+        // The last run may have ended before it scanned the room for the inbox.
         self.arrived.mark(room.slot().id.topic(), ());
         Ok(room)
     }
@@ -151,7 +151,7 @@ impl Opener {
         }
         let slot = self.rooms.registry().remove(&alias);
         if is_left && slot.is_some() && alias.is_public() {
-            self.note_public(&alias, false).await;
+            self.note_public_left(&alias).await;
         }
         if is_left {
             let messages = slot.as_ref().map_or(0, |slot| slot.info().messages);
@@ -177,14 +177,26 @@ impl Opener {
         self.launcher.stop(slot).await;
     }
 
-    /// Notes that the user has joined or left a public room. Both must work on a full disk.
-    pub(super) async fn note_public(&self, room: &RoomName, is_joined: bool) {
+    /// Notes that the user has joined a public room.
+    pub(super) async fn note_public_joined(&self, room: &RoomName) {
         let topic = RoomId::of(room).topic();
-        let was_joined = !self.account.read().rooms.is_left(topic);
-        if was_joined == is_joined {
-            return;
+        let was_left = self.account.read().rooms.is_left(topic);
+        if was_left {
+            self.note_or_warn(room, AccountInput::Join(topic)).await;
         }
-        let input = if is_joined { AccountInput::Join(topic) } else { AccountInput::Leave(topic, Arc::default()) };
+    }
+
+    async fn note_public_left(&self, room: &RoomName) {
+        let topic = RoomId::of(room).topic();
+        let was_left = self.account.read().rooms.is_left(topic);
+        if !was_left {
+            // A public room has no invitations to note.
+            self.note_or_warn(room, AccountInput::Leave(topic, Arc::default())).await;
+        }
+    }
+
+    /// A failure is only a warning, because joining and leaving a public room must work on a full disk.
+    async fn note_or_warn(&self, room: &RoomName, input: AccountInput) {
         if let Err(error) = self.account.note(input).await {
             self.events.warn("state-unsaved", format!("it is not remembered whether you are in {room}: {error}"));
         }

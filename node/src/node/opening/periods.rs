@@ -66,6 +66,7 @@ impl Periods {
             let now_ms = now_ms();
             let periods = self.clone();
             let following_clock = self.turns.run(async move { periods.follow_clock().await });
+            // A panic has been logged, and the next round tries again.
             let error = following_clock.await.unwrap_or(Ok(())).err();
             if error != last_error
                 && let Some(error) = &error
@@ -137,7 +138,8 @@ impl Periods {
                 continue;
             }
             let next_line = part.store.next_line(part.number, from).await;
-            if next_line.is_ok_and(|next| next <= through) {
+            let has_line_expired = next_line.is_ok_and(|next| next <= through);
+            if has_line_expired {
                 return true;
             }
         }
@@ -248,7 +250,8 @@ impl Periods {
         Ok(())
     }
 
-    /// Erases the periods of a room that is not open, if it forgets. That includes those of a clock that was ahead.
+    /// Erases the periods of a room that is not open, if it forgets. That includes future periods, which a clock that
+    /// was ahead has begun.
     pub(in crate::node) async fn erase_all(&self, full_name: &RoomName) -> Result<(), RoomError> {
         for id in self.stores.ids() {
             if id.is_of(full_name) {

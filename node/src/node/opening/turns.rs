@@ -1,4 +1,4 @@
-//! Rooms are opened, left and renamed one change after the other.
+//! Rooms are opened, left and renamed one change after the other. Code that runs as such a change runs *in turn*.
 
 use std::sync::Arc;
 

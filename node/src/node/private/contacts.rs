@@ -46,7 +46,7 @@ impl Node {
     }
 
     /// Finds a person for [`Node::invite`] or [`Node::rebind`] like [`Node::contact`], but changes nothing. A nick that is
-    /// known only from a request does not count, because any stranger can choose it.
+    /// known only from a contact request does not count, because any stranger can choose it.
     ///
     /// # Errors
     /// If nobody fits or several do, or the person is blocked or can have no conversation.
@@ -56,7 +56,7 @@ impl Node {
         found.invitable(&account, who, &people, self.inner.account.keys())
     }
 
-    /// Accepts an author's request, or undoes [`Node::block`].
+    /// Accepts an author's contact request, or undoes [`Node::block`].
     ///
     /// # Errors
     /// If the key is not valid, or the decision cannot be saved.
@@ -92,18 +92,23 @@ impl Node {
     /// [`crate::Trust`]. Nothing is sent.
     ///
     /// # Errors
-    /// If the author does not go by the nick, has not had it before and was not offered by its retired key,
-    /// the author is blocked, or the change cannot be saved.
+    /// - The author has no right to the nick. They have one if they go by it, if it has meant them before, or if the key
+    ///   that it means now was retired in favour of theirs.
+    /// - The author is blocked, or their key is retired.
+    /// - The change cannot be saved.
     pub async fn rebind(&self, nick: &str, author: AuthorId) -> Result<Contact, PrivateError> {
         let seen = self.inner.observer.all().await?;
         self.inner.driver.contacts.change(ContactInput::Rebind(nick.to_owned(), author, seen)).await
     }
 
-    /// Seals all undelivered direct messages now, and opens a stored common room for them if none is open, unless it was left. For a program
-    /// that is about to exit, and can still wait a moment for others to fetch the envelopes.
+    /// Puts all undelivered direct messages into envelopes now. This is for a program that is about to exit, and can still
+    /// wait a moment for others to fetch them.
+    ///
+    /// An envelope needs a room that the user shares with the addressee. If none is open, a stored one is opened. A room
+    /// that the user has left stays closed.
     ///
     /// # Errors
-    /// If the history cannot be used, or the common room refuses. The messages then stay in the outbox.
+    /// If the history cannot be used, or the common room refuses. The messages are then sent later.
     pub async fn hand_over(&self) -> Result<(), PrivateError> {
         self.inner.private.courier.send_envelopes(Urgency::OpeningRooms).await.map(drop)
     }

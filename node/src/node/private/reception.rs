@@ -1,6 +1,8 @@
 //! The task that learns the authors of peers, and opens the conversations that they ask for.
 //!
-//! It sends each peer one request to enter a room, with a random topic. Its signature tells the peer who this node's author is.
+//! An *enter* is the signed request with which a peer begins to sync a room. The reception gets those for rooms that are not
+//! open, and *pins* their author to the peer: it remembers the author for as long as the peer is connected. To introduce this
+//! node in the same way, it sends each peer one enter for a random room.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,6 +31,7 @@ const MAX_QUEUED_INPUTS: usize = 16;
 /// How often an introduction is sent to a peer that does not answer, and to one that is busy, as it is while it starts.
 const MAX_TRIES: u64 = 5;
 const MAX_TRIES_IF_BUSY: u64 = 120;
+const FIRST_TRY: u64 = 1;
 const PAUSE: Duration = Duration::from_millis(500);
 /// Beyond this many pins, those of peers that left without having identified themselves are removed.
 const PIN_CLEANUP_THRESHOLD: usize = 1024;
@@ -92,8 +95,8 @@ impl Reception {
                     None => return,
                 },
                 _ = retry.tick(), if !session.retries.is_empty() => {
-                    for (peer, id) in std::mem::take(&mut session.retries) {
-                        self.introduce(&session, peer, id);
+                    for (peer, try_number) in std::mem::take(&mut session.retries) {
+                        self.introduce(&session, peer, try_number);
                     }
                 }
             }
@@ -102,7 +105,7 @@ impl Reception {
 
     async fn handle_input(&self, session: &mut ReceptionRun, input: NetInput) {
         match input {
-            NetInput::PeerUp { peer } => self.introduce(session, peer, 1),
+            NetInput::PeerUp { peer } => self.introduce(session, peer, FIRST_TRY),
             NetInput::PeerDown { peer } => {
                 self.pins.retain(|pinned| *pinned != peer);
                 self.own_peers.gone(&peer);
@@ -111,13 +114,13 @@ impl Reception {
                 self.answer_enter(session, peer, &enter, reply).await;
             }
             NetInput::Response { response: Err(RequestError::Gone), .. } => {}
-            NetInput::Response { peer, id, response: Err(_) } if id < MAX_TRIES => {
-                session.retries.insert(peer, id + 1);
+            NetInput::Response { peer, id: try_number, response: Err(_) } if try_number < MAX_TRIES => {
+                session.retries.insert(peer, try_number + 1);
             }
-            NetInput::Response { peer, id, response: Ok(Response::Refused(Refusal::Busy)) }
-                if id < MAX_TRIES_IF_BUSY =>
+            NetInput::Response { peer, id: try_number, response: Ok(Response::Refused(Refusal::Busy)) }
+                if try_number < MAX_TRIES_IF_BUSY =>
             {
-                session.retries.insert(peer, id + 1);
+                session.retries.insert(peer, try_number + 1);
             }
             NetInput::Response { .. }
             | NetInput::Request { .. }
@@ -126,8 +129,8 @@ impl Reception {
         }
     }
 
-    /// Tells a peer this node's author. The request's `id` is the number of the try, from 1.
-    fn introduce(&self, session: &ReceptionRun, peer: PeerId, id: u64) {
+    /// Tells a peer this node's author. The number of the try serves as the request's id, so it comes back with the response.
+    fn introduce(&self, session: &ReceptionRun, peer: PeerId, try_number: u64) {
         let enter = Enter {
             topic: RoomId(rand::random()).topic(),
             handle: session.handle,
@@ -135,7 +138,7 @@ impl Reception {
             author: self.account.me(),
             signature: session.signature,
         };
-        self.network.request(session.handle, peer, id, Request::Enter(enter));
+        self.network.request(session.handle, peer, try_number, Request::Enter(enter));
     }
 
     /// Answers an enter for a room that is not open. A peer that asks for its conversation also gets "unknown": this node
@@ -168,7 +171,9 @@ impl Reception {
             }
         } else {
             refuse(reply, Refusal::Unknown);
-            if earlier_pin.is_some() {
+            // A peer whose author has only now become known is greeted by that author's conversation, if it is open.
+            let was_known = earlier_pin.is_some();
+            if was_known {
                 return;
             }
             let account = self.account.read();

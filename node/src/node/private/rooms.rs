@@ -52,8 +52,10 @@ impl Node {
         self.inner.driver.join(name).await
     }
 
-    /// Returns the alias and the topic of a room's last successor, or else its own. Unlike an alias, the topic of a
-    /// [full name](Room::full_name) never comes to mean another room. A forgotten room has none, nor has a public one without a successor.
+    /// Returns the alias and the topic of a room's last successor, or else its own. Returns `None` for a forgotten room, and
+    /// for a public one without a successor.
+    ///
+    /// The room is given by the topic of its [full name](Room::full_name), which unlike an alias never comes to mean another room.
     pub fn current_room(&self, room: Topic) -> Option<(RoomName, Topic)> {
         let account = self.inner.account.read();
         let entry = account.rooms.last_of(room)?;
@@ -141,7 +143,7 @@ impl Node {
         } else {
             PrivateError::Invitation
         };
-        // A label may have an `@`, too.
+        // A relay follows an `@`. But a label may have one, too, so the whole text is tried as a name first.
         let mut name = private::read_name(invitation);
         let mut relay = None;
         if name.is_none()
@@ -160,7 +162,7 @@ impl Node {
     /// # Errors
     /// If there is no such invitation, or the room cannot be opened.
     pub async fn accept_invitation(&self, key: Key) -> Result<Room, PrivateError> {
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
         if let Some(sent) = teams::invitations::pending(&account, &seen).into_iter().find(|sent| sent.key == key) {
             let joined = Box::pin(self.inner.teams.join(sent.content.clone())).await;
@@ -208,7 +210,7 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn invitations(&self) -> Result<Vec<Invitation>, RoomError> {
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
         let mut all = teams::invitations::describe_pending(&account, &seen);
         all.extend(invitations::pending(&account, &seen).iter().map(|pending| pending.describe(&account, &seen)));
@@ -221,12 +223,12 @@ impl Node {
     /// # Errors
     /// If there is no such invitation, or the decision cannot be saved.
     pub async fn decline_invitation(&self, key: Key) -> Result<(), PrivateError> {
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         self.inner.driver.upkeep.carry_out(AccountInput::Decline(key, seen)).await.map(drop)
     }
 
-    /// Returns who was invited to a private room by this node's author, or together with them, and is not blocked. They
-    /// may not have joined yet.
+    /// Returns who was invited to a private room by this node's author, or together with them, and is neither blocked nor
+    /// retired. They may not have joined yet.
     ///
     /// # Errors
     /// If the room is not private, or the history cannot be read.
@@ -305,7 +307,8 @@ impl Node {
     pub fn check_move(&self, room: &RoomName, label: &RoomName) -> Result<(), PrivateError> {
         let account = self.inner.account.read();
         let label = Label::of(label)?;
-        successors::names(&account.rooms, room, &label, Default::default())?;
+        let any_secret = [0; private::SECRET_LEN];
+        successors::names(&account.rooms, room, &label, any_secret)?;
         Ok(())
     }
 
@@ -322,7 +325,8 @@ impl Node {
     ) -> Result<Room, PrivateError> {
         self.check_move(room, label)?;
         self.inner.shared.check_unretired(room)?;
-        // The list is for this room. If another device has replaced that meanwhile, the move is refused.
+        // The members were chosen for the room that has the alias now. If another device turns out to have replaced
+        // that room, the move must be refused, and not apply to the successor. So the room is opened before the wait.
         let old = self.open_room(room).await?;
         self.await_devices().await;
         let seen = self.inner.observer.all().await?;
@@ -336,7 +340,7 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn moves(&self) -> Result<Vec<Move>, RoomError> {
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         Ok(moves::open(&self.inner.account.read(), &seen).into_iter().map(|(_, moved)| moved).collect())
     }
 
@@ -347,7 +351,7 @@ impl Node {
     /// If the room is not private, or the decision cannot be saved.
     pub async fn dismiss_moves(&self, room: &RoomName) -> Result<(), PrivateError> {
         let room = self.inner.account.read().rooms.private(room)?.topic();
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         self.inner.driver.upkeep.carry_out(AccountInput::Dismiss(room, seen)).await.map(drop)
     }
 

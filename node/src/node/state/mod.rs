@@ -124,7 +124,8 @@ impl UserState {
         moves.push_front(PositionMove { room: room.clone(), passed, at_ms: now_ms() });
     }
 
-    /// Whether a room's reading position has passed a place on this device lately, and before a time.
+    /// Whether a room's reading position has moved past `key` before `before_ms`. Only this device's recent moves are
+    /// known.
     pub(super) fn was_passed(&self, room: &RoomName, key: Key, before_ms: u64) -> bool {
         self.moves().iter().any(|moved| moved.room == *room && moved.passed.contains(&key) && moved.at_ms < before_ms)
     }
@@ -147,6 +148,7 @@ impl UserState {
             }
         }
         let read_ms = self.read().read_ms.get(room.name()).copied();
+        // Late lines are judged by when the room was last read. Setting the position records that time.
         if read_ms.is_none() {
             let newest = lines.last().map(|line| line.key);
             let up_to = position.or(newest).unwrap_or(Key::MIN);
@@ -159,6 +161,7 @@ impl UserState {
         // Only unread lines are left, so all of them count, unless the user has never seen the room.
         let count_after = if position.is_some() { Some(Key::MIN) } else { None };
         let mut unread = Unread::among(&lines, count_after, &room.info());
+        // Mentions from before the user's time in the room do not count.
         if unread.mentions > 0 {
             let news_start = room.news_start().await?;
             lines.retain(|line| line.key.time.millis() >= news_start.ms_for(line.author));

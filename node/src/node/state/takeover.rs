@@ -41,11 +41,12 @@ struct ChatFile {
 pub(super) fn chat_file(stored: &mut StoredState, directory: &Path) -> bool {
     // If it cannot be read, the chat tells the user.
     let Ok(ChatFile { rooms }) = saved::read(&directory.join(CHAT_FILE)) else { return false };
+    // Entries without `muted` are from the chat of a later release, and have no state to take over.
     let rooms = rooms.into_iter().filter(|(_, room)| room.muted.is_some()).map(|(name, room)| (alias(name), room));
     let before = std::mem::replace(&mut stored.taken_over, rooms.collect());
-    let mut rooms: Vec<_> = stored.taken_over.iter().filter(|(name, room)| before.get(*name) != Some(room)).collect();
-    rooms.sort_by_key(|(_, room)| room.place);
-    for (name, current) in rooms {
+    let mut changed: Vec<_> = stored.taken_over.iter().filter(|(name, room)| before.get(*name) != Some(room)).collect();
+    changed.sort_by_key(|(_, room)| room.place);
+    for (name, current) in changed {
         let Ok(room) = RoomName::parse_local(name) else { continue };
         for change in changes(&room, before.get(name).cloned().unwrap_or_default(), current) {
             stored.state.apply(&change);

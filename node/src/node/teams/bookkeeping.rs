@@ -89,8 +89,9 @@ impl Bookkeeper {
         Ok(())
     }
 
+    /// Gives the account the members' reports of who has not heard of the last removal.
     pub(super) async fn note_heard(&self) -> Result<(), RoomError> {
-        for (team, heard) in self.links.take_heard() {
+        for (team, heard) in self.links.take_reports() {
             let has_unaware = self.account.read().teams.get(team).is_some_and(|record| !record.unaware.is_empty());
             if has_unaware {
                 self.account.note(AccountInput::Team(team, TeamInput::Heard(heard))).await?;

@@ -36,8 +36,9 @@ use crate::{
 const MAX_CONCURRENT_GREETINGS: usize = 64;
 /// After this many turns, a peer is greeted again only after a pause.
 const MAX_TURNS: usize = 256;
-/// For how long a node that was alone waits for a second opinion before it lets a member in, and for its relay.
+/// For how long a node that was alone waits to hear from a second member before it lets the first one in.
 const SECOND_OPINION_WAIT: Duration = Duration::from_secs(1);
+/// The same wait, if the node expects a roster from its relay.
 const RELAY_OPINION_WAIT: Duration = Duration::from_secs(3);
 /// How long a claim waits for the answer of another member.
 const CLAIM_WAIT: Duration = Duration::from_secs(3);
@@ -47,7 +48,7 @@ pub(super) struct Exchange {
     requests: Mutex<mpsc::Receiver<GreetingRequest>>,
     /// A newcomer asks one member at a time, or each would write a join.
     claiming: Mutex<()>,
-    /// Proves that this peer is the user's.
+    /// Proves to peers that this node has the user's key.
     signature: Signature,
     links: Arc<Links>,
     rosters: Arc<RosterMail>,
@@ -166,7 +167,8 @@ impl Exchange {
         knows_team && verify_peer(&*self.verifier, &frame.author, &Peer::new(&sender), &frame.signature)
     }
 
-    /// Returns the team once the greeting is on disk, and the next greeting.
+    /// Gives the account a peer's greeting. Returns the updated team and the reply, or `None` if the greeting cannot be
+    /// saved.
     async fn receive_greeting(
         &self,
         (team, peer): LinkId,
@@ -181,7 +183,7 @@ impl Exchange {
             return None;
         }
         self.links.note(&record, peer, frame.author, &frame.greeting);
-        if self.links.has_heard() {
+        if self.links.has_reports() {
             self.team_news.notify_one();
         }
         let next = greetings::compose(&record, self.account.me(), frame.author, Some(&frame.greeting), now_ms());
@@ -205,6 +207,7 @@ impl Exchange {
         };
         let id = (team, peer);
         let (record, mut next) = self.receive_greeting(id, &frame, None).await?;
+        // A claim is sent only in this node's own greetings, which take turns at `claiming`.
         let claim = next.claim.take();
         self.links.note_asked(id, &frame.greeting, claim.is_some());
         reply.send(Some(self.frame(id, next))).ok()?;
@@ -220,6 +223,7 @@ impl Exchange {
         confirmed
     }
 
+    /// Exchanges greetings with a peer until neither has more to say. Returns `None` if that fails or does not end.
     async fn take_turns(&self, id: LinkId, author: Option<AuthorId>) -> Option<(GreetingStatus, Option<Confirmed>)> {
         let (team, peer) = id;
         let me = self.account.me();
@@ -237,10 +241,13 @@ impl Exchange {
             let (mut updated_record, mut next) = self.receive_greeting(id, &answer, Some(&sent)).await?;
             if next.claim.is_some() && turn_to_claim.is_none() {
                 turn_to_claim = Some(timeout(CLAIM_WAIT, self.claiming.lock()).await);
+                // Another member may have let the user in meanwhile.
                 updated_record = self.record(team)?;
                 next = greetings::compose(&updated_record, me, answer.author, Some(&answer.greeting), now_ms());
             }
             if greetings::is_over(&sent, &answer.greeting, &next) {
+                // The peer knows the state from which `sent` was composed. If its answer has changed that, it is
+                // greeted again.
                 let version = Version::of(&record, me, Some(answer.author));
                 let confirmed = self.confirmed(&updated_record, peer, &answer);
                 return Some((GreetingStatus::Told(version.into()), confirmed));

@@ -242,7 +242,7 @@ impl Teams {
         let record = self.record(team)?;
         let account = self.account.read();
         commands::check(&record, account.me, change)?;
-        // Giving up a role voids what the user has done with it elsewhere, if that is not known here.
+        // Giving up a role voids the entries that the user has signed on another device, and that are not here yet.
         let steps_down = matches!(change, TeamChange::Leave | TeamChange::Role(_, Role::Owner))
             && record.team().members.len() > 1
             && record.role(account.me) >= Some(Role::Admin);
@@ -263,11 +263,12 @@ impl Teams {
         let mut trial = None;
         if let TeamChange::Relay(Some(relay)) = &change {
             self.relays.check(None, Some(relay))?;
-            // All members would follow to an address whose token was replaced.
+            // The address is tried first, because all members would follow to it even if its token was replaced.
             if let Some(room) = self.writable_room(&record) {
                 trial = Some(Box::pin(Trial::run(&self.relays, &room, relay)).await?);
             }
         }
+        // The account checks the rest itself, and allows more: any member may set the relay for their own device.
         if self.check(team, &change) == Err(TeamError::Unheard) {
             return Err(TeamError::Unheard.into());
         }
@@ -328,10 +329,12 @@ impl Teams {
             return Err(TeamError::Refused(refusal).into());
         }
         self.driver.upkeep.refresh().await?;
+        // The invitation is still open if the user was a member already.
         let is_unused = invitations::open(&record, now_ms()).any(|(open, _)| *open == key);
         if is_unused {
             return Err(TeamError::Unused(record.alias).into());
         }
+        // The first room that is not archived, or else the first of all.
         let first = record.team().rooms.iter().min_by_key(|room| room.is_archived).ok_or(RoomError::Closed)?;
         self.driver.join(&first.name).await
     }
@@ -358,7 +361,7 @@ impl Teams {
         let is_at_relay = mail::is_deposited(record) && (rosters.is_fetched(record.id()) || is_outside);
         let is_at_member = links.is_delivered(record) && !rosters.is_expected(record);
         let has_rooms = record.team().rooms.iter().all(|room| account.rooms.get(room.topic).is_some());
-        let is_busy = links.is_exchanging(record) || links.has_heard();
+        let is_busy = links.is_exchanging(record) || links.has_reports();
         (is_at_relay || is_at_member) && has_rooms && !is_busy
     }
 

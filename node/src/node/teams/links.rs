@@ -1,4 +1,7 @@
 //! What each connected peer has been told about each team, and has answered.
+//!
+//! A *link* here is the pair of a team and a peer. A *session* is one stretch of being connected to a peer, known by
+//! the time at which it began.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -81,8 +84,8 @@ struct LinkTable {
     links: BTreeMap<LinkId, PeerLink>,
     /// The last heads that any member is known to have got.
     delivered: BTreeMap<TeamId, BTreeSet<EntryId>>,
-    /// What members have said, until the account has it.
-    heard: BTreeMap<TeamId, BTreeMap<AuthorId, Unaware>>,
+    /// Each member's report of who has not heard of the last removal, until the account has it.
+    reports: BTreeMap<TeamId, BTreeMap<AuthorId, Unaware>>,
 }
 
 #[derive(Default)]
@@ -93,7 +96,8 @@ impl Links {
         self.state().links.clear();
     }
 
-    /// Returns the peers to greet now, with their authors if those are known, and when to ask again.
+    /// Returns the peers to greet now, with their authors if those are known, and marks them as being greeted. Also returns
+    /// when the next failed greeting is to be repeated.
     pub(super) fn due(
         &self,
         account: &Account,
@@ -167,7 +171,7 @@ impl Links {
             if let Some(unaware) = &greeting.unaware
                 && !team.unaware.is_empty()
             {
-                state.heard.entry(team.id()).or_default().insert(author, unaware.clone());
+                state.reports.entry(team.id()).or_default().insert(author, unaware.clone());
             }
         }
         if let Some(link) = state.links.get_mut(&(team.id(), peer)) {
@@ -178,7 +182,10 @@ impl Links {
         }
     }
 
-    /// Notes that a peer has greeted first. It may have got the team only now, or the invitation of which the user has a claim.
+    /// Notes that a peer has greeted first. It is greeted in return in two cases:
+    ///
+    /// - It did not have the team before.
+    /// - The user has a claim, and the peer has new entries, among which may be the invitation.
     pub(super) fn note_asked(&self, id: LinkId, greeting: &Greeting, has_claim: bool) {
         if let Some(link) = self.state().links.get_mut(&id) {
             let has_news = link.heads != greeting.heads;
@@ -187,13 +194,13 @@ impl Links {
         }
     }
 
-    pub(super) fn has_heard(&self) -> bool {
-        !self.state().heard.is_empty()
+    pub(super) fn has_reports(&self) -> bool {
+        !self.state().reports.is_empty()
     }
 
-    pub(super) fn take_heard(&self) -> Vec<(TeamId, Vec<(AuthorId, Unaware)>)> {
-        let heard = std::mem::take(&mut self.state().heard);
-        heard.into_iter().map(|(team, by_author)| (team, by_author.into_iter().collect())).collect()
+    pub(super) fn take_reports(&self) -> Vec<(TeamId, Vec<(AuthorId, Unaware)>)> {
+        let reports = std::mem::take(&mut self.state().reports);
+        reports.into_iter().map(|(team, by_author)| (team, by_author.into_iter().collect())).collect()
     }
 
     /// The connected members who have the same roster.

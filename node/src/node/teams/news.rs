@@ -130,7 +130,11 @@ impl News {
         // New rooms have their aliases after this.
         self.upkeep.refresh().await?;
         // A newcomer is not told the team's whole past.
-        let Some(before) = before.filter(|before| before.team().nicks.contains_key(&me)) else { return Ok(()) };
+        let Some(before) = before else { return Ok(()) };
+        let had_joined = before.team().nicks.contains_key(&me);
+        if !had_joined {
+            return Ok(());
+        }
         let people = self.observer.people(None).await?;
         let account = self.account.read();
         let report_on = |record| Report { account: &account, record, people: &people, now_ms: now_ms() };

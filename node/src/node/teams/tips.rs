@@ -16,6 +16,9 @@ use crate::{
     util::time::now_ms,
 };
 
+/// The sequence number of a tip that limits an author's messages only by their time.
+const ANY_SEQ: u64 = u64::MAX;
+
 pub(super) struct TipReader {
     rooms: OpenRooms,
     store: Store,
@@ -48,7 +51,7 @@ impl TipReader {
         for room in &team.team().rooms {
             let is_in_sync = self.rooms.is_in_sync(&room.name);
             for part in self.parts(&room.name, room.topic).await? {
-                // A room is in sync before the peers' messages are on disk.
+                // A room counts as in sync while the peers' messages may still be on their way to the disk.
                 if let Some((store, _)) = &part.stored {
                     store.settle().await?;
                 }
@@ -63,7 +66,7 @@ impl TipReader {
                             Some((time, _)) => time.max(now),
                             None => now,
                         };
-                        tips.push(Tip { chain, time, seq: u64::MAX });
+                        tips.push(Tip { chain, time, seq: ANY_SEQ });
                     } else if let Some((time, seq)) = stored_tip {
                         tips.push(Tip { chain, time, seq });
                     }

@@ -40,6 +40,7 @@ pub(super) async fn open_envelopes(
 ) -> Result<bool, PrivateError> {
     let mut keys = ConversationKeys::new();
     let mut after = None;
+    // The envelopes of the last page that need no further try.
     let mut done = Vec::new();
     let mut any_waits = false;
     loop {

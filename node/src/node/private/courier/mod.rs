@@ -62,7 +62,9 @@ impl Courier {
         loop {
             let opened = self.open_envelopes().await;
             let sent = self.send_envelopes(Urgency::Overdue(&mut unreachable)).await;
-            let work_waits = opened != Ok(false) || sent != Ok(false);
+            let incoming_waits = opened != Ok(false);
+            let outgoing_waits = sent != Ok(false);
+            let work_waits = incoming_waits || outgoing_waits;
             let error = opened.and(sent).err();
             if error != last_error
                 && let Some(error) = &error
@@ -86,11 +88,12 @@ impl Courier {
         }
     }
 
+    /// Returns whether any envelope has to wait.
     async fn open_envelopes(&self) -> Result<bool, PrivateError> {
         incoming::open_envelopes(&self.store, self.account.key(), &self.conversations).await
     }
 
-    /// Works through the outbox. Returns whether anything is left in it.
+    /// Works through the outbox. Returns whether it had anything, and so needs another round.
     pub(super) async fn send_envelopes(&self, urgency: Urgency<'_>) -> Result<bool, PrivateError> {
         self.outbox.send(urgency).await
     }

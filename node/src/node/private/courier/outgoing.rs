@@ -1,4 +1,8 @@
 //! The outbox of conversations: noting what was delivered, and sealing what cannot be.
+//!
+//! This outbox is a table of the store, which lists the user's direct messages until the addressee confirms them. A
+//! message there is first *waiting*, then *sealed* in an envelope, and *carried* once a peer or a relay has the
+//! envelope. A *carrier* is a room in which an envelope is posted.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -131,7 +135,7 @@ impl Outbox {
         self.turn.lock().await
     }
 
-    /// Works through the outbox. Returns whether anything is left in it.
+    /// Works through the outbox. Returns whether it had anything, and so needs another round.
     pub(super) async fn send(&self, mut urgency: Urgency<'_>) -> Result<bool, PrivateError> {
         if !self.account.has_conversations() {
             return Ok(false);
@@ -157,7 +161,7 @@ impl Outbox {
     async fn work_on(&self, conversation: &Undelivered, urgency: &mut Urgency<'_>) -> Result<(), PrivateError> {
         let author = conversation.contact.author;
         if conversation.contact.standing == Standing::Request {
-            // The user has answered.
+            // The user has written in the conversation, which accepts the request.
             self.contacts.change_author(author, ContactInput::Allow).await?;
         }
         let is_connected = !self.pins.peers_of(author).is_empty();
@@ -248,6 +252,7 @@ impl Outbox {
     /// Reads a page of the messages that wait, and divides it among envelopes.
     async fn next_batches(&self, conversation: &Undelivered) -> Result<Vec<EnvelopeBatch>, RoomError> {
         let mut keys = self.keys(conversation, Stage::Waiting).await?;
+        // The store takes keys, and returns messages, in descending order.
         keys.reverse();
         let messages = self.store.read(conversation.number, keys, MAX_PAGE).await?;
         let mut batches: Vec<EnvelopeBatch> = Vec::new();
@@ -263,8 +268,10 @@ impl Outbox {
         Ok(batches)
     }
 
-    /// Returns the rooms that get an envelope: those with a relay, and another if that has more peers, because a relay may be
-    /// down, or unused by the addressee. The first is the one that is expected to carry it soon.
+    /// Returns the rooms that get an envelope. The first is the one that is expected to carry it soon.
+    ///
+    /// The rooms with a relay all get it. But a relay may be down, or unused by the addressee. So the busiest other
+    /// room gets it, too, if it has more peers than the first of them.
     async fn carriers(&self, to: AuthorId, may_open: bool) -> Result<Vec<Room>, RoomError> {
         let people = self.observer.people(Some(to)).await?;
         let account = self.account.read();
@@ -283,7 +290,7 @@ impl Outbox {
             |name: &&RoomName| !self.rooms.is_open(name) && !account.rooms.is_left(RoomId::of(name).topic());
         let stored = relayed.iter().chain(&others).find(may_be_opened);
         if let Some(stored) = stored {
-            self.homes.guard_carrier(stored).await;
+            self.homes.enforce_guard(stored).await;
             let room = self.resolver.open_room(stored).await?;
             if takes_messages(&room) {
                 carriers.push(room);

@@ -61,8 +61,10 @@ impl Node {
     /// If only the host changes, the other rooms at that host follow, and their members get one, too.
     ///
     /// # Errors
-    /// If the room is not private or cannot be written, the open rooms use too many relays, or the relay refuses. If somebody
-    /// has moved on from the room, it gets the relay, but nothing is proposed.
+    /// If the room is not private or cannot be written, the open rooms use too many relays, or the relay refuses.
+    ///
+    /// [`PrivateError::MovedOn`] means that the room has got the relay on this device, but nothing was proposed: somebody has
+    /// moved on from the room, and those whom they removed would read the address.
     pub async fn set_relay(&self, room: &RoomName, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
         let relays = &self.inner.private.relays;
         self.await_devices().await;
@@ -73,7 +75,7 @@ impl Node {
             Some(relay) => Some(Box::pin(Trial::run(relays, &open_room, relay)).await?),
             None => None,
         };
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
         let entry = account.rooms.private(room)?;
         let would_leak = relays::would_leak(&account, entry, &relay, &seen);
@@ -89,7 +91,7 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn relay_proposals(&self) -> Result<Vec<RelayProposal>, RoomError> {
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         Ok(relays::proposals(&self.inner.account.read(), &seen))
     }
 
@@ -100,7 +102,7 @@ impl Node {
     /// saved.
     pub async fn answer_relay(&self, room: &RoomName, proposal: Key, yes: bool) -> Result<(), PrivateError> {
         let relays = &self.inner.private.relays;
-        let seen = self.inner.observer.news().await?;
+        let seen = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
         let entry = account.rooms.private(room)?;
         let proposed = relays::proposed(entry, proposal, &seen)?;

@@ -76,11 +76,11 @@ impl From<StoreError> for MailError {
 /// What the last exchange with a mailbox came to.
 #[derive(Clone, Default)]
 pub(super) struct MailProgress {
-    /// The tag's [number](LinkStatus::mail), if it was fetched to the end.
+    /// The tag's [version](LinkStatus::mail) at that time. `None` if the mailbox was not fetched to its end.
     pub(super) fetched: Option<u64>,
     pub(super) has_more: bool,
     pub(super) failure: Option<MailError>,
-    /// When and why a deposit was refused. It is not sent again for each message that comes.
+    /// When and why a deposit was refused. No other is tried until [`RETRY`] has passed.
     refused: Option<(Instant, Refusal)>,
     skipped: Option<Skipped>,
 }
@@ -90,6 +90,7 @@ pub(super) struct MailProgress {
 struct Skipped {
     /// How many entries the roster had.
     entries: usize,
+    /// How far the room has fetched.
     position: u64,
 }
 
@@ -126,8 +127,8 @@ impl MailboxClient {
         let (_, id) = link.welcome?;
         let relay = peer_id(address)?;
         let tag = Tag::of(&slot.id);
-        let number = link.mail.get(&tag).copied();
-        Some(RemoteMailbox { client: self.clone(), slot, tag, place: address.place(), relay, id, number })
+        let version = link.mail.get(&tag).copied();
+        Some(RemoteMailbox { client: self.clone(), slot, tag, place: address.place(), relay, id, version })
     }
 }
 
@@ -138,22 +139,24 @@ pub(super) struct RemoteMailbox {
     pub(super) place: String,
     relay: PeerId,
     pub(super) id: u64,
-    /// The tag's [number](LinkStatus::mail). If it differs from that of the last fetch, there is new mail.
-    number: Option<u64>,
+    /// The tag's [version](LinkStatus::mail). If it differs from that of the last fetch, there may be new mail.
+    version: Option<u64>,
 }
 
 impl RemoteMailbox {
     /// Fetches a page and deposits an item. `always_fetch` fetches also if the relay has told of nothing new.
     pub(super) async fn exchange(&self, before: &MailProgress, always_fetch: bool) -> MailProgress {
         let entries = self.roster().map(|roster| roster.entries().len());
+        // Once the roster has grown, the skipped items are fetched again.
         let mut skipped = before.skipped.filter(|skipped| Some(skipped.entries) == entries);
         let may_open_skipped = before.skipped.is_some() && skipped.is_none();
-        let has_news = self.number != before.fetched;
+        let has_news = self.version != before.fetched;
         let cursor = self.cursor(always_fetch || may_open_skipped || has_news).await;
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
             let Some(cursor) = cursor? else { return Ok(false) };
-            let is_new_mail = cursor > 0 && !before.has_more;
+            let was_read_before = cursor > 0;
+            let is_new_mail = was_read_before && !before.has_more;
             self.fetch(cursor, is_new_mail, &mut skipped).await
         };
         let depositing = async {
@@ -162,21 +165,22 @@ impl RemoteMailbox {
                 None => self.deposit_outbox().await,
             }
         };
-        let (fetched, deposited) = tokio::join!(fetching, depositing);
-        if let Err(MailError::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = deposited {
+        let (more_to_fetch, more_to_deposit) = tokio::join!(fetching, depositing);
+        if let Err(MailError::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = more_to_deposit {
             refused.get_or_insert((Instant::now(), refusal));
         }
-        let is_at_end = fetched == Ok(false);
+        let is_at_end = more_to_fetch == Ok(false);
         MailProgress {
-            fetched: if is_at_end { self.number } else { None },
-            has_more: fetched == Ok(true) || deposited == Ok(true),
-            failure: deposited.and(fetched).err(),
+            fetched: if is_at_end { self.version } else { None },
+            has_more: more_to_fetch == Ok(true) || more_to_deposit == Ok(true),
+            failure: more_to_deposit.and(more_to_fetch).err(),
             refused,
             skipped,
         }
     }
 
-    /// Returns the place from which to fetch. A mailbox that is new to the room is always fetched, a known one if it `is_due`.
+    /// Returns the position from which to fetch, or `None` if nothing is to be fetched. A mailbox that is new to the
+    /// room is always fetched, and a known one only if it `is_due`.
     async fn cursor(&self, is_due: bool) -> Result<Option<u64>, StoreError> {
         if let Some(cursor) = self.slot.store.cursor(self.slot.number, self.id).await? {
             return Ok(is_due.then_some(cursor));
@@ -197,7 +201,9 @@ impl RemoteMailbox {
         account.teams.get(team).map(|record| record.roster.clone())
     }
 
-    /// Decrypts an item. Removed members still have a team's older keys, so their later messages are left out.
+    /// Decrypts an item. Returns `None` if no key fits, or if the roster does not know one of its authors yet.
+    ///
+    /// Removed members still have a team's older keys, so their later messages are left out.
     fn open(&self, item: &[u8], roster: Option<&Roster>) -> Option<Vec<Message>> {
         let room = &self.slot.id;
         let Some(team) = roster.map(Roster::team) else {
@@ -249,6 +255,7 @@ impl RemoteMailbox {
         let store = &self.slot.store;
         let room = self.slot.number;
         let is_nick_renewed = store.renew_nick(room).await?;
+        // The nick is renewed once a day, and the move goes by the same schedule.
         if is_nick_renewed {
             self.renew_move().await?;
         }
@@ -257,10 +264,10 @@ impl RemoteMailbox {
         let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, BATCH).await?;
         let mut keys: Vec<Key> = waiting.iter().rev().map(|letter| letter.key).collect();
         if keys.is_empty() {
-            let is_awaited =
+            let is_move_undeposited =
                 self.client.plan.borrow().earlier.get(&topic).is_some_and(|earlier| earlier.is_undeposited);
             let has_unposted = account.intents.iter().any(|intent| intent.room().topic == topic);
-            if is_awaited && !has_unposted {
+            if is_move_undeposited && !has_unposted {
                 self.client.account.note(AccountInput::Deposited(topic)).await?;
             }
             return Ok(false);
@@ -273,7 +280,8 @@ impl RemoteMailbox {
         if let Some((newest, _)) = messages.first()
             && let Some((oldest, _)) = messages.last()
         {
-            // Those that were skipped are not in the history any more.
+            // Older messages did not fit into this item. Newer ones that the store has not returned are gone, and count
+            // as done.
             keys.retain(|key| key >= oldest);
             let bytes: Vec<u8> = messages.iter().rev().flat_map(|(_, bytes)| bytes).copied().collect();
             self.deposit(&bytes, *newest).await?;
@@ -281,7 +289,9 @@ impl RemoteMailbox {
         store.mark_deposited(room, &keys).await?;
         // An envelope may have been among them.
         self.client.mail.notify_one();
-        Ok(keys.len() < waiting.len() || waiting.len() == BATCH || self.slot.access.is_replaced)
+        let may_have_more = keys.len() < waiting.len() || waiting.len() == BATCH;
+        // An earlier room needs a round with an empty outbox, to note that its move is deposited.
+        Ok(may_have_more || self.slot.access.is_replaced)
     }
 
     /// Puts an earlier room's moves into the outbox again, and the envelopes for those who have not followed. The relay deletes
@@ -308,7 +318,8 @@ impl RemoteMailbox {
     /// Deposits concatenated messages. Those of a period are kept until the `newest` one expires.
     pub(super) async fn deposit(&self, messages: &[u8], newest: Key) -> Result<(), MailError> {
         let keep = self.seconds_left(newest);
-        if keep == Some(0) {
+        let has_expired = keep == Some(0);
+        if has_expired {
             return Ok(());
         }
         let key = match self.slot.access.team() {

@@ -1,5 +1,8 @@
 //! The relays of private rooms and teams. A task exchanges [`mail`] and [`rosters`] with them in [`rounds`]. Users give
 //! [`commands`], which may put an address on [`trial`].
+//!
+//! A relay's address has three parts: its *key* identifies the relay, its *place* is the host and port, and its *token*
+//! permits the use. A relay *welcomes* a link whose token it accepts.
 
 mod commands;
 mod mail;
@@ -31,7 +34,7 @@ use crate::{
     node::{account_file::AccountFile, services::Services, wiring::Wiring},
 };
 
-/// How long a caller waits for the resolver, which gives each of up to three name servers 5 s.
+/// How long a caller waits for DNS, which gives each of up to three name servers 5 s.
 const RESOLVE_WAIT: Duration = Duration::from_secs(20);
 /// How long the caller then waits for the links to connect, and for the whole exchange.
 const CONNECT_WAIT: Duration = Duration::from_secs(6);
@@ -190,8 +193,10 @@ impl Relays {
         let _ = timeout(RESOLVE_WAIT, waiting).await;
     }
 
-    /// Checks an address for a new room, or in place of that of `room`. It is outdated if it leads to the room's relay with another
-    /// token or key, while the relay takes the present ones.
+    /// Checks an address for a new room, or in place of that of `room`.
+    ///
+    /// The address may conflict with the room's present one, so that only one of them can be valid. Then the present
+    /// one is tried. If that still works, the offer is outdated.
     pub(super) async fn try_offer(
         self: &Arc<Self>,
         room: Option<&RoomName>,
@@ -202,7 +207,7 @@ impl Relays {
         let mut is_outdated = false;
         if let Some(room) = room
             && let Some(present) = self.relay_of(room)
-            && are_rivals(&present, &relay)
+            && are_in_conflict(&present, &relay)
         {
             Box::pin(self.exchange_of(from_ref(room))).await;
             let link = link_status(&self.network, &present);
@@ -231,7 +236,7 @@ impl Relays {
 }
 
 /// Whether two addresses lead to one relay with different tokens, or to one place with different keys.
-fn are_rivals(one: &RelayAddress, other: &RelayAddress) -> bool {
+fn are_in_conflict(one: &RelayAddress, other: &RelayAddress) -> bool {
     if one.key() == other.key() { one.token() != other.token() } else { one.place() == other.place() }
 }
 

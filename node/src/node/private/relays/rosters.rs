@@ -34,7 +34,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// Whoever has made a change deposits it. The others step in after this many milliseconds, one by one.
+/// Whoever has made a change deposits it. If they have not, another member steps in after a random time in this range.
 const STEPPING_IN_MS: std::ops::Range<u64> = 1000..4000;
 /// How often it is checked whether a roster must be renewed.
 const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -42,7 +42,7 @@ const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// What the last exchange came to.
 #[derive(Clone, Default)]
 struct RosterProgress {
-    /// The mailbox and the tag's number, if it was fetched to the end.
+    /// The mailbox and the tag's version, if it was fetched to the end.
     fetched: Option<(u64, Option<u64>)>,
     deposit_at: Option<Instant>,
     failure: Option<MailError>,
@@ -116,7 +116,8 @@ impl RosterMail {
         self.progress.borrow().values().map(RosterProgress::next_round).min()
     }
 
-    /// Returns the key for messages that were read before this call.
+    /// Returns the current key, which is created if there is none. Read the messages first, so that the key is no older
+    /// than they are.
     pub(super) async fn deposit_key(&self, team: TeamId) -> Result<MailboxKey, MailError> {
         if self.key(team).is_none() {
             self.account.note(AccountInput::Team(team, TeamInput::Mail(MailInput::NeedKey))).await?;
@@ -164,8 +165,8 @@ impl RosterMail {
         let link = link_status(&self.network, address);
         let relay = peer_id(address)?;
         let (_, id) = link.welcome?;
-        let number = link.mail.get(&team.tag()).copied();
-        Some(RosterMailbox { account: &self.account, network: &self.network, team, relay, id, number })
+        let version = link.mail.get(&team.tag()).copied();
+        Some(RosterMailbox { account: &self.account, network: &self.network, team, relay, id, version })
     }
 }
 
@@ -175,7 +176,8 @@ struct RosterMailbox<'a> {
     team: TeamId,
     relay: PeerId,
     id: u64,
-    number: Option<u64>,
+    /// Changes whenever the mailbox may have new items.
+    version: Option<u64>,
 }
 
 impl RosterMailbox<'_> {
@@ -190,17 +192,17 @@ impl RosterMailbox<'_> {
 
     async fn exchange(&self, progress: &mut RosterProgress, is_urgent: bool) -> Result<(), MailError> {
         let last_fetched = progress.fetched.take();
-        let mut has_more = is_urgent || last_fetched != Some((self.id, self.number));
+        let mut has_more = is_urgent || last_fetched != Some((self.id, self.version));
         while has_more {
             has_more = self.fetch().await?;
         }
-        progress.fetched = Some((self.id, self.number));
+        progress.fetched = Some((self.id, self.version));
 
         let record = self.record()?;
         let me = self.account.me();
         let heads = record.roster.heads();
         let planned = progress.deposit_at.take();
-        // The roster may have named another relay.
+        // The entries that were just fetched may have changed the relay.
         let is_present_relay = mail::relay(&record, me).and_then(peer_id) == Some(self.relay);
         if is_present_relay && mail::is_due(&record, me, now_ms()) {
             let is_own_change =

@@ -47,7 +47,7 @@ use crate::{
 const MAX_CONCURRENT_EXCHANGES: usize = 6;
 /// The pause between two rounds, in which messages gather for one item.
 pub(super) const PAUSE: Duration = Duration::from_millis(50);
-/// How long a relay that hangs may keep the links from following the user's choice.
+/// While a round hangs, the wanted links are updated this often, so that a new choice of the user takes effect.
 const SLOW_ROUND: Duration = Duration::from_secs(1);
 
 /// An open room or period that uses a relay.
@@ -212,10 +212,10 @@ impl MailRounds {
     pub(super) fn want_links(&self) -> Vec<RelayAddress> {
         let mut former = self.former();
         former.retain(|relay| !self.silent_hosts.borrow().contains(&relay.address));
-        let mut pinned: Vec<RelayAddress> = self.trials.borrow().values().cloned().collect();
-        pinned.extend(former.iter().filter(|relay| relay.has_moved()).map(|relay| relay.address.clone()));
+        let mut preferred: Vec<RelayAddress> = self.trials.borrow().values().cloned().collect();
+        preferred.extend(former.iter().filter(|relay| relay.has_moved()).map(|relay| relay.address.clone()));
 
-        let mut links = WantedLinks { pinned, wanted: BTreeMap::new() };
+        let mut links = WantedLinks { preferred, wanted: BTreeMap::new() };
         for Relayed { slot, address } in self.relayed() {
             let Some(link) = links.add(address) else { continue };
             link.tags.insert(Tag::of(&slot.id));
@@ -284,7 +284,8 @@ impl MailRounds {
         has_more
     }
 
-    /// Leaves the newest proposal at a former relay, if that is connected, and forgets the relay.
+    /// Leaves the newest proposal at a former relay, and then forgets the relay. One that does not answer stays for a
+    /// later round, unless it is [given up](Self::is_given_up).
     async fn tell_former(&self, former: &FormerRelay) -> Result<(), MailError> {
         let FormerRelay { room: entry, address } = former;
         let Some(room) = self.rooms.get(entry.name.expose()) else { return Ok(()) };
@@ -332,7 +333,7 @@ impl MailRounds {
 struct WantedLinks {
     /// A relay has one link, even if it is known at several hosts. These addresses take precedence: those on trial, and
     /// former hosts at which the members have yet to be told of the new one.
-    pinned: Vec<RelayAddress>,
+    preferred: Vec<RelayAddress>,
     wanted: BTreeMap<PeerId, WantedLink>,
 }
 
@@ -340,10 +341,10 @@ impl WantedLinks {
     /// Adds an address to its relay's link, and returns that. Returns `None` if the address is left out.
     fn add(&mut self, address: RelayAddress) -> Option<&mut WantedLink> {
         let relay = peer_id(&address)?;
-        let has_place = self.wanted.len() < MAX_RELAYS || self.wanted.contains_key(&relay);
-        let pinned = self.pinned.iter().find(|pinned| pinned.key() == address.key());
-        let is_pinned_away = pinned.is_some_and(|pinned| pinned.place() != address.place());
-        if !has_place || is_pinned_away {
+        let is_within_limit = self.wanted.len() < MAX_RELAYS || self.wanted.contains_key(&relay);
+        let preferred = self.preferred.iter().find(|preferred| preferred.key() == address.key());
+        let prefers_other_host = preferred.is_some_and(|preferred| preferred.place() != address.place());
+        if !is_within_limit || prefers_other_host {
             return None;
         }
         let link = self.wanted.entry(relay).or_default();
