@@ -27,7 +27,6 @@ mod layout;
 mod mail;
 mod periods;
 mod query;
-mod ranges;
 mod reader;
 mod repair;
 mod revisions;

@@ -26,7 +26,7 @@ const NEWEST: i32 = VERSIONS.len() as i32;
 /// Messages are in a table WITHOUT ROWID, which reads ranges three times as fast as a rowid and an index.
 ///
 /// [`layout`](super::layout) explains the offsets into a message's bytes, and [`distchat_crdt::kind`] the numbers of kinds.
-/// An author's ranges are encoded as in `ranges.rs`. `vouched_seq` is -1 if there is none.
+/// An author's ranges are encoded as in `authors/ranges.rs`. `vouched_seq` is -1 if there is none.
 const V1: &str = "
 CREATE TABLE room (
     no INTEGER PRIMARY KEY,
@@ -135,7 +135,7 @@ WHERE m.kind IN (0, 2, 3)
 ORDER BY m.room, m.time, m.id;
 ";
 
-/// Adds pages for the ranges of authors with many gaps in their sequence numbers, see `authors.rs`. An author without
+/// Adds pages for the ranges of authors with many gaps in their sequence numbers, see `authors/`. An author without
 /// pages has all ranges in its row.
 const V4: &str = "
 CREATE TABLE author_page (

@@ -9,13 +9,14 @@
 //! Pages beside a non-empty list are left over from when there were more ranges. They are ignored, also by the room's
 //! checksums.
 
+mod ranges;
+
 use distchat_crdt::{AuthorId, AuthorLog};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     RoomNo,
     error::StoreError,
-    ranges,
     repair::checksums::{Checksums, RowChange},
 };
 
