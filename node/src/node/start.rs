@@ -152,8 +152,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         presence: Some(presence_signs),
         devices: Some(device_requests),
         teams: Some(greetings),
-        // The reception tells peers this node's author, and learns theirs. Conversations need that, and so does the home
-        // guard, which admits known authors.
+        // The reception tells peers this node's author, and learns theirs. Conversations need that, and so does the
+        // home guard, which admits known authors.
         has_reception: conversations || home_guard != HomeGuard::Off,
         gate: Some(Gate::new(home_guard != HomeGuard::Off, account.clearances().clone())),
         poller: poller.clone(),
@@ -289,7 +289,8 @@ fn fill_in_state(state: &Saved<StoredState>, nick: Option<String>, account: &Acc
         stored.configured_nick = nick.map(|nick| nick.trim().to_owned());
         let rooms = &account.read().rooms;
         let own_room_alias = rooms.notes_alias(account.me()).map(|alias| alias.name());
-        // The state has this alias only if it is not the usual `dm/me`, which an older release may have given to a contact.
+        // The state has this alias only if it is not the usual `dm/me`, which an older release may have given to a
+        // contact.
         stored.state.notes = own_room_alias.filter(|alias| !alias.is_notes());
         stored.state.past = rooms.iter().filter(|room| is_past(room)).map(|room| room.alias.name()).collect();
         // Each start derives these fields again, so nothing needs saving.

@@ -38,7 +38,10 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
                 continue;
             }
             match judge(homes, &plan, &slot, visit).await? {
-                Admission::Admit if visit.is_waiting => homes.network.admit(visit.peer, topic, false).await,
+                Admission::Admit if visit.is_waiting => {
+                    let is_away = false;
+                    homes.network.admit(visit.peer, topic, is_away).await;
+                }
                 Admission::SendAway if visit.is_inside => homes.network.revoke(visit.peer).await,
                 _ => {}
             }

@@ -210,7 +210,8 @@ impl Review {
                     GateDecision::Hold(author) => {
                         homes.edit_room(topic, |entry| entry.add_stranger(author));
                         self.warn_unguarded(&homes.events, slot, &place);
-                        homes.network.admit(peer, topic, false).await;
+                        let is_away = false;
+                        homes.network.admit(peer, topic, is_away).await;
                     }
                     GateDecision::Admit => {
                         let is_away =

@@ -92,8 +92,8 @@ impl Node {
     /// [`crate::Trust`]. Nothing is sent.
     ///
     /// # Errors
-    /// - The author has no right to the nick. They have one if they go by it, if it has meant them before, or if the key
-    ///   that it means now was retired in favour of theirs.
+    /// - The author has no right to the nick. They have one if they go by it, if it has meant them before, or if the
+    ///   key that it means now was retired in favour of theirs.
     /// - The author is blocked, or their key is retired.
     /// - The change cannot be saved.
     pub async fn rebind(&self, nick: &str, author: AuthorId) -> Result<Contact, PrivateError> {
@@ -101,11 +101,11 @@ impl Node {
         self.inner.driver.contacts.change(ContactInput::Rebind(nick.to_owned(), author, seen)).await
     }
 
-    /// Puts all undelivered direct messages into envelopes now. This is for a program that is about to exit, and can still
-    /// wait a moment for others to fetch them.
+    /// Puts all undelivered direct messages into envelopes now. This is for a program that is about to exit, and can
+    /// still wait a moment for others to fetch them.
     ///
-    /// An envelope needs a room that the user shares with the addressee. If none is open, a stored one is opened. A room
-    /// that the user has left stays closed.
+    /// An envelope needs a room that the user shares with the addressee. If none is open, a stored one is opened. A
+    /// room that the user has left stays closed.
     ///
     /// # Errors
     /// If the history cannot be used, or the common room refuses. The messages are then sent later.

@@ -1,8 +1,8 @@
 //! The task that learns the authors of peers, and opens the conversations that they ask for.
 //!
-//! An *enter* is the signed request with which a peer begins to sync a room. The reception gets those for rooms that are not
-//! open, and *pins* their author to the peer: it remembers the author for as long as the peer is connected. To introduce this
-//! node in the same way, it sends each peer one enter for a random room.
+//! An *enter* is the signed request with which a peer begins to sync a room. The reception gets those for rooms that
+//! are not open, and *pins* their author to the peer: it remembers the author for as long as the peer is connected. To
+//! introduce this node in the same way, it sends each peer one enter for a random room.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -129,7 +129,8 @@ impl Reception {
         }
     }
 
-    /// Tells a peer this node's author. The number of the try serves as the request's id, so it comes back with the response.
+    /// Tells a peer this node's author. The number of the try serves as the request's id, so it comes back with the
+    /// response.
     fn introduce(&self, session: &ReceptionRun, peer: PeerId, try_number: u64) {
         let enter = Enter {
             topic: RoomId(rand::random()).topic(),

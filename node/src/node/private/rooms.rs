@@ -52,10 +52,11 @@ impl Node {
         self.inner.driver.join(name).await
     }
 
-    /// Returns the alias and the topic of a room's last successor, or else its own. Returns `None` for a forgotten room, and
-    /// for a public one without a successor.
+    /// Returns the alias and the topic of a room's last successor, or else its own. Returns `None` for a forgotten
+    /// room, and for a public one without a successor.
     ///
-    /// The room is given by the topic of its [full name](Room::full_name), which unlike an alias never comes to mean another room.
+    /// The room is given by the topic of its [full name](Room::full_name), which unlike an alias never comes to mean
+    /// another room.
     pub fn current_room(&self, room: Topic) -> Option<(RoomName, Topic)> {
         let account = self.inner.account.read();
         let entry = account.rooms.last_of(room)?;
@@ -227,8 +228,8 @@ impl Node {
         self.inner.driver.upkeep.carry_out(AccountInput::Decline(key, seen)).await.map(drop)
     }
 
-    /// Returns who was invited to a private room by this node's author, or together with them, and is neither blocked nor
-    /// retired. They may not have joined yet.
+    /// Returns who was invited to a private room by this node's author, or together with them, and is neither blocked
+    /// nor retired. They may not have joined yet.
     ///
     /// # Errors
     /// If the room is not private, or the history cannot be read.

@@ -96,8 +96,8 @@ impl Links {
         self.state().links.clear();
     }
 
-    /// Returns the peers to greet now, with their authors if those are known, and marks them as being greeted. Also returns
-    /// when the next failed greeting is to be repeated.
+    /// Returns the peers to greet now, with their authors if those are known, and marks them as being greeted. Also
+    /// returns when the next failed greeting is to be repeated.
     pub(super) fn due(
         &self,
         account: &Account,

@@ -63,8 +63,8 @@ impl Node {
     /// # Errors
     /// If the room is not private or cannot be written, the open rooms use too many relays, or the relay refuses.
     ///
-    /// [`PrivateError::MovedOn`] means that the room has got the relay on this device, but nothing was proposed: somebody has
-    /// moved on from the room, and those whom they removed would read the address.
+    /// [`PrivateError::MovedOn`] means that the room has got the relay on this device, but nothing was proposed:
+    /// somebody has moved on from the room, and those whom they removed would read the address.
     pub async fn set_relay(&self, room: &RoomName, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
         let relays = &self.inner.private.relays;
         self.await_devices().await;
