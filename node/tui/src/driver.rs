@@ -49,7 +49,16 @@ const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the node may take to carry out what was typed, and then to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The outbox returns a post's number with its result. The chat has no use for it.
+const UNNUMBERED: u64 = 0;
+
 const NOT_UTF8: &str = "this terminal does not use UTF-8, so your text is read as Latin-1; set the terminal to UTF-8";
+
+#[derive(PartialEq, Eq)]
+enum Flow {
+    Continue,
+    Quit,
+}
 
 /// Where the lines of the log come from, and where they go.
 pub(super) struct Logs {
@@ -74,21 +83,24 @@ pub(super) struct Chat {
     options: TuiOptions,
     desktop: Desktop,
     outbox: Outbox,
+    /// The effects that are under way.
     pending: FuturesUnordered<BoxFuture<'static, Option<EffectResult>>>,
-    leaving: Option<BoxFuture<'static, ()>>,
+    /// After the user has asked to quit, the wait until another node has their messages.
+    lingering: Option<BoxFuture<'static, ()>>,
     /// The only thing that the screen shows until a key is pressed.
     lines_to_copy: Option<Vec<String>>,
     /// When the chat's memory is written to disk again.
     remember_due: Instant,
-    /// When the last key was handled that did not have to wait.
+    /// When the last key came while no private room was being entered. [`TYPE_AHEAD_TIMEOUT`] counts from here.
     last_key_at: Instant,
     nearby_due: Instant,
     solitude: nearby::Solitude,
     events_due: Instant,
+    /// `None` while the screen needs no new frame.
     frame_due: Option<Instant>,
-    drawn: Instant,
+    drawn_at: Instant,
     /// When all rooms were last updated.
-    rooms_updated: Instant,
+    rooms_updated_at: Instant,
 }
 
 impl Chat {
@@ -122,7 +134,7 @@ impl Chat {
             options,
             desktop: Desktop::default(),
             pending: FuturesUnordered::new(),
-            leaving: None,
+            lingering: None,
             lines_to_copy: None,
             remember_due: now + REMEMBER_INTERVAL,
             last_key_at: now,
@@ -130,8 +142,8 @@ impl Chat {
             solitude: nearby::Solitude::begin(),
             events_due: now,
             frame_due: Some(now),
-            drawn: now,
-            rooms_updated: now,
+            drawn_at: now,
+            rooms_updated_at: now,
         }
     }
 
@@ -144,24 +156,32 @@ impl Chat {
             self.app.done(state);
         }
         // The room on the screen is shown before the others are opened: there may be thousands.
-        let first = self.app.begin(&self.options.session);
+        let first = self.app.begin(&self.options.session).into_iter().collect();
         let nick = self.options.session.nick.clone();
-        self.outbox.begin(session::begin(self.node.clone(), first, nick, true).map(effects::listed));
-        let mut ticks = tokio::time::interval(Duration::from_secs(1));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut goes_on = Ok(true);
-        if self.options.theme == ThemeChoice::Auto {
-            goes_on = self.screen.ask_for_background().map(|()| true);
-        }
-        while let Ok(true) = goes_on {
-            goes_on = self.step(&mut ticks).await;
-        }
+        let is_person = true;
+        let opening = session::begin(self.node.clone(), first, nick, is_person);
+        self.outbox.begin(opening.map(effects::without_switch_or_failure));
+        let result = self.chat().await;
         self.finish().await;
-        goes_on.map(drop)
+        result
     }
 
-    /// Waits until something happens, and handles it. Returns whether to go on.
-    async fn step(&mut self, ticks: &mut tokio::time::Interval) -> std::io::Result<bool> {
+    async fn chat(&mut self) -> std::io::Result<()> {
+        let mut ticks = tokio::time::interval(Duration::from_secs(1));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        if self.options.theme == ThemeChoice::Auto {
+            self.screen.ask_for_background()?;
+        }
+        loop {
+            let flow = self.step(&mut ticks).await?;
+            if flow == Flow::Quit {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Waits until something happens, and handles it.
+    async fn step(&mut self, ticks: &mut tokio::time::Interval) -> std::io::Result<Flow> {
         let frame = self.frame_due.map(async |due| {
             // A frame that is already due must not wait for the timer: for that, a worker of the runtime has to look at
             // the clock, and it may have a lot to do.
@@ -176,26 +196,26 @@ impl Chat {
         };
         let log = self.logs.lines.as_mut().map(mpsc::Receiver::recv);
         let takes_keys = !self.app.room_switch.is_pending() || self.last_key_at.elapsed() >= TYPE_AHEAD_TIMEOUT;
-        let mut next_frame = Some(self.drawn + FRAME_INTERVAL);
+        let mut next_frame = Some(self.drawn_at + FRAME_INTERVAL);
         tokio::select! {
             biased;
-            () = self.signals.recv() => return Ok(false),
+            () = self.signals.recv() => return Ok(Flow::Quit),
             key = self.keys.next(), if takes_keys => {
-                let Some(key) = key else { return Ok(false) };
+                let Some(key) = key else { return Ok(Flow::Quit) };
                 self.input(key?)?;
                 next_frame = Some(Instant::now());
             }
             Some(()) = OptionFuture::from(frame) => {
                 self.draw()?;
                 // The pause begins only now, so that slow frames leave time for events.
-                self.drawn = Instant::now();
+                self.drawn_at = Instant::now();
                 next_frame = None;
             }
             Some(finished) = self.outbox.next() => self.take_result(effect_result(finished)),
             Some(done) = self.pending.next(), if !self.pending.is_empty() => self.take_result(done),
             event = event => match event {
                 Some(first) => self.take_events(first),
-                None => return Ok(false),
+                None => return Ok(Flow::Quit),
             },
             change = self.view.changed() => self.app.done(EffectResult::View(change)),
             _ = ticks.tick() => self.tick(),
@@ -203,7 +223,7 @@ impl Chat {
                 Some(log) => log.write(&line),
                 None => self.app.error_notice(line.trim()),
             },
-            Some(()) = OptionFuture::from(self.leaving.as_mut()) => return Ok(false),
+            Some(()) = OptionFuture::from(self.lingering.as_mut()) => return Ok(Flow::Quit),
         }
         self.app.want();
         self.view.show(self.app.rooms.current_name());
@@ -220,9 +240,9 @@ impl Chat {
         self.app.tick();
         self.view.poll();
         if self.remember_due <= Instant::now()
-            && let Some(remembering) = self.remember()
+            && let Some(writing) = self.write_memory()
         {
-            self.pending.push(remembering);
+            self.pending.push(writing);
         }
         self.look_for_others();
     }
@@ -242,6 +262,7 @@ impl Chat {
         if has_peers || !room.nearby.is_empty() {
             requests.push(IoRequest::Nearby(room.name.clone()));
         }
+        // In a public room, the chat stops asking once it knows that the node has no relays.
         let may_have_relay = room.name.is_private() || room.relays.as_ref().is_none_or(|relays| !relays.is_empty());
         if may_have_relay {
             requests.push(IoRequest::Relays(room.name.clone()));
@@ -298,8 +319,8 @@ impl Chat {
     /// frame.
     fn refresh_status(&mut self) {
         let now = clock::now_millis();
-        if self.app.rooms.len() <= FEW_ROOMS || self.rooms_updated.elapsed() >= ROOMS_INTERVAL {
-            self.rooms_updated = Instant::now();
+        if self.app.rooms.len() <= FEW_ROOMS || self.rooms_updated_at.elapsed() >= ROOMS_INTERVAL {
+            self.rooms_updated_at = Instant::now();
             return self.app.set_status(self.node.rooms(), self.node.peers().len(), now);
         }
         let current = self.app.rooms.current_name().and_then(|name| self.node.room_info(name));
@@ -323,7 +344,7 @@ impl Chat {
 
     fn input(&mut self, input: TerminalInput) -> std::io::Result<()> {
         match input {
-            TerminalInput::Event(event) => return self.event(event),
+            TerminalInput::Event(event) => return self.terminal_event(event),
             TerminalInput::Resized => return self.resized(),
             TerminalInput::Background(choice) if self.options.theme == ThemeChoice::Auto => {
                 self.app.theme = Theme::new(choice)
@@ -334,7 +355,7 @@ impl Chat {
         Ok(())
     }
 
-    fn event(&mut self, event: Event) -> std::io::Result<()> {
+    fn terminal_event(&mut self, event: Event) -> std::io::Result<()> {
         if !self.app.room_switch.is_pending() {
             self.last_key_at = Instant::now();
         }
@@ -346,8 +367,8 @@ impl Chat {
             Event::Key(key) => self.app.watch_typing(|app| app.key(key)),
             Event::Mouse(mouse) => self.app.mouse(mouse),
             Event::Paste(text) => self.app.watch_typing(|app| app.paste(&text)),
-            Event::FocusGained => self.app.focus(true),
-            Event::FocusLost => self.app.focus(false),
+            Event::FocusGained => self.app.gain_focus(),
+            Event::FocusLost => self.app.lose_focus(),
             Event::Resize(..) => return self.resized(),
         }
         Ok(())
@@ -357,11 +378,12 @@ impl Chat {
     /// between.
     fn resized(&mut self) -> std::io::Result<()> {
         self.screen.redraw();
-        if self.lines_to_copy.take().is_some() { self.screen.resume() } else { Ok(()) }
+        let was_copying = self.lines_to_copy.take().is_some();
+        if was_copying { self.screen.resume() } else { Ok(()) }
     }
 
-    /// Carries out the effects that the chat wants. Returns whether to go on.
-    fn perform(&mut self) -> std::io::Result<bool> {
+    /// Carries out the effects that the chat wants.
+    fn perform(&mut self) -> std::io::Result<Flow> {
         for effect in std::mem::take(&mut self.app.effects) {
             match effect {
                 Effect::Request(request @ IoRequest::MarkInInbox { .. }) => {
@@ -379,22 +401,23 @@ impl Chat {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
                     self.app.done(EffectResult::NotPosted { room, post, why });
                 }
-                Effect::Post { room, post } => self.outbox.post(0, room, post),
+                Effect::Post { room, post } => self.outbox.post(UNNUMBERED, room, post),
                 Effect::Command(command) => self.outbox.command(self.app.rooms.current_name().cloned(), command),
                 Effect::WillNotify(key) => {
+                    // A bell does not replace another program's notification on the desktop.
                     if matches!(self.options.notify, Notify::Desktop) {
                         self.pending.push(self.answer(IoRequest::Notified(key)));
                     }
                 }
                 Effect::Notify { key, title, text } => self.notify(key, title, text)?,
-                Effect::Erased => self.look_for_erased_lines(),
+                Effect::FindErased => self.look_for_erased_lines(),
                 Effect::Redraw => self.screen.redraw(),
                 Effect::ShowForCopying(lines) => {
                     self.lines_to_copy = Some(lines);
                     self.frame_due = Some(Instant::now());
                 }
-                Effect::LeaveNow => return Ok(false),
-                Effect::Leave if self.app.is_quitting => return Ok(false),
+                Effect::LeaveNow => return Ok(Flow::Quit),
+                Effect::Leave if self.app.is_quitting => return Ok(Flow::Quit),
                 Effect::Leave => {
                     self.app.is_quitting = true;
                     self.outbox.transfers.leave();
@@ -404,10 +427,10 @@ impl Chat {
                 }
             }
         }
-        if self.app.is_quitting && self.leaving.is_none() && self.outbox.is_empty() {
-            self.leaving = Some(self.outbox.linger(self.options.session.linger));
+        if self.app.is_quitting && self.lingering.is_none() && self.outbox.is_empty() {
+            self.lingering = Some(self.outbox.linger(self.options.session.linger));
         }
-        Ok(true)
+        Ok(Flow::Continue)
     }
 
     fn notify(&mut self, key: Key, title: String, text: String) -> std::io::Result<()> {
@@ -447,8 +470,8 @@ impl Chat {
             () = self.signals.recv() => {}
             () = tokio::time::sleep(STOP_TIMEOUT) => {}
         }
-        if let Some(remembering) = self.remember() {
-            remembering.await;
+        if let Some(writing) = self.write_memory() {
+            writing.await;
         }
         if let Some(log) = &mut self.logs.file {
             while let Some(line) = self.logs.lines.as_mut().and_then(|lines| lines.try_recv().ok()) {
@@ -469,14 +492,15 @@ impl Chat {
                 Some(done) = self.pending.next() => self.take_result(done),
                 () = self.signals.recv() => return,
             }
+            // A queued command may have begun another transfer.
             self.outbox.transfers.abandon();
         }
     }
 
     /// Writes the chat's memory to disk if it has changed.
-    fn remember(&mut self) -> Option<BoxFuture<'static, Option<EffectResult>>> {
+    fn write_memory(&mut self) -> Option<BoxFuture<'static, Option<EffectResult>>> {
         let directory = self.node.directory()?.to_owned();
-        let memory = self.app.memory();
+        let memory = self.app.updated_memory();
         if *memory == self.memory && !self.memory_writer.is_behind() {
             return None;
         }

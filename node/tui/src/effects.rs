@@ -33,24 +33,29 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
             EffectResult::PositionReported { room, is_saved: result.is_ok() }
         }
         IoRequest::LoadState => node.profile_state().await.map_or_else(failed, EffectResult::State),
-        IoRequest::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
+        IoRequest::ChangeState(change) => return node.change_state(change).await.err().map(failed),
         IoRequest::MarkUnread { position, mark } => {
             let moved = match position {
                 Some(position) => node.change_state(position).await.map(drop),
                 None => Ok(()),
             };
             let marked = node.change_state(mark).await;
-            moved.and(marked).err().map(failed)?
+            return moved.and(marked).err().map(failed);
         }
         IoRequest::Typing { room, typing } => {
+            let as_guest = None;
             // The room may be closed, or the node of an older release. That is not worth a notice at every key.
-            if let Err(problem) = node.set_typing(room, None, typing).await {
+            if let Err(problem) = node.set_typing(room, as_guest, typing).await {
                 tracing::debug!(%problem, "others do not learn that the user is typing");
             }
             return None;
         }
-        IoRequest::KeepHeld(room) => node.keep_held(room).await.err().map(failed)?,
-        IoRequest::Open(room) => EffectResult::Opened(listed(session::open(node, vec![room], None, true).await)),
+        IoRequest::KeepHeld(room) => return node.keep_held(room).await.err().map(failed),
+        IoRequest::Open(room) => {
+            let is_person = true;
+            let outcome = session::open(node, vec![room], None, is_person).await;
+            EffectResult::Opened(without_switch_or_failure(outcome))
+        }
         IoRequest::OpenAgain(rooms) => {
             let mut problems = Vec::new();
             for room in rooms {
@@ -58,7 +63,7 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
                     problems.push(problem.message);
                 }
             }
-            EffectResult::Back(problems)
+            EffectResult::Reconnected(problems)
         }
         IoRequest::Members(name) => {
             let members = node.room(&name)?.members(MAX_MEMBERS).await.ok()?;
@@ -100,13 +105,15 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
             EffectResult::MarkedInInbox(node.mark_in_inbox(room, key, unread).await)
         }
         IoRequest::Seen { room, keys } => {
-            let problem = node.mark_seen(room, keys).await.err()?;
-            tracing::debug!(%problem, "messages stay unread in the inbox");
+            if let Err(problem) = node.mark_seen(room, keys).await {
+                tracing::debug!(%problem, "messages stay unread in the inbox");
+            }
             return None;
         }
         IoRequest::Notified(key) => {
-            let problem = node.notified(key).await.err()?;
-            tracing::debug!(%problem, "the user may be notified twice");
+            if let Err(problem) = node.notified(key).await {
+                tracing::debug!(%problem, "the user may be notified twice");
+            }
             return None;
         }
     })
@@ -147,7 +154,8 @@ async fn thread(node: &Client, name: &RoomName, key: Key, load: Load) -> Result<
     }
 }
 
-/// Keeps a room that cannot be opened in the list: the next time, it may be possible.
-pub(super) fn listed(outcome: Outcome) -> Outcome {
+/// Adapts the outcome of opening a room at the start. The chat has chosen its current room already, and the reports name
+/// each room that cannot be opened.
+pub(super) fn without_switch_or_failure(outcome: Outcome) -> Outcome {
     Outcome { current: None, failure: None, ..outcome }
 }

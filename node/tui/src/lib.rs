@@ -3,6 +3,9 @@
 //! [`app`] is the chat itself, a state machine that also lays out the screen. What it wants done goes to [`effects`], and
 //! the results go in again. [`transcript`] is the window over the history, [`input`] the line that is typed. [`driver`] is
 //! the loop that connects them with the [`terminal`] and the node.
+//!
+//! A *line* is a message as in the glossary, or what the user types; a *row* is a row of the screen. A room is *listed* when
+//! the chat has a [`room::RoomView`] of it, and *open* when the node runs it.
 #![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
 #![allow(rustdoc::private_intra_doc_links, reason = "only maintainers read this documentation, with its private items")]
 
@@ -39,6 +42,13 @@ use self::log::LogFile;
 use self::terminal::keyboard::Keyboard;
 use self::terminal::screen::Screen;
 use self::theme::{Theme, ThemeChoice};
+
+/// Which way the user steps through messages or completions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Previous,
+    Next,
+}
 
 /// The options of the chat.
 pub struct TuiOptions {
@@ -87,7 +97,7 @@ async fn restore_memory_and_open_log(node: &Client, app: &mut App) -> Option<Log
     let opening = tokio::task::spawn_blocking(move || (Memory::read(&directory), LogFile::open(&directory)));
     let (memory, log) = opening.await.ok()?;
     match memory {
-        Ok(memory) => app.remember(memory),
+        Ok(memory) => app.restore_memory(memory),
         Err(problem) => app.error_notice(&problem),
     }
     if let Err(error) = &log {

@@ -45,8 +45,8 @@ pub(crate) enum ListContent {
     People(BTreeMap<AuthorId, String>),
     /// All rooms of the user's teams, and whether the node receives each.
     TeamRooms(Vec<(RoomName, bool)>),
-    /// The list shows what the chat knows anyway.
-    Known,
+    /// The answer is still to come, or the list shows only what the chat knows anyway.
+    Unfetched,
 }
 
 pub(super) async fn fetch(
@@ -88,7 +88,7 @@ pub(super) async fn fetch(
             let rooms = teams.iter().flat_map(|team| &team.rooms);
             ListContent::TeamRooms(rooms.map(|room| (room.clone(), node.room_info(room).is_some())).collect())
         }
-        ListSource::Inbox | ListSource::Rooms | ListSource::People | ListSource::Person(_) => ListContent::Known,
+        ListSource::Inbox | ListSource::Rooms | ListSource::People | ListSource::Person(_) => ListContent::Unfetched,
     })
 }
 
@@ -100,15 +100,15 @@ const LOADS_PER_TICK: u8 = 4;
 pub(super) struct Reload {
     pub(super) is_stale: bool,
     is_loading: bool,
-    loads: u8,
+    loads_since_tick: u8,
 }
 
 impl Reload {
-    /// Returns whether a load begins now.
+    /// Notes that a load begins, if one is due. Returns whether the caller must request it.
     pub(super) fn begin(&mut self) -> bool {
-        let is_due = self.is_stale && !self.is_loading && self.loads < LOADS_PER_TICK;
+        let is_due = self.is_stale && !self.is_loading && self.loads_since_tick < LOADS_PER_TICK;
         if is_due {
-            *self = Self { is_stale: false, is_loading: true, loads: self.loads + 1 };
+            *self = Self { is_stale: false, is_loading: true, loads_since_tick: self.loads_since_tick + 1 };
         }
         is_due
     }
@@ -118,6 +118,6 @@ impl Reload {
     }
 
     pub(super) fn tick(&mut self) {
-        self.loads = 0;
+        self.loads_since_tick = 0;
     }
 }

@@ -121,7 +121,7 @@ fn is_same_file(one: &Metadata, other: &Metadata) -> bool {
 
 #[cfg(not(unix))]
 fn is_same_file(_: &Metadata, other: &Metadata) -> bool {
-    // If the file is short, another chat has begun it.
+    // The caller knows that its own file is full. So a shorter one at the path was begun by another chat.
     other.len() >= MAX_BYTES
 }
 

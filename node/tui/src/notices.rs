@@ -30,13 +30,19 @@ impl StartHints {
     }
 }
 
-/// A notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Severity {
+    Info,
+    Error,
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Notice {
     /// The text, already escaped.
     pub(super) text: String,
-    pub(super) error: bool,
-    until: u64,
+    pub(super) severity: Severity,
+    /// When it leaves the screen, in milliseconds since 1970. `None` once the user has dismissed it.
+    until: Option<u64>,
 }
 
 /// The latest notices.
@@ -51,22 +57,26 @@ impl Notices {
 
     /// Returns the notices that are still to be shown, newest first.
     pub(super) fn fresh(&self, now: u64) -> impl Iterator<Item = &Notice> {
-        self.0.iter().rev().filter(move |notice| notice.until > now)
+        self.0.iter().rev().filter(move |notice| notice.until.is_some_and(|until| until > now))
     }
 
     /// Hides all notices.
     pub(super) fn dismiss(&mut self) {
         for notice in &mut self.0 {
-            notice.until = 0;
+            notice.until = None;
         }
     }
 
-    /// Adds a notice. One that is repeated is shown longer.
-    pub(super) fn add(&mut self, now: u64, text: &str, error: bool) {
+    /// Adds a notice. It replaces an earlier one with the same text.
+    pub(super) fn add(&mut self, now: u64, text: &str, severity: Severity) {
         let text = visible(text).into_owned();
-        let until = now.saturating_add(if error { ERROR_SHOWN_MS } else { SHOWN_MS });
+        let shown_ms = match severity {
+            Severity::Info => SHOWN_MS,
+            Severity::Error => ERROR_SHOWN_MS,
+        };
+        let until = Some(now.saturating_add(shown_ms));
         self.0.retain(|notice| notice.text != text);
-        self.0.push_back(Notice { text, error, until });
+        self.0.push_back(Notice { text, severity, until });
         if self.0.len() > MAX_NOTICES {
             self.0.pop_front();
         }

@@ -1,6 +1,7 @@
 //! The chat's state of a room.
 //!
 //! The *reading position* is the key up to which the user has read. The *unread divider* is the line drawn above new messages.
+//! A *late* line was delayed on its way. It may stand before the reading position, and is unread all the same.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +26,7 @@ pub(super) enum Fetched {
     /// The rooms that peers are in, while the user is alone in this one.
     Nearby(Vec<(RoomName, usize)>),
     Relays(Vec<RoomRelay>),
-    /// Lines that were read again, since they change without a report.
+    /// Lines that were read again, since no update reports their delivery or the state of their files.
     Unsettled(Vec<Line>),
     TopicAndFuture(Option<RoomTopic>, Vec<Line>),
 }
@@ -36,24 +37,25 @@ pub(super) struct ThreadView {
     /// The key of the thread's first line.
     pub(super) key: Key,
     pub(super) transcript: Transcript,
+    /// Whether that line is missing or muted.
     pub(super) lacks_root: bool,
 }
 
 impl ThreadView {
-    pub(super) fn follow(&mut self, change: &Change) {
+    pub(super) fn note_change(&mut self, change: &Change) {
         let may_affect_thread = match change {
             Change::Added(line) | Change::Changed(line) => line.key == self.key || line.thread == Some(self.key),
             _ => true,
         };
         if may_affect_thread {
-            self.transcript.refresh();
+            self.transcript.mark_stale();
         }
     }
 }
 
 /// Why the reading position stays, although later lines are on the screen. It moves again when the user writes or returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Pause {
+pub(super) enum ReadingPause {
     /// The user has jumped to a line. This also ends when they see the first unread one.
     Jumped,
     MarkedUnread,
@@ -72,7 +74,7 @@ pub(super) struct RoomView {
     pub(super) notes: Notes,
     /// The rooms that peers are in, while the user is alone in this one.
     pub(super) nearby: Vec<(RoomName, usize)>,
-    /// Whether the chat has found nobody at all for long.
+    /// Whether the node has had no peer for long, and no relay, so that `distchat doctor` is suggested.
     pub(super) suggests_doctor: bool,
     /// The node's relays, once they were asked for because the user is alone here.
     pub(super) relays: Option<Vec<RoomRelay>>,
@@ -90,11 +92,12 @@ pub(super) struct RoomView {
     /// Whether the user has seen lines that arrived late. To tell the node, the chat saves the same position again.
     pub(super) has_seen_late: bool,
     /// The reading position for which the last count was asked. `None` if another is needed in any case.
-    counted: Option<Key>,
+    counted_from: Option<Key>,
     /// Whether a reading position is on its way to the node. Counts do not include it yet.
     pub(super) is_saving: bool,
     /// Messages dated in the future, hidden until their time comes.
     pub(super) future: BTreeMap<Key, Arc<Line>>,
+    /// How many did not fit into `future`.
     pub(super) more_future: u64,
     /// The message that a reply or a reaction refers to.
     pub(super) selected: Option<Key>,
@@ -102,8 +105,8 @@ pub(super) struct RoomView {
     pub(super) is_leaving: bool,
     pub(super) is_silenced: bool,
     pub(super) thread: Option<ThreadView>,
-    pub(super) pause: Option<Pause>,
-    /// The state's mark of the first unread line, as far as it has been followed.
+    pub(super) reading_pause: Option<ReadingPause>,
+    /// The line from which the user has marked the room as unread, as the profile's state last told it.
     unread_from: Option<Key>,
 }
 
@@ -127,7 +130,7 @@ impl RoomView {
             unread: 0,
             mentions: 0,
             has_seen_late: false,
-            counted: None,
+            counted_from: None,
             is_saving: false,
             future: BTreeMap::new(),
             more_future: 0,
@@ -135,7 +138,7 @@ impl RoomView {
             is_leaving: false,
             is_silenced: false,
             thread: None,
-            pause: None,
+            reading_pause: None,
             unread_from: None,
         }
     }
@@ -167,24 +170,24 @@ impl RoomView {
     }
 
     /// Marks all lines for reloading.
-    pub(super) fn refresh(&mut self) {
-        self.transcript.refresh();
-        self.active_transcript_mut().refresh();
+    pub(super) fn mark_stale(&mut self) {
+        self.transcript.mark_stale();
+        self.active_transcript_mut().mark_stale();
     }
 
     /// Goes to the newest lines, as the user has asked. This ends the pause after a jump, so they count as read.
     pub(super) fn go_to_newest(&mut self) {
-        self.pause.take_if(|pause| *pause == Pause::Jumped);
-        self.active_transcript_mut().follow();
+        self.reading_pause.take_if(|pause| *pause == ReadingPause::Jumped);
+        self.active_transcript_mut().follow_newest();
     }
 
     /// Whether looking at the room moves its reading position.
     pub(super) fn is_reading(&self) -> bool {
-        self.pause.is_none() && self.thread.is_none()
+        self.reading_pause.is_none() && self.thread.is_none()
     }
 
     pub(super) fn is_marked_unread(&self) -> bool {
-        self.pause == Some(Pause::MarkedUnread)
+        self.reading_pause == Some(ReadingPause::MarkedUnread)
     }
 
     /// Whether it has unread lines that the user wants to be led to.
@@ -205,7 +208,12 @@ impl RoomView {
     /// Returns the place from which on messages count as dated in the future.
     pub(super) fn horizon(&self) -> Key {
         let horizon = self.info.as_ref().map_or(Timestamp::MAX, |info| info.horizon);
-        Key { time: Timestamp(horizon.0.saturating_add(1)), id: MessageId([0; 32]) }
+        first_key_at(Timestamp(horizon.0.saturating_add(1)))
+    }
+
+    /// A room that is not open yet has no peers.
+    pub(super) fn peer_count(&self) -> usize {
+        self.info.as_ref().map_or(0, |info| info.peers)
     }
 
     /// Whether the room is open, and no peer is in it.
@@ -215,16 +223,17 @@ impl RoomView {
 
     /// Adds a note below the newest message. `now` is in milliseconds since 1970.
     pub(super) fn note(&mut self, note: Note, now: u64) {
-        let place = Key { time: Timestamp::from_millis(now), id: MessageId([0; 32]) };
+        let place = first_key_at(Timestamp::from_millis(now));
         self.notes.add(place.max(self.transcript.newest().unwrap_or(Key::MIN)), note);
     }
 
     /// Takes an answer of the node. `now` is in milliseconds since 1970.
-    pub(super) fn take(&mut self, fetched: Fetched, now: u64) {
+    pub(super) fn take_fetched(&mut self, fetched: Fetched, now: u64) {
         match fetched {
             Fetched::Members(members) => {
                 let before = std::mem::replace(&mut self.names, MemberNames::new(members));
-                if !before.members().is_empty() {
+                let is_first_list = before.members().is_empty();
+                if !is_first_list {
                     for note in Note::changes(&before, &self.names) {
                         self.note(note, now);
                     }
@@ -238,16 +247,17 @@ impl RoomView {
                 }
             }
             Fetched::TopicAndFuture(topic, future) => {
+                // An event may have brought a newer topic meanwhile.
                 self.topic = [self.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);
                 for message in future {
-                    self.hold(Arc::new(message));
+                    self.hide_until_due(Arc::new(message));
                 }
             }
         }
     }
 
     /// Hides a message until its time comes.
-    pub(super) fn hold(&mut self, message: Arc<Line>) {
+    pub(super) fn hide_until_due(&mut self, message: Arc<Line>) {
         self.future.insert(message.key, message);
         if self.future.len() > MAX_FUTURE {
             self.future.pop_last();
@@ -256,7 +266,7 @@ impl RoomView {
     }
 
     /// Removes and returns the messages whose time has come.
-    pub(super) fn due(&mut self) -> Vec<Arc<Line>> {
+    pub(super) fn take_due(&mut self) -> Vec<Arc<Line>> {
         let later = self.future.split_off(&self.horizon());
         let mut due: Vec<_> = std::mem::replace(&mut self.future, later).into_values().collect();
         for line in &mut due {
@@ -271,6 +281,7 @@ impl RoomView {
             return;
         }
         self.read = self.read.max(self.transcript.newest());
+        // If the unread lines were all late, the position has not moved.
         self.has_seen_late |= self.unread > 0;
         self.unread = 0;
         self.mentions = 0;
@@ -284,13 +295,15 @@ impl RoomView {
         }
     }
 
-    /// Notes whether the unread divider is on the screen.
+    /// Notes whether the unread divider is on the screen. If the first unread line is, the pause after a jump ends.
     pub(super) fn note_divider_seen(&mut self) {
-        if self.thread.is_some() || !self.transcript.is_in_place() {
+        if self.thread.is_some() || !self.transcript.is_position_loaded() {
             return;
         }
-        if self.read.is_none_or(|read| self.transcript.shows_after(read) || self.transcript.is_last(read)) {
-            self.pause.take_if(|pause| *pause == Pause::Jumped);
+        let has_skipped_nothing =
+            self.read.is_none_or(|read| self.transcript.shows_after(read) || self.transcript.is_last(read));
+        if has_skipped_nothing {
+            self.reading_pause.take_if(|pause| *pause == ReadingPause::Jumped);
         }
         if self.unread_divider.is_some_and(|divider| self.transcript.shows_after(divider)) {
             self.seen_divider = self.unread_divider;
@@ -302,8 +315,8 @@ impl RoomView {
         self.unread_divider.is_none_or(|divider| self.seen_divider == Some(divider) || self.transcript.is_last(divider))
     }
 
-    /// Takes the reading position from the profile's state.
-    pub(super) fn follow(&mut self, state: &ProfileState) {
+    /// Takes from the profile's state how far the room is read, whether it is marked as unread, and whether it is silenced.
+    pub(super) fn take_state(&mut self, state: &ProfileState) {
         self.is_silenced = state.notify_level(&self.name) == NotifyLevel::None;
         let read = state.read(&self.name);
         let mark = state.unread_from(&self.name);
@@ -313,7 +326,7 @@ impl RoomView {
         if is_new_mark && read <= self.read {
             self.read = read;
             self.unread_divider = read;
-            self.pause = Some(Pause::MarkedUnread);
+            self.reading_pause = Some(ReadingPause::MarkedUnread);
             self.has_seen_late = false;
         }
         self.read = self.read.max(read);
@@ -350,8 +363,56 @@ impl RoomView {
         }
     }
 
+    /// Takes a line that has arrived. Returns whether it is new to the user, and mentions them. `is_on_screen` says that the
+    /// room is shown in a terminal that has the focus.
+    pub(super) fn arrived(&mut self, line: &Arc<Line>, is_on_screen: bool) -> bool {
+        if self.names.get(&line.author).is_none() {
+            self.names_stale = true;
+        }
+        let is_looking = is_on_screen && self.is_reading();
+        let had_read_all = self.unread == 0 && self.transcript.is_up_to_date() && self.read >= self.transcript.newest();
+        self.transcript.arrived(line);
+
+        if line.is_by_user() {
+            // A user who posts here has read what is there. A script of the same profile has not.
+            if (is_looking || had_read_all) && line.delay.is_none() {
+                self.read = self.read.max(Some(line.key));
+                self.unread_divider.take_if(|divider| *divider < line.key);
+            }
+            return false;
+        }
+        if line.muted {
+            return false;
+        }
+        self.read_or_count(line, is_looking)
+    }
+
+    /// If somebody else's line is new, marks it as read or counts it as unread. Returns whether it is a new mention.
+    fn read_or_count(&mut self, line: &Line, is_looking: bool) -> bool {
+        let is_late = line.delay.is_some();
+        // In the room that the user reads, the transcript points out a late line, so it is not counted.
+        if is_late && is_looking {
+            self.has_seen_late = true;
+        }
+        let is_late_and_unseen = is_late && !is_looking;
+        // Any other line before the reading position is just more of the history.
+        let is_new = self.read.is_some_and(|read| line.key > read || is_late_and_unseen);
+        if !is_new {
+            return false;
+        }
+
+        let is_mention = line.is_for(&self.name, self.own_nick());
+        // Until the history is loaded, `read` tells what was read before the start.
+        if is_looking && self.transcript.is_up_to_date() {
+            self.read = Some(line.key);
+        } else {
+            self.count_new(is_mention);
+        }
+        is_mention
+    }
+
     /// Counts a line that has arrived, until the node has counted again.
-    pub(super) fn count_new(&mut self, is_mention: bool) {
+    fn count_new(&mut self, is_mention: bool) {
         self.unread += 1;
         if is_mention {
             self.mentions += 1;
@@ -359,17 +420,17 @@ impl RoomView {
     }
 
     pub(super) fn count_again(&mut self) {
-        self.counted = None;
+        self.counted_from = None;
     }
 
-    /// Returns what is to be done if the reading position has moved: it is saved, unless the node has it, and then counted from.
+    /// If the reading position has moved, returns the request to save it. If the node has it already, asks for a new count.
     pub(super) fn report_position(&mut self, state: &ProfileState) -> Option<Effect> {
-        let has_moved = self.counted != self.read || self.has_seen_late;
+        let has_moved = self.counted_from != self.read || self.has_seen_late;
         if self.read.is_none() || self.is_saving || !has_moved {
             return None;
         }
         let unsaved = self.unsaved_position(state);
-        self.counted = self.read;
+        self.counted_from = self.read;
         self.has_seen_late = false;
         self.is_saving = unsaved.is_some();
         let room = self.name.clone();
@@ -381,10 +442,14 @@ impl RoomView {
 
     /// Takes the node's count, unless the reading position has moved since.
     pub(super) fn take_count(&mut self, unread: Unread) {
-        let has_moved = self.is_saving || self.counted != self.read || self.has_seen_late;
+        let has_moved = self.is_saving || self.counted_from != self.read || self.has_seen_late;
         if !has_moved {
             self.unread = unread.lines;
             self.mentions = unread.mentions;
         }
     }
+}
+
+fn first_key_at(time: Timestamp) -> Key {
+    Key { time, id: MessageId([0; 32]) }
 }

@@ -19,6 +19,7 @@ pub enum ThemeChoice {
 /// The styles of everything on the screen.
 #[derive(Clone, Debug)]
 pub(super) struct Theme {
+    /// The colours of names, as indices into the palette. Empty without colours.
     nicks: &'static [u8],
     /// For secondary things: times, tags, separators.
     pub(super) dim: Style,
@@ -97,12 +98,11 @@ impl Theme {
 
     /// Returns the colour of an author's name, which is always the same.
     pub(super) fn nick(&self, author: AuthorId) -> Style {
-        let number = author.0.iter().take(4).fold(0_usize, |number, byte| number << 8 | usize::from(*byte));
-        let colour = self.nicks.get(number.checked_rem(self.nicks.len()).unwrap_or(0));
-        match colour {
-            Some(colour) => Style::new().fg(Color::Indexed(*colour)),
-            None => Style::new(),
+        if self.nicks.is_empty() {
+            return Style::new();
         }
+        let number = author.0.iter().take(4).fold(0_usize, |number, byte| number << 8 | usize::from(*byte));
+        Style::new().fg(Color::Indexed(self.nicks[number % self.nicks.len()]))
     }
 }
 

@@ -52,6 +52,7 @@ struct Rows {
     column: usize,
     /// Blanks that are only written if something follows on the same row.
     blanks: Vec<Piece>,
+    /// Whether the text needs more than `max_rows`.
     cut: bool,
 }
 
@@ -87,7 +88,7 @@ pub(super) fn wrap(
                 if !letters.is_empty() {
                     word.push((letters.to_owned(), *style));
                 }
-                if letters.len() < run.len() {
+                if run.ends_with(' ') {
                     rows.add_word(&mut word);
                     rows.blanks.push((" ".to_owned(), *style));
                 }

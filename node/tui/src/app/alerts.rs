@@ -27,8 +27,8 @@ pub(crate) struct Alerts {
     /// The new alerts about which the user was asked, by title and room.
     asked: Vec<(&'static str, Option<RoomName>)>,
     pub(super) throttle: Throttle,
-    /// Whether the user may have other devices.
-    pub(super) has_own_room: bool,
+    /// Whether the own room is open, through which linked devices exchange reading positions.
+    pub(super) may_have_other_devices: bool,
     deferred: VecDeque<DeferredNotification>,
 }
 
@@ -41,7 +41,7 @@ struct DeferredNotification {
 }
 
 impl Alerts {
-    /// Returns the question about a line for a room that others have moved on from.
+    /// Returns a question if a typed line would go to a room from which others have moved on.
     pub(super) fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
         self.present.iter().find_map(|alert| alert.check(line, command, room))
     }
@@ -64,7 +64,7 @@ fn is_obsolete(question: &Question, alerts: &[Alert]) -> bool {
 }
 
 impl App {
-    /// Notifies the user, unless this author has just done so several times.
+    /// Notifies the user, unless this author has just caused several notifications.
     pub(super) fn notify(&mut self, author: AuthorId, key: Key, title: String, text: String) {
         let is_bot = false;
         if self.alerts.throttle.admits(author, is_bot, self.now) {
@@ -74,7 +74,7 @@ impl App {
 
     /// Notifies the user of a line that is for them.
     pub(super) fn notify_of(&mut self, room: &RoomName, line: Arc<Line>) {
-        let may_be_read_elsewhere = self.alerts.has_own_room && line.key.time.millis() + OLD_MS <= self.now;
+        let may_be_read_elsewhere = self.alerts.may_have_other_devices && line.key.time.millis() + OLD_MS <= self.now;
         if !may_be_read_elsewhere {
             return self.notify_of_now(room, &line);
         }
@@ -121,7 +121,8 @@ impl App {
         self.ask_about_new_alerts(&alerts);
     }
 
-    /// Asks once about each new alert. Somebody who waits in several rooms causes one question, in the room on the screen.
+    /// Asks once about each new alert, when its room is on the screen. So a peer who is held back from several rooms does
+    /// not cause several questions at once.
     fn ask_about_new_alerts(&mut self, alerts: &[Alert]) {
         let asked_before = std::mem::take(&mut self.alerts.asked);
         for alert in alerts.iter().filter(|alert| alert.is_new) {

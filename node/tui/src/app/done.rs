@@ -14,7 +14,7 @@ use distchat_client::team::TeamReport;
 use distchat_client::view::ViewChange;
 use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread};
 
-use super::items::indexing;
+use super::items::indexing_note;
 use super::popup::Popup;
 use super::{App, Effect, IoRequest};
 use crate::lists::{ListContent, ListSource};
@@ -49,7 +49,7 @@ pub(crate) enum EffectResult {
     /// The result of [`IoRequest::Open`].
     Opened(Outcome),
     /// There is a node again, and the rooms are open, except for these problems.
-    Back(Vec<String>),
+    Reconnected(Vec<String>),
     /// Something went wrong that the user should know about.
     Failed(String),
     /// The results of a search.
@@ -72,7 +72,7 @@ impl App {
             EffectResult::PositionReported { room: name, is_saved } => {
                 let Some(room) = self.rooms.named_mut(&name) else { return };
                 room.is_saving = false;
-                // A count from the old position would make the chat read the same lines, and save, again and again.
+                // After a failure the node would count the same lines as unread, and the chat would try to save without end.
                 if is_saved {
                     self.effects.push(Effect::Count(name));
                 }
@@ -87,8 +87,9 @@ impl App {
             }
             EffectResult::State(state) => {
                 for room in self.rooms.iter_mut() {
-                    room.follow(&state);
+                    room.take_state(&state);
                 }
+                // The new state may lack a lifetime that the old one has.
                 self.remembered.note_lifetimes(&self.node.state);
                 self.node.state = state;
                 self.inbox.reload.is_stale = true;
@@ -96,24 +97,25 @@ impl App {
             EffectResult::Fetched(room, fetched) => {
                 let now = self.now;
                 if let Some(room) = self.rooms.named_mut(&room) {
-                    room.take(fetched, now);
+                    room.take_fetched(fetched, now);
                 }
             }
             EffectResult::Contacts(contacts) => self.node.contacts = contacts,
             EffectResult::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
             EffectResult::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             EffectResult::Ran { from, outcome } => {
+                // The first room is opened as a command, and the others follow from here.
                 self.open_next_room();
-                self.ran(from, outcome);
+                self.take_outcome(from, outcome);
             }
-            EffectResult::Paths { before, from, paths } => self.completed(&before, from, paths),
-            EffectResult::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
+            EffectResult::Paths { before, from, paths } => self.offer_completions(&before, from, paths),
+            EffectResult::Transfer(reports) => self.take_outcome(None, Outcome { reports, ..Outcome::default() }),
             EffectResult::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
             EffectResult::Opened(outcome) => {
                 self.open_next_room();
-                self.ran(None, outcome);
+                self.take_outcome(None, outcome);
             }
-            EffectResult::Back(problems) => {
+            EffectResult::Reconnected(problems) => {
                 self.notice("reconnected");
                 self.refresh_rooms();
                 for problem in &problems {
@@ -122,12 +124,12 @@ impl App {
             }
             EffectResult::Failed(problem) => self.error_notice(&problem),
             EffectResult::Found { words, results } if results.found.hits.is_empty() => {
-                self.notice(&format!("nothing was found for {words}{}", indexing(results.found.indexing)));
+                self.notice(&format!("nothing was found for {words}{}", indexing_note(results.found.indexing)));
             }
             EffectResult::Found { words, results } => {
                 self.open_list(ListSource::Search { words, pages: 1 }, ListContent::Hits(results))
             }
-            EffectResult::Listed { source, result } => self.listed(&source, result),
+            EffectResult::Listed { source, result } => self.list_loaded(&source, result),
             EffectResult::Thread { room, key, number, load, result } => {
                 self.thread_loaded(&room, key, number, load, *result)
             }
@@ -170,8 +172,7 @@ impl App {
         self.room_switch.end(has_succeeded);
     }
 
-    /// Gives the user back a text that could not be sent, and selects what it answers, unless another text is being
-    /// typed.
+    /// Says that a post has failed. If its room's input is empty, puts the text back there, and selects the line that it is about.
     fn not_posted(&mut self, name: &RoomName, mut post: Post, why: &str) {
         let text = slash::line(&post);
         let is_current = self.rooms.is_current(name);
@@ -192,7 +193,7 @@ impl App {
         self.error_notice(&format!("that was not sent: {why}"));
     }
 
-    /// Shows a report about a private room or a contact, if plain text does not suit it. Returns false for others.
+    /// Shows a report about a private room or a contact, if plain text does not suit it. Returns whether it is fully shown.
     fn show_private(&mut self, private: &PrivateReport) -> bool {
         self.rooms.mark_names_stale();
         let (mut lines, note) = private.text("/");
@@ -224,8 +225,8 @@ impl App {
         self.rooms.is_current(&moved.room) && !moved.is_rival
     }
 
-    /// Shows a report that is not shown as its text. Returns false for others.
-    fn show(&mut self, report: &Report, from: Option<&RoomName>) -> bool {
+    /// Shows a report as a popup, a question or a screen of its own. Returns false if the report is to be shown as plain text.
+    fn show_specially(&mut self, report: &Report, from: Option<&RoomName>) -> bool {
         match report {
             // The screen already shows a switch of rooms, and a move.
             Report::Switched(_) => {}
@@ -259,7 +260,9 @@ impl App {
         true
     }
 
-    fn ran(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
+    /// Shows what came of a command that was given in the room `from`, and follows it into or out of a room.
+    fn take_outcome(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
+        // After `/msg`, the chat goes to the conversation.
         if let Some(conversation) = outcome.written_to.take() {
             outcome.entered = Some(conversation.clone());
             outcome.current = Some(conversation);
@@ -271,17 +274,17 @@ impl App {
             if has_failed && self.rooms.is_current(closed) {
                 self.return_from_failed_join();
             }
-            self.close(closed);
+            self.unlist_room(closed);
         }
         // A conversation that has got another alias has closed under the old one.
-        let has_moved = outcome.entered.is_some() && from.as_ref().is_some_and(|from| !self.rooms.contains(from));
+        let has_new_alias = outcome.entered.is_some() && from.as_ref().is_some_and(|from| !self.rooms.contains(from));
         // There was no event if another program has opened the room.
         if let Some(entered) = outcome.entered.filter(|entered| !self.rooms.contains(entered)) {
-            self.open(entered);
+            self.list_room(entered);
         }
         // If the user has gone to another room in the meantime, they stay there.
         if let Some(current) = &outcome.current
-            && (self.rooms.current_name() == from.as_ref() || has_moved)
+            && (self.rooms.current_name() == from.as_ref() || has_new_alias)
         {
             self.switch(current);
         }
@@ -297,7 +300,7 @@ impl App {
     fn show_reports(&mut self, reports: &[Report], from: Option<&RoomName>) {
         let mut data = Vec::new();
         for report in reports {
-            let was_shown = self.show(report, from);
+            let was_shown = self.show_specially(report, from);
             if was_shown {
                 continue;
             }

@@ -12,6 +12,7 @@ use ratatui::text::{Line, Span};
 use super::popup::Popup;
 use super::{App, room_labels, status};
 use crate::input::editor::WrappedInput;
+use crate::notices::Severity;
 use crate::room::RoomView;
 use crate::theme::Theme;
 use crate::transcript::notes::Notes;
@@ -29,7 +30,7 @@ const MAX_MEMBERS_WIDTH: usize = 20;
 /// The columns beside a room's name, for its number and unread count.
 const ROOM_MARKS_WIDTH: usize = 6;
 const SILENCED_MARK_WIDTH: usize = 2;
-/// The columns beside a member's name, for the marks of presence and of a fork.
+/// The columns beside a member's name, for the marks of presence and of a key that has signed conflicting messages.
 const MEMBER_MARKS_WIDTH: usize = 3;
 /// How many rooms have a number, for Alt-1 to Alt-9.
 const NUMBERED_ROOMS: usize = 9;
@@ -56,14 +57,14 @@ pub(super) enum ClickTarget {
     /// A link in that message.
     Link(Key),
     /// The notice that messages arrived late.
-    Earlier,
+    LateMessages,
     Newest,
     Inbox,
     /// The number of replies below that message.
     Thread(Key),
     CloseThread,
     /// An item of a list, by its index.
-    Hit(usize),
+    ListItem(usize),
     /// A choice of the open question, by its row.
     Answer(usize),
 }
@@ -84,7 +85,7 @@ impl MouseMap {
     }
 }
 
-/// Calls `f` with the transcript of the current room, and with how its messages look.
+/// Calls `f` with the current room's transcript or open thread, and with how its messages look.
 pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Transcript, &Look<'_>) -> T) -> Option<T> {
     let App { rooms, clock, theme, own, .. } = app;
     let room = rooms.current_mut()?;
@@ -100,7 +101,7 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         notes: if thread.is_some() { &no_notes } else { &room.notes },
         own: *own,
         own_nick: &own_nick,
-        read: room.unread_divider,
+        unread_divider: room.unread_divider,
         selected: room.selected,
     };
     let transcript = match &mut room.thread {
@@ -110,15 +111,16 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
     Some(f(transcript, &look))
 }
 
-/// Draws everything.
+/// Draws everything, and notes what the user sees and what can be clicked.
 pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     app.refresh_list();
     let area = frame.area();
     let wrapped_input = app.input.editor.wrapped(usize::from(area.width).saturating_sub(columns(PROMPT)));
     let input_rows = wrapped_input.rows.len().clamp(1, MAX_INPUT_ROWS);
-    let hints = [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, false));
-    let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.error));
-    let notices: Vec<(String, bool)> = hints.chain(notices).take(MAX_SHOWN_NOTICES).collect();
+    let hints =
+        [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, Severity::Info));
+    let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.severity));
+    let notices: Vec<(String, Severity)> = hints.chain(notices).take(MAX_SHOWN_NOTICES).collect();
 
     let Panes { topic, rooms, mut middle, members, bar, input } = divide_screen(area, input_rows, app);
     let buffer = frame.buffer_mut();
@@ -143,7 +145,8 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     draw_topic(buffer, topic, app, &mut targets);
     draw_rooms(buffer, rooms, app, &mut targets);
     draw_members(buffer, members, app, &mut targets);
-    draw_bar(buffer, bar, topic.height > 0, app, &mut targets);
+    let has_topic = topic.height > 0;
+    draw_bar(buffer, bar, has_topic, app, &mut targets);
 
     let cursor = draw_input(buffer, input, &wrapped_input, input_rows, &app.theme);
     if let Some(asked) = app.questions.front() {
@@ -252,11 +255,11 @@ fn draw_warnings(buffer: &mut Buffer, remaining: &mut Rect, app: &App) {
     }
 }
 
-fn draw_notices(buffer: &mut Buffer, remaining: &mut Rect, app: &App, notices: &[(String, bool)]) {
+fn draw_notices(buffer: &mut Buffer, remaining: &mut Rect, app: &App, notices: &[(String, Severity)]) {
     // The newest notice is at the bottom. Each takes as many rows as it needs, but some rows are left for the
     // transcript.
-    for (text, error) in notices {
-        let style = if *error { app.theme.error } else { app.theme.dim };
+    for (text, severity) in notices {
+        let style = if *severity == Severity::Error { app.theme.error } else { app.theme.dim };
         let head = vec![Span::styled("· ", style)];
         let (rows, _) =
             wrap(head, vec![Span::raw("  ")], &[(text.clone(), style)], remaining.width.into(), MAX_ROWS_PER_NOTICE);
@@ -331,6 +334,7 @@ fn add_row_targets(row: &page::PageRow, area: Rect, app: &App, targets: &mut Vec
         if span.style == app.theme.thread {
             targets.push((place, ClickTarget::Thread(row.key)));
         }
+        // Without colours, a name has the style of any other text.
         if let Some(author) = other_author
             && span.style == app.theme.nick(author)
             && span.style != Style::new()
@@ -341,6 +345,7 @@ fn add_row_targets(row: &page::PageRow, area: Rect, app: &App, targets: &mut Vec
     }
 }
 
+/// Draws the top row: the room's name and topic, the count of late messages, and who can read the room.
 fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     if area.height == 0 {
         return;
@@ -360,18 +365,18 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
         area.width -= width;
         buffer.set_string(area.right() + 1, area.y, audience.description, audience.style);
     }
-    let late_count = room.transcript.earlier();
-    let chip = match late_count {
+    let late_count = room.transcript.unseen_late_count();
+    let button = match late_count {
         0 => String::new(),
         1 => " ▲ 1 earlier message arrived ".to_owned(),
         _ => format!(" ▲ {late_count} earlier messages arrived "),
     };
-    let width = u16::try_from(columns(&chip)).unwrap_or(0).min(area.width);
+    let width = u16::try_from(columns(&button)).unwrap_or(0).min(area.width);
     buffer.set_line(area.x, area.y, &line, area.width - width);
     if late_count > 0 {
-        let chip_area = Rect { x: area.right() - width, width, ..area };
-        buffer.set_string(chip_area.x, chip_area.y, fit(&chip, width.into()), app.theme.mention);
-        targets.push((chip_area, ClickTarget::Earlier));
+        let button_area = Rect { x: area.right() - width, width, ..area };
+        buffer.set_string(button_area.x, button_area.y, fit(&button, width.into()), app.theme.mention);
+        targets.push((button_area, ClickTarget::LateMessages));
     }
 }
 
@@ -383,10 +388,10 @@ fn first_room(app: &App, rows: usize) -> usize {
 
 fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     let first = first_room(app, area.height.into());
-    for ((number, room), y) in app.rooms.iter().enumerate().skip(first).zip(area.top()..area.bottom()) {
+    for ((index, room), y) in app.rooms.iter().enumerate().skip(first).zip(area.top()..area.bottom()) {
         let is_current = app.rooms.is_current(&room.name);
         let marks = status::marks(room);
-        let number = if number < NUMBERED_ROOMS { format!("{} ", number + 1) } else { "  ".to_owned() };
+        let number = if index < NUMBERED_ROOMS { format!("{} ", index + 1) } else { "  ".to_owned() };
         let name_width = usize::from(area.width).saturating_sub(number.len() + columns(&marks));
         let name = room_labels::label(&room.name, app.rooms.names(), name_width);
         let name_style = if is_current { app.theme.strong } else { room_name_style(room, &app.theme) };
@@ -430,6 +435,7 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
     let Some(names) = app.room().map(|room| &room.names) else { return };
     let members = names.members();
     let height = usize::from(area.height);
+    // If not all fit, the last row counts the rest.
     let shown_count = if members.len() > height { height.saturating_sub(1) } else { members.len() };
     for (member, y) in members.iter().take(shown_count).zip(area.top()..area.bottom()) {
         let (dot, dot_style) = if member.online { ("● ", app.theme.good) } else { ("○ ", app.theme.dim) };
@@ -459,18 +465,17 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
     }
     buffer.set_style(area, app.theme.bar);
     let narrow = area.width < MIN_WIDTH_FOR_ROOMS;
-    let chip = app.room().filter(|room| !room.active_transcript().is_following()).map(|room| {
-        match room.active_transcript().unseen {
-            0 => " ▼ newest ".to_owned(),
-            unseen => format!(" ▼ {} new ", status::brief(unseen)),
-        }
+    let scrolled_up = app.room().map(RoomView::active_transcript).filter(|transcript| !transcript.is_following());
+    let way_down = scrolled_up.map(|transcript| match transcript.new_below {
+        0 => " ▼ newest ".to_owned(),
+        count => format!(" ▼ {} new ", status::brief(count)),
     });
     let mut right = area.right();
-    for (chip, target) in [(chip, ClickTarget::Newest), (app.inbox.count(), ClickTarget::Inbox)] {
-        let Some(chip) = chip else { continue };
-        let width = u16::try_from(columns(&chip)).unwrap_or(0).min(right - area.x);
+    for (button, target) in [(way_down, ClickTarget::Newest), (app.inbox.button_label(), ClickTarget::Inbox)] {
+        let Some(button) = button else { continue };
+        let width = u16::try_from(columns(&button)).unwrap_or(0).min(right - area.x);
         right -= width;
-        buffer.set_stringn(right, area.y, &chip, width.into(), app.theme.mention);
+        buffer.set_stringn(right, area.y, &button, width.into(), app.theme.mention);
         targets.push((Rect { x: right, width, ..area }, target));
     }
     let with_audience = narrow || !has_topic;

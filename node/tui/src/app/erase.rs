@@ -1,7 +1,7 @@
 //! Forgets what the user has typed once its message is deleted or edited.
 //!
-//! Whichever program changes the message erases the text from the file. A running chat has copies, and lines that are not
-//! in the file yet.
+//! The program that changes a message erases its text from the file with the input history and the drafts. A running chat
+//! must also erase its own copy of these, which includes lines that are not in the file yet.
 
 use std::collections::VecDeque;
 
@@ -40,8 +40,8 @@ impl App {
         old.retain(|text| *text != revision.text);
         self.erase(|line| old.iter().any(|text| has_written(line, text)));
         // Many revisions may come at once, and one look at the file covers them all.
-        if !self.effects.contains(&Effect::Erased) {
-            self.effects.push(Effect::Erased);
+        if !self.effects.contains(&Effect::FindErased) {
+            self.effects.push(Effect::FindErased);
         }
     }
 

@@ -15,12 +15,12 @@ use crate::transcript::notes::{Note, Notes};
 
 impl App {
     pub(crate) fn update(&mut self, update: Update) {
-        self.inbox.follow(&update);
+        self.inbox.note_update(&update);
         let report = match update {
             Update::Notification { room, line } => return self.notification(&room, line),
             Update::Transfer { room, .. } => return self.files_changed(&room),
             Update::State(change) => return self.state_changed(&change),
-            Update::Line { room, change } => return self.change(&room, change),
+            Update::Line { room, change } => return self.lines_changed(&room, change),
             Update::Presence { room, typing } => return self.presence_changed(room, &typing),
             update => Report::of(update),
         };
@@ -35,21 +35,21 @@ impl App {
         }
     }
 
-    fn change(&mut self, name: &RoomName, change: Change) {
-        self.list_follows(name, &change);
+    fn lines_changed(&mut self, name: &RoomName, change: Change) {
+        self.note_change_for_list(name, &change);
         if let Some(thread) = self.rooms.named_mut(name).and_then(|room| room.thread.as_mut()) {
-            thread.follow(&change);
+            thread.note_change(&change);
         }
         let user = self.own;
         match (change, self.rooms.named_mut(name)) {
-            (Change::Added(line), _) => self.added(name, line),
+            (Change::Added(line), _) => self.line_added(name, line),
             (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
-                Some(held) => *held = line,
+                Some(hidden) => *hidden = line,
                 None if line.future && !line.own => {}
                 None => room.transcript.changed(line, user),
             },
             (Change::Removed(key), Some(room)) => room.transcript.removed(key),
-            (_, Some(room)) => room.transcript.refresh(),
+            (_, Some(room)) => room.transcript.mark_stale(),
             (_, None) => {}
         }
     }
@@ -67,12 +67,13 @@ impl App {
             }
             PrivateReport::Replaced { room, .. } => {
                 // Enter must not send what was typed for the old key.
-                let is_typing = self.rooms.is_current(room) && !self.input.editor.text().is_empty();
+                let is_typing = self.rooms.is_current(room) && !self.input.editor.is_empty();
                 if room.is_conversation() && is_typing && !self.room_switch.is_pending() {
                     let warning = format!("{text}.\nCheck what you have typed before you send it.");
                     self.ask(Some(room.clone()), Question::new("new key", warning));
                 }
                 if let Some(room) = self.rooms.named_mut(room) {
+                    // The alias now stands for another room.
                     room.topic = None;
                     room.selected = None;
                     room.names_stale = true;
@@ -116,12 +117,13 @@ impl App {
                 self.error_notice(&report::clock_off(offset_ms));
             }
             Event::Forked { room, author } => {
-                let who = self.who(&room, author);
+                let who = self.name_with_digits(&room, author);
                 self.notice(&report::forked(&room, &who));
             }
             // The screen shows the current state, not a list of events. So loading it again recovers everything that
             // was missed.
             Event::Lagged { .. } => self.refresh_rooms(),
+            // This warning is good news.
             Event::Warning { code, message } if code == "relay-back" => self.notice(&message),
             Event::Warning { message, .. } => self.error_notice(&message),
         }
@@ -130,13 +132,13 @@ impl App {
     pub(super) fn refresh_rooms(&mut self) {
         self.list_reload.is_stale = true;
         for room in self.rooms.iter_mut() {
-            room.refresh();
+            room.mark_stale();
             room.names_stale = true;
         }
         self.request(IoRequest::LoadState);
     }
 
-    fn who(&mut self, room: &RoomName, author: AuthorId) -> String {
+    fn name_with_digits(&mut self, room: &RoomName, author: AuthorId) -> String {
         let nick =
             self.rooms.named_mut(room).and_then(|room| room.names.get(&author).map(|member| member.nick.clone()));
         match nick {
@@ -148,21 +150,22 @@ impl App {
     }
 
     fn room_event(&mut self, name: RoomName, state: RoomState) {
+        // The node goes on running a team's room that the user has taken off the list.
         if self.node.state.is_closed(&name) && !self.rooms.contains(&name) {
             return;
         }
         match state {
-            // The room is listed once it has something new.
+            // A conversation is listed once it has something new.
             RoomState::Open if name.is_conversation() && !self.rooms.contains(&name) => {}
             RoomState::Open => {
                 let info = self.rooms.named_mut(&name).and_then(|room| room.info.as_ref());
                 if info.is_some_and(|info| info.state == RoomState::Paused) {
                     self.notice(&format!("{name} is no longer paused"));
                 }
-                self.open(name);
+                self.list_room(name);
             }
             RoomState::Restarted => {
-                self.open(name.clone());
+                self.list_room(name.clone());
                 let now = self.now;
                 if let Some(room) = self.rooms.named_mut(&name) {
                     room.note(Note::Restarted, now);
@@ -170,7 +173,7 @@ impl App {
                 self.notice(&format!("{name} crashed and was restarted; nothing was lost"));
             }
             RoomState::Paused => {
-                self.open(name.clone());
+                self.list_room(name.clone());
                 self.error_notice(&format!("{name} is paused: it accepts no new messages, but can be read"));
             }
             RoomState::Failed => {
@@ -185,81 +188,50 @@ impl App {
     pub(super) fn room_left(&mut self, name: &RoomName) {
         let is_unexpected =
             !self.room_switch.is_pending() && self.room().is_some_and(|room| room.name == *name && !room.is_leaving);
-        self.close(name);
-        if is_unexpected && let Some(current) = &self.rooms.current_name().cloned() {
+        self.unlist_room(name);
+        if is_unexpected && let Some(current) = self.rooms.current_name() {
             let warning = format!("{name} was closed; you are now in {}", audience(current));
             self.error_notice(&warning);
         }
     }
 
     /// Takes a line that has arrived, or whose time has come.
-    pub(super) fn added(&mut self, name: &RoomName, message: Arc<Line>) {
+    pub(super) fn line_added(&mut self, name: &RoomName, message: Arc<Line>) {
         if message.is_by_user() {
             self.written.add(message.key, message.body.text());
         }
-        let looking = self.focused && self.rooms.is_current(name);
-        let notifies = !self.node.capabilities.inbox && !looking;
+        let is_on_screen = self.focused && self.rooms.is_current(name);
         if name.is_conversation() && !self.rooms.contains(name) {
-            self.open(name.clone());
+            self.list_room(name.clone());
         }
         let Some(room) = self.rooms.named_mut(name) else { return };
         if message.future && !message.own {
-            return room.hold(message);
+            return room.hide_until_due(message);
         }
-        let looking = looking && room.is_reading();
-        if room.names.get(&message.author).is_none() {
-            room.names_stale = true;
-        }
-
-        let has_read_all = room.unread == 0 && room.transcript.is_up_to_date() && room.read >= room.transcript.newest();
-        room.transcript.arrived(&message);
-        if message.is_by_user() || message.muted {
-            // A user who posts here has read what is there. A script of the same profile has not.
-            if (looking || has_read_all) && message.is_by_user() && message.delay.is_none() {
-                room.read = room.read.max(Some(message.key));
-                room.unread_divider.take_if(|divider| *divider < message.key);
-            }
-            return;
-        }
-
-        // When more of a room's history arrives, it is not new. A message that was delayed on its way is new, even if the
-        // user has read later ones. In the room on the screen, the transcript points such a message out instead.
-        let is_late = message.delay.is_some();
-        if is_late && looking {
-            room.has_seen_late = true;
-        }
-        let is_late_and_unseen = is_late && !looking;
-        let is_new = room.read.is_some_and(|read| message.key > read || is_late_and_unseen);
-        if !is_new {
-            return;
-        }
-        let mentioned = message.is_for(name, room.own_nick());
-        // Until the history is loaded, `read` tells what was read before the start.
-        if looking && room.transcript.is_up_to_date() {
-            room.read = Some(message.key);
-        } else {
-            room.count_new(mentioned);
-        }
-        if mentioned && notifies && !room.is_silenced {
+        let is_new_mention = room.arrived(&message, is_on_screen);
+        // A node with an inbox decides itself which lines notify.
+        let chat_decides = !self.node.capabilities.inbox;
+        if chat_decides && is_new_mention && !is_on_screen && !room.is_silenced {
             self.notify_of(name, message);
         }
     }
 
-    /// The terminal has gained or lost the focus.
-    pub(crate) fn focus(&mut self, focused: bool) {
-        self.focused = focused;
-        if focused {
-            self.alerts.throttle.reset();
-        }
+    pub(crate) fn gain_focus(&mut self) {
+        self.focused = true;
+        self.alerts.throttle.reset();
         if let Some(room) = self.room_mut()
             && room.transcript.is_following()
         {
-            // The unread divider marks the messages that arrive while nobody looks.
-            if !focused && room.unread == 0 && room.is_done_with_divider() {
-                room.unread_divider = room.read;
-            } else if focused {
-                room.read_all();
-            }
+            room.read_all();
+        }
+    }
+
+    pub(crate) fn lose_focus(&mut self) {
+        self.focused = false;
+        let Some(room) = self.room_mut() else { return };
+        // The unread divider marks the messages that arrive while nobody looks.
+        if room.transcript.is_following() && room.unread == 0 && room.is_done_with_divider() {
+            room.unread_divider = room.read;
         }
     }
 }

@@ -7,11 +7,13 @@ use distchat_client::files::{FileAction, paths};
 use distchat_client::slash::Slash;
 
 use super::{App, Effect, IoRequest};
+use crate::Direction;
 use crate::input::completion::Completion;
 
 impl App {
     /// Carries out a command, for the selected line if it names no file.
     pub(super) fn file_command(&mut self, mut action: FileAction) {
+        // The argument may say only how or where to save, as in `/get --extract ~/Downloads`.
         let names_no_file = |text: &str| {
             let rest = text.strip_prefix("--extract").unwrap_or(text);
             rest.is_empty() || paths::is_place(rest)
@@ -35,15 +37,15 @@ impl App {
             && let Some(room) = self.room_mut()
         {
             room.close_thread();
-            room.pause = None;
-            room.transcript.follow();
+            room.reading_pause = None;
+            room.transcript.follow_newest();
             room.selected = None;
             self.may_be_sharing = true;
         }
         self.effects.push(Effect::Command(Command::File(action)));
     }
 
-    /// Offers to share a path that was dropped. It stays a text otherwise: the user may only want to mention it.
+    /// Offers to share a path that was dropped. It is not shared unasked, because the user may only want to mention it.
     pub(super) fn offer_to_share(&mut self) {
         if paths::is_dropped(&self.input.editor.text()) {
             self.notice("to share this file, press Tab and Enter");
@@ -67,8 +69,9 @@ impl App {
                 let start = fold(typed.trim_start());
                 let lines = self.room().into_iter().flat_map(|room| room.active_transcript().entries().values().rev());
                 let names = lines.filter_map(|line| Some(line.body.file()?.file.name.clone()));
+                // A name that would have to be escaped is not put into the input.
                 let names = names.filter(|name| fold(name).starts_with(&start) && visible(name) == *name).collect();
-                self.completed(&before, from, names);
+                self.offer_completions(&before, from, names);
             }
             _ => return false,
         }
@@ -76,12 +79,12 @@ impl App {
     }
 
     /// Offers these candidates for the text from byte `from` on, unless the text before the cursor is no longer `before`.
-    pub(super) fn completed(&mut self, before: &str, from: usize, candidates: Vec<String>) {
+    pub(super) fn offer_completions(&mut self, before: &str, from: usize, candidates: Vec<String>) {
         let is_only = candidates.len() == 1;
         if let Some(mut completion) = Completion::among(candidates, before.len() - from)
             && self.input.editor.before_cursor() == before
         {
-            let (replaced_bytes, candidate) = completion.step(false);
+            let (replaced_bytes, candidate) = completion.step(Direction::Next);
             self.input.editor.replace_before(replaced_bytes, &candidate);
             // A single candidate ends the completion, so that the next Tab looks into that folder.
             self.input.completion = if is_only { None } else { Some(completion) };

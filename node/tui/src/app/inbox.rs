@@ -19,7 +19,7 @@ use crate::lists::{ListContent, ListSource, Reload};
 
 /// How many lines are remembered as seen. One that is forgotten is only reported again.
 const MAX_SEEN: usize = 4_096;
-/// After how many seconds unanswered invitations and requests are looked at again.
+/// After how many seconds unanswered invitations and contact requests are looked at again.
 const POLL_TICKS: u64 = 5;
 
 #[derive(Debug, Default)]
@@ -34,6 +34,7 @@ pub(super) struct InboxView {
     is_load_outdated: bool,
     /// Why the last load has failed.
     problem: Option<Problem>,
+    /// The lines that were reported to the node as seen.
     seen: BTreeSet<Key>,
     ticks: u64,
 }
@@ -44,7 +45,7 @@ impl InboxView {
         self.listed.items.iter().find(|item| item.line.key == key).map(|item| item.unread)
     }
 
-    pub(super) fn extend(&mut self) {
+    pub(super) fn list_more(&mut self) {
         self.more += LISTED;
         self.reload.is_stale = true;
     }
@@ -85,9 +86,11 @@ impl InboxView {
         }
     }
 
-    pub(super) fn follow(&mut self, update: &Update) {
+    /// Has the inbox loaded again if the update may change it.
+    pub(super) fn note_update(&mut self, update: &Update) {
         let mut items = self.listed.items.iter();
         self.reload.is_stale |= match update {
+            // If a new line concerns the user, `Update::Inbox` says so.
             Update::Line { change: Change::Added(_), .. } => false,
             Update::Line { change: Change::Changed(line), .. } => items.any(|item| item.line.key == line.key),
             Update::State(StateChange::Read { room, .. }) => items.any(|item| item.unread && item.room == *room),
@@ -97,8 +100,8 @@ impl InboxView {
         };
     }
 
-    /// Returns the text for the status bar, if anything waits. A request is counted only if none of its messages is.
-    pub(super) fn count(&self) -> Option<String> {
+    /// Returns the text for the status bar, if anything waits. A contact request with unread messages is not counted beside them.
+    pub(super) fn button_label(&self) -> Option<String> {
         let unread = || self.listed.items.iter().filter(|item| item.unread);
         let requests = self.listed.requests.iter().filter(|request| unread().all(|item| item.room != request.room));
         match unread().count() + requests.count() + self.listed.invitations.len() {
@@ -124,7 +127,7 @@ impl App {
         self.inbox.reload.is_stale = true;
         match self.inbox.problem.clone() {
             Some(problem) => self.error_notice(&format!("the inbox cannot be shown: {problem}")),
-            None => self.open_list(ListSource::Inbox, ListContent::Known),
+            None => self.open_list(ListSource::Inbox, ListContent::Unfetched),
         }
     }
 
@@ -136,7 +139,7 @@ impl App {
             all.push(Item::plain(text, Choice::Run(Command::Join(request.room.clone()))));
         }
         for listed in items {
-            let mut item = self.line_item(&listed.room, &listed.line, "");
+            let mut item = self.line_item(&listed.room, &listed.line);
             let style = if listed.unread { self.theme.mention } else { self.theme.dim };
             item.head.insert(0, (words::mark(listed) + " ", style));
             all.push(item);
@@ -151,17 +154,14 @@ impl App {
         all
     }
 
-    /// Changes whether a line is unread, if it is in the inbox.
-    pub(super) fn mark_in_inbox(&mut self, key: Key, change: fn(bool) -> bool) {
-        if let Some(item) =
-            self.inbox.listed.items.iter_mut().find(|item| item.line.key == key && change(item.unread) != item.unread)
-        {
-            item.unread = !item.unread;
-            let request = IoRequest::MarkInInbox { room: item.room.clone(), key, unread: item.unread };
-            self.inbox.pending_marks += 1;
-            self.inbox.is_load_outdated = true;
-            self.request(request);
-        }
+    /// Marks a line as read or unread, whichever it is not. Does nothing if the inbox does not list it.
+    pub(super) fn toggle_in_inbox(&mut self, key: Key) {
+        let Some(item) = self.inbox.listed.items.iter_mut().find(|item| item.line.key == key) else { return };
+        item.unread = !item.unread;
+        let request = IoRequest::MarkInInbox { room: item.room.clone(), key, unread: item.unread };
+        self.inbox.pending_marks += 1;
+        self.inbox.is_load_outdated = true;
+        self.request(request);
     }
 
     /// Tells the node which lines that concern the user have come on the screen. Call it once the transcript is drawn.

@@ -15,7 +15,7 @@ use super::App;
 use super::list::{Choice, Item, ListPopup};
 use super::status::{self, thousands};
 use crate::lists::{ListContent, ListSource};
-use crate::transcript::names::named;
+use crate::transcript::names::with_digits;
 use crate::transcript::styled::highlighted;
 
 /// How many characters of a message are listed, and how many of them may come before the first match.
@@ -23,13 +23,13 @@ const EXCERPT_CHARS: usize = 300;
 const CHARS_BEFORE_MATCH: usize = 20;
 
 /// Returns a note that there may be more to find, since messages are still being indexed.
-pub(super) fn indexing(indexing: Option<Indexing>) -> String {
+pub(super) fn indexing_note(indexing: Option<Indexing>) -> String {
     let Some(progress) = indexing else { return String::new() };
     format!(" (still being indexed: {} of {})", thousands(progress.done), thousands(progress.of))
 }
 
 /// Whether a name has all words that were typed.
-pub(super) fn fits(name: &str, filter: &str) -> bool {
+pub(super) fn matches_filter(name: &str, filter: &str) -> bool {
     filter.split_whitespace().all(|word| fold(name).contains(&fold(word.trim_start_matches(['#', '@']))))
 }
 
@@ -52,9 +52,9 @@ impl App {
         let (title, mut items) = match (source, content) {
             (ListSource::Search { words, .. }, ListContent::Hits(results)) => {
                 let hits =
-                    results.found.hits.iter().map(|hit| self.line_item(&hit.room, &hit.message.clone().into(), words));
+                    results.found.hits.iter().map(|hit| self.hit_item(&hit.room, &hit.message.clone().into(), words));
                 let more = results.more.then(|| Item::plain("show older results", Choice::More));
-                (format!("found: {words}{}", indexing(results.found.indexing)), hits.chain(more).collect())
+                (format!("found: {words}{}", indexing_note(results.found.indexing)), hits.chain(more).collect())
             }
             (ListSource::Lines(room, page), ListContent::Lines(lines)) => self.line_items(room, page, lines),
             (ListSource::Files(room), ListContent::Files(report)) => {
@@ -68,6 +68,7 @@ impl App {
             (ListSource::Rooms, _) => ("go to a room".to_owned(), self.room_items(content, filter)),
             (ListSource::People, _) => ("people".to_owned(), self.people_items(filter)),
             (ListSource::Person(author), _) => (self.person(*author), self.person_items(*author)),
+            // These lists are always opened with their own kind of content.
             (ListSource::Search { .. } | ListSource::Lines(..) | ListSource::Files(_), _) => Default::default(),
         };
         items.retain(|item| !matches!(&item.choice, Choice::Jump(room, key) if self.has_expired(room, *key)));
@@ -83,13 +84,18 @@ impl App {
         self.node.state.lifetime(room).is_some_and(|lifetime| key.time.millis() + lifetime.millis() <= self.now)
     }
 
+    pub(super) fn line_item(&self, room: &RoomName, line: &Line) -> Item {
+        let no_words = "";
+        self.hit_item(room, line, no_words)
+    }
+
     /// Returns the item of a message, in which the words of a search are marked.
-    pub(super) fn line_item(&self, room: &RoomName, line: &Line, words: &str) -> Item {
+    fn hit_item(&self, room: &RoomName, line: &Line, words: &str) -> Item {
         let millis = line.key.time.millis();
         let place = format!("{} {} {} ", self.clock.date(millis), self.clock.time(millis), visible(room.as_str()));
         let head = vec![
             (place, self.theme.dim),
-            (with_bot(line, named(line.author, &line.nick)), self.theme.nick(line.author)),
+            (with_bot(line, with_digits(line.author, &line.nick)), self.theme.nick(line.author)),
         ];
         let whole = line.display_text().replace(['\n', '\t'], " ");
         let text = excerpt(&whole, words);
@@ -99,12 +105,13 @@ impl App {
 
     fn line_items(&self, room: &RoomName, page: &Page, lines: &[Line]) -> (String, Vec<Item>) {
         let shown = lines.iter().filter(|line| !line.muted && (line.own || !line.future));
+        // `/history` shows whole messages, and other lists only the start of each.
         if let Page::Newest(_) = page {
             let items: Vec<_> =
                 shown.map(|line| Item::plain(self.text.dated(line), Choice::Jump(room.clone(), line.key))).collect();
             return (format!("{room}: the newest {}", items.len()), items);
         }
-        (format!("{room}: Enter goes to the message"), shown.map(|line| self.line_item(room, line, "")).collect())
+        (format!("{room}: Enter goes to the message"), shown.map(|line| self.line_item(room, line)).collect())
     }
 
     fn file_items(&self, report: &FileReport) -> Vec<Item> {
@@ -114,10 +121,10 @@ impl App {
         rows.map(|(row, status)| Item::plain(row, Choice::Jump(room.clone(), status.file.key))).collect()
     }
 
-    /// The best match comes first, then what is unread, and last the conversations that are closed.
+    /// The best match comes first, then what is unread, and last the teams' rooms and conversations that are not listed.
     fn room_items(&self, content: &ListContent, filter: &str) -> Vec<Item> {
         let typed = fold(filter.trim_start_matches(['#', '@']));
-        let mut rooms: Vec<_> = self.rooms.iter().filter(|room| fits(room.name.as_str(), filter)).collect();
+        let mut rooms: Vec<_> = self.rooms.iter().filter(|room| matches_filter(room.name.as_str(), filter)).collect();
         rooms.sort_by_cached_key(|room| {
             let label = fold(room.name.label());
             let is_other = !self.rooms.is_current(&room.name);
@@ -133,7 +140,7 @@ impl App {
         if let ListContent::TeamRooms(team_rooms) = content {
             for (name, is_received) in team_rooms {
                 let is_listed = self.rooms.contains(name);
-                if !is_listed && fits(name.as_str(), filter) {
+                if !is_listed && matches_filter(name.as_str(), filter) {
                     let label = if *is_received { "closed" } else { "left, no mentions arrive" };
                     let text = format!("{} ({label})", visible(name.as_str()));
                     items.push(Item::plain(text, Choice::Run(Command::Join(name.clone()))));
@@ -141,7 +148,7 @@ impl App {
             }
         }
         for contact in &self.node.contacts {
-            let is_match = contact.standing == Standing::Accepted && fits(contact.room.as_str(), filter);
+            let is_match = contact.standing == Standing::Accepted && matches_filter(contact.room.as_str(), filter);
             if is_match && !self.rooms.contains(&contact.room) {
                 let join = Command::Join(contact.room.clone());
                 items.push(Item::plain(visible(contact.room.as_str()), Choice::Run(join)));

@@ -9,8 +9,11 @@ use distchat_node::{Key, MAX_BODY, links};
 
 use super::draw::{self, ClickTarget};
 use super::popup::Popup;
+use super::question::CANCEL;
 use super::{App, Effect};
+use crate::Direction;
 use crate::input::completion::{Completion, Vocabulary};
+use crate::input::modifiers::Modifiers::{self, Alt, Ctrl, CtrlAlt, Plain};
 use crate::lists::{ListContent, ListSource};
 use crate::room::RoomView;
 use crate::transcript::names::NICK_CHARS;
@@ -64,80 +67,79 @@ impl App {
 
     /// Handles a key that no question or popup has taken.
     fn chat_key(&mut self, key: KeyEvent) {
-        let control = key.modifiers.contains(KeyModifiers::CONTROL);
-        let alt = key.modifiers.contains(KeyModifiers::ALT);
         let shift = key.modifiers.contains(KeyModifiers::SHIFT);
         let completing = self.input.completion.take();
-        match (key.code, control, alt) {
-            (KeyCode::Char('c'), true, false) if self.input.editor.is_empty() => self.effects.push(Effect::LeaveNow),
-            (KeyCode::Char('c'), true, false) => {
+        match (key.code, Modifiers::of(key)) {
+            (KeyCode::Char('c'), Ctrl) if self.input.editor.is_empty() => self.effects.push(Effect::LeaveNow),
+            (KeyCode::Char('c'), Ctrl) => {
                 self.input.editor.clear();
                 self.notice("cleared; Ctrl-Z restores it, Ctrl-C again leaves");
             }
-            (KeyCode::Char('d'), true, false) if self.input.editor.is_empty() => self.effects.push(Effect::Leave),
-            (KeyCode::Char('l'), true, false) => self.effects.push(Effect::Redraw),
-            (KeyCode::Char('k'), true, false) if self.input.editor.is_at_end() => {
-                self.open_list(ListSource::Rooms, ListContent::Known)
+            (KeyCode::Char('d'), Ctrl) if self.input.editor.is_empty() => self.effects.push(Effect::Leave),
+            (KeyCode::Char('l'), Ctrl) => self.effects.push(Effect::Redraw),
+            // With text behind the cursor, Ctrl-K deletes that text.
+            (KeyCode::Char('k'), Ctrl) if self.input.editor.is_at_end() => {
+                self.open_list(ListSource::Rooms, ListContent::Unfetched)
             }
-            (KeyCode::Char('i'), false, true) => self.open_inbox(),
-            (KeyCode::Char('t'), false, true) => self.open_selected_thread(),
-            (KeyCode::Char('u'), false, true) => self.command(Command::Unread(None)),
-            (KeyCode::Char('p'), false, true) => {
+            (KeyCode::Char('i'), Alt) => self.open_inbox(),
+            (KeyCode::Char('t'), Alt) => self.open_selected_thread(),
+            (KeyCode::Char('u'), Alt) => self.command(Command::Unread(None)),
+            (KeyCode::Char('p'), Alt) => {
                 self.open_person(self.room().and_then(RoomView::selected_line).map(|line| line.author))
             }
-            (KeyCode::Enter, false, false) if self.input.editor.has_open_fence() => {
+            (KeyCode::Enter, Plain) if self.input.editor.has_open_fence() => {
                 self.input.editor.insert("\n");
                 self.notice("in a block of code, Enter starts a new line; three backticks end the block");
             }
-            (KeyCode::Enter, false, false) if !shift => self.enter(),
-            (KeyCode::Enter, ..) | (KeyCode::Char('j'), true, false) => self.input.editor.insert("\n"),
-            (KeyCode::Tab, ..) => self.complete(completing, false),
-            (KeyCode::BackTab, ..) => self.complete(completing, true),
-            (KeyCode::Esc, ..) => self.escape(),
-            (KeyCode::F(1), ..) => self.help(),
-            (KeyCode::F(2), ..) => self.show_members = !self.show_members,
-            (KeyCode::F(3), ..) => {
+            (KeyCode::Enter, Plain) if !shift => self.enter(),
+            (KeyCode::Enter, _) | (KeyCode::Char('j'), Ctrl) => self.input.editor.insert("\n"),
+            (KeyCode::Tab, _) => self.complete(completing, Direction::Next),
+            (KeyCode::BackTab, _) => self.complete(completing, Direction::Previous),
+            (KeyCode::Esc, _) => self.escape(),
+            (KeyCode::F(1), _) => self.help(),
+            (KeyCode::F(2), _) => self.show_members = !self.show_members,
+            (KeyCode::F(3), _) => {
                 let lines = self.notices.all().map(|notice| notice.text.clone()).collect();
                 self.popup = Some(Popup::text("notices", lines).at_end());
             }
-            (KeyCode::F(4), ..) => self.join_nearby(),
-            (KeyCode::PageUp, ..) => self.scroll(-self.screenful()),
-            (KeyCode::PageDown, ..) => self.scroll(self.screenful()),
-            (KeyCode::Home, true, _) => self.go(|room| room.active_transcript_mut().jump(Key::MIN)),
-            (KeyCode::End, true, _) => self.go(RoomView::go_to_newest),
-            (KeyCode::Up, true, _) => self.select(false),
-            (KeyCode::Down, true, _) => self.select(true),
-            (KeyCode::Up, _, true) | (KeyCode::Char('p'), true, _) => self.switch_by(-1),
-            (KeyCode::Down, _, true) | (KeyCode::Char('n'), true, _) => self.switch_by(1),
-            (KeyCode::Char(digit @ '1'..='9'), false, true) => self.switch_to(digit as usize - '1' as usize),
-            (KeyCode::Char('a'), false, true) => self.go_to_news(),
-            (KeyCode::Char('e'), false, true) => self.go_to_earlier(),
-            (KeyCode::Char('l'), false, true) => self.show_for_copying(),
-            (KeyCode::Char('o'), false, true) => self.show_links(self.room().and_then(|room| room.selected)),
-            (KeyCode::Up, false, false) if self.input.editor.is_in_first_line() => self.input.recall_older(),
-            (KeyCode::Down, false, false) if self.input.editor.is_in_last_line() => self.input.recall_newer(),
+            (KeyCode::F(4), _) => self.join_nearby(),
+            (KeyCode::PageUp, _) => self.scroll(-self.screenful()),
+            (KeyCode::PageDown, _) => self.scroll(self.screenful()),
+            (KeyCode::Home, Ctrl | CtrlAlt) => self.move_reader(|room| room.active_transcript_mut().jump(Key::MIN)),
+            (KeyCode::End, Ctrl | CtrlAlt) => self.move_reader(RoomView::go_to_newest),
+            (KeyCode::Up, Ctrl | CtrlAlt) => self.select(Direction::Previous),
+            (KeyCode::Down, Ctrl | CtrlAlt) => self.select(Direction::Next),
+            (KeyCode::Up, Alt) | (KeyCode::Char('p'), Ctrl | CtrlAlt) => self.switch_by(-1),
+            (KeyCode::Down, Alt) | (KeyCode::Char('n'), Ctrl | CtrlAlt) => self.switch_by(1),
+            (KeyCode::Char(digit @ '1'..='9'), Alt) => self.switch_to(digit as usize - '1' as usize),
+            (KeyCode::Char('a'), Alt) => self.go_to_news(),
+            (KeyCode::Char('e'), Alt) => self.go_to_late(),
+            (KeyCode::Char('l'), Alt) => self.show_for_copying(),
+            (KeyCode::Char('o'), Alt) => self.show_links(self.room().and_then(|room| room.selected)),
+            (KeyCode::Up, Plain) if self.input.editor.is_in_first_line() => self.input.recall_older(),
+            (KeyCode::Down, Plain) if self.input.editor.is_in_last_line() => self.input.recall_newer(),
             _ => self.input.edit(key),
         }
     }
 
     /// Moves the reader to another place.
-    pub(super) fn go(&mut self, to: impl FnOnce(&mut RoomView)) {
+    pub(super) fn move_reader(&mut self, to: impl FnOnce(&mut RoomView)) {
         if let Some(room) = self.room_mut() {
             to(room);
         }
         self.read_shown();
     }
 
-    /// Dismisses the notices and the selection. Without a selection, closes the thread, or else goes to the newest messages.
+    /// Dismisses the notices, and undoes one thing: the selection, the open thread, or the scrolling.
     fn escape(&mut self) {
         self.dismiss_notices();
         let Some(room) = self.room_mut() else { return };
         if room.selected.is_some() {
             room.selected = None;
         } else if room.thread.is_some() {
-            self.go(RoomView::close_thread);
+            self.move_reader(RoomView::close_thread);
         } else {
-            self.go(RoomView::go_to_newest);
+            self.move_reader(RoomView::go_to_newest);
         }
     }
 
@@ -154,31 +156,31 @@ impl App {
         self.read_shown();
     }
 
-    /// Selects the message after the selected one if `down`, otherwise the one before it. Begins on the screen.
-    fn select(&mut self, down: bool) {
+    /// Moves the selection by one message. Without a selection on the screen, it begins at an edge of the screen.
+    fn select(&mut self, direction: Direction) {
         let width = self.mouse_map.width;
         let height = self.mouse_map.height;
         let selected = self.room().and_then(|room| room.selected);
         let next = draw::with_look(self, width, |transcript, look| {
-            // Keys can come faster than frames.
+            // Keys can come faster than frames, so the visible range is brought up to date first.
             page::page(transcript, look, height);
-            let next = transcript.neighbour(selected, down)?;
+            let next = transcript.neighbour(selected, direction)?;
             page::reveal(transcript, look, next, height);
             Some(next)
         });
         let selected = match next.flatten() {
             Some(next) => Some(next),
             // After the last message, none is selected.
-            None if down => None,
+            None if direction == Direction::Next => None,
             None => selected,
         };
-        self.go(|room| room.selected = selected);
+        self.move_reader(|room| room.selected = selected);
     }
 
-    fn go_to_earlier(&mut self) {
+    fn go_to_late(&mut self) {
         let Some(room) = self.room_mut() else { return };
         room.close_thread();
-        match room.transcript.jump_to_earlier() {
+        match room.transcript.jump_to_late() {
             Some(key) => room.selected = Some(key),
             None => self.notice("there are no late messages that you have not seen"),
         }
@@ -187,9 +189,9 @@ impl App {
     /// Shows the messages on the screen without the layout, so that they can be copied.
     fn show_for_copying(&mut self) {
         let Some(room) = self.room() else { return };
-        let Some(seen) = room.active_transcript().seen() else { return };
+        let Some(on_screen) = room.active_transcript().visible_range() else { return };
         let mut lines = Vec::new();
-        for (key, message) in room.active_transcript().entries().range(seen.first..=seen.last) {
+        for (key, message) in room.active_transcript().entries().range(on_screen.first..=on_screen.last) {
             let mut rows: Vec<String> = message.display_text().lines().map(|line| visible(line).into_owned()).collect();
             if let Some(first) = rows.first_mut() {
                 let time = self.clock.time(key.time.millis());
@@ -207,7 +209,7 @@ impl App {
         let Some(transcript) = self.room().map(RoomView::active_transcript) else { return };
         let range = match message {
             Some(key) => Some(key..=key),
-            None => transcript.seen().map(|seen| seen.first..=seen.last),
+            None => transcript.visible_range().map(|on_screen| on_screen.first..=on_screen.last),
         };
         let mut lines = Vec::new();
         for (_, entry) in range.into_iter().flat_map(|range| transcript.entries().range(range)) {
@@ -232,7 +234,7 @@ impl App {
         self.popup = Some(Popup::text("help", lines));
     }
 
-    fn complete(&mut self, under_way: Option<Completion>, backwards: bool) {
+    fn complete(&mut self, under_way: Option<Completion>, direction: Direction) {
         if under_way.is_none() {
             let was_file = self.complete_file();
             if was_file {
@@ -242,7 +244,7 @@ impl App {
         self.input.completion =
             under_way.or_else(|| Completion::start(self.input.editor.before_cursor(), &self.vocabulary()));
         if let Some(completion) = &mut self.input.completion {
-            let (replaced_bytes, candidate) = completion.step(backwards);
+            let (replaced_bytes, candidate) = completion.step(direction);
             self.input.editor.replace_before(replaced_bytes, &candidate);
         }
     }
@@ -300,7 +302,8 @@ impl App {
         let text = text.strip_suffix('\n').unwrap_or(&text);
         self.input.completion = None;
         for asked in &mut self.questions {
-            asked.at = 0;
+            // Like typing, a paste must not leave an answer selected for the next Enter.
+            asked.at = CANCEL;
         }
         if text.len() > MAX_BODY {
             let why = format!("nothing was pasted: it has {} bytes, and a message at most {MAX_BODY}", text.len());
@@ -340,12 +343,12 @@ impl App {
                 self.answer(at);
             }
             _ if is_asking => {}
-            Some(ClickTarget::Hit(at)) => self.choose(at),
+            Some(ClickTarget::ListItem(at)) => self.choose(at),
             _ if self.popup.is_some() => self.popup = None,
             Some(ClickTarget::Room(name)) => self.switch(&name),
-            Some(ClickTarget::Earlier) => self.go_to_earlier(),
-            Some(ClickTarget::Newest) => self.go(RoomView::go_to_newest),
-            Some(ClickTarget::Message(key)) if selected == Some(key) => self.toggle_selected(),
+            Some(ClickTarget::LateMessages) => self.go_to_late(),
+            Some(ClickTarget::Newest) => self.move_reader(RoomView::go_to_newest),
+            Some(ClickTarget::Message(key)) if selected == Some(key) => self.fold_or_unfold_selected(),
             Some(ClickTarget::Message(key)) => {
                 if let Some(room) = self.room_mut() {
                     room.selected = Some(key);
@@ -355,7 +358,7 @@ impl App {
             Some(ClickTarget::Member(author)) => self.open_person(Some(author)),
             Some(ClickTarget::Inbox) => self.open_inbox(),
             Some(ClickTarget::Thread(key)) => self.open_thread(key),
-            Some(ClickTarget::CloseThread) => self.go(RoomView::close_thread),
+            Some(ClickTarget::CloseThread) => self.move_reader(RoomView::close_thread),
             Some(ClickTarget::Answer(_)) | None => {}
         }
     }

@@ -1,6 +1,6 @@
 //! The popup in which the user chooses something: a message, a room, a person or an action.
 
-use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use crossterm::event::{KeyCode, KeyEvent};
 use distchat_client::command::Command;
 use distchat_client::question::Question;
 use distchat_client::rpc::Problem;
@@ -9,6 +9,7 @@ use ratatui::style::Style;
 
 use super::popup::Popup;
 use super::{App, IoRequest};
+use crate::input::modifiers::Modifiers;
 use crate::lists::{ListContent, ListSource};
 use crate::wrap::Piece;
 
@@ -24,7 +25,8 @@ pub(crate) struct ListPopup {
     pub(super) at: usize,
 }
 
-/// An entry of a list, escaped. One with a head is cut at the edge, and others are wrapped.
+/// An entry of a list, escaped. The head has a message's time, room and author. An item with a head is cut at the edge,
+/// and others are wrapped.
 #[derive(Debug)]
 pub(super) struct Item {
     pub(super) head: Vec<Piece>,
@@ -52,7 +54,7 @@ pub(super) enum Choice {
 
 impl App {
     pub(super) fn open_list(&mut self, source: ListSource, content: ListContent) {
-        // What was fetched may have changed on its way here.
+        // Lines and files may have changed on their way here. Invitees and rooms have yet to be fetched.
         self.list_reload.is_stale = matches!(
             source,
             ListSource::Lines(..) | ListSource::Files(_) | ListSource::Invitees(_) | ListSource::Rooms
@@ -76,6 +78,7 @@ impl App {
     pub(super) fn refresh_list(&mut self) {
         let Some(Popup::List(list)) = &self.popup else { return };
         let (title, items) = self.items(list);
+        // After "show more", the selection stays in its row, which gets the first new item.
         let selected = list.items.get(list.at).map(|item| &item.choice).filter(|choice| **choice != Choice::More);
         let at = items.iter().position(|item| Some(&item.choice) == selected);
         let at = at.unwrap_or(list.at.min(items.len().saturating_sub(1)));
@@ -95,7 +98,7 @@ impl App {
         }
     }
 
-    pub(super) fn listed(&mut self, source: &ListSource, result: Result<ListContent, Problem>) {
+    pub(super) fn list_loaded(&mut self, source: &ListSource, result: Result<ListContent, Problem>) {
         self.list_reload.end();
         match (self.list_mut().filter(|list| list.source == *source), result) {
             (Some(list), Ok(content)) => list.content = content,
@@ -108,7 +111,7 @@ impl App {
     }
 
     /// Marks the open list for reloading if a change of a room's lines may alter it.
-    pub(super) fn list_follows(&mut self, room: &RoomName, change: &Change) {
+    pub(super) fn note_change_for_list(&mut self, room: &RoomName, change: &Change) {
         let Some(Popup::List(list)) = &self.popup else { return };
         let is_listed =
             |line: &Line| list.items.iter().any(|item| matches!(item.choice, Choice::Jump(_, key) if key == line.key));
@@ -128,8 +131,7 @@ impl App {
     /// Handles the keys that only some lists have. Returns whether it was one.
     pub(super) fn list_key(&mut self, key: KeyEvent) -> bool {
         let Some(list) = self.list_mut() else { return false };
-        // Ctrl and Alt together are the right Alt key.
-        let is_text = key.modifiers.contains(KeyModifiers::CONTROL) == key.modifiers.contains(KeyModifiers::ALT);
+        let is_text = matches!(Modifiers::of(key), Modifiers::Plain | Modifiers::CtrlAlt);
         match key.code {
             KeyCode::Char(c) if is_text => self.edit_filter(|filter| filter.push(c)),
             KeyCode::Backspace => self.edit_filter(|filter| {
@@ -137,7 +139,7 @@ impl App {
             }),
             KeyCode::Tab if list.source == ListSource::Inbox => {
                 if let Some(&Item { choice: Choice::Jump(_, key), .. }) = list.items.get(list.at) {
-                    self.mark_in_inbox(key, |unread| !unread);
+                    self.toggle_in_inbox(key);
                 }
                 true
             }
@@ -145,10 +147,11 @@ impl App {
         }
     }
 
-    /// Returns whether a list with a filter is open.
+    /// Changes the filter of the open list. Returns false if no list with a filter is open.
     pub(super) fn edit_filter(&mut self, edit: impl FnOnce(&mut String)) -> bool {
         let Some(list) = self.list_mut().filter(|list| list.source.has_filter()) else { return false };
         edit(&mut list.filter);
+        // Without the old items, the selection goes to the first match.
         list.items = Vec::new();
         list.at = 0;
         self.refresh_list();
@@ -162,11 +165,13 @@ impl App {
         self.mouse_map.targets.clear();
         match list.items.get(at).map(|item| item.choice.clone()) {
             Some(Choice::Jump(room, key)) => {
-                self.mark_in_inbox(key, |_| false);
+                if self.inbox.is_unread(key) == Some(true) {
+                    self.toggle_in_inbox(key);
+                }
                 self.jump(&room, key);
             }
             Some(Choice::Switch(room)) => self.switch(&room),
-            Some(Choice::Open(source)) => self.open_list(source, ListContent::Known),
+            Some(Choice::Open(source)) => self.open_list(source, ListContent::Unfetched),
             Some(Choice::Run(command)) => self.command(command),
             Some(Choice::Ask(question)) => self.ask(self.rooms.current_name().cloned(), question),
             Some(Choice::More) => {
@@ -175,7 +180,7 @@ impl App {
                         *pages += 1;
                         self.list_reload.is_stale = true;
                     }
-                    _ => self.inbox.extend(),
+                    _ => self.inbox.list_more(),
                 }
                 self.popup = Some(Popup::List(list));
             }

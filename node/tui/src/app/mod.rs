@@ -38,7 +38,7 @@ use self::question::OpenQuestion;
 use self::typing::Typing;
 use super::input::Input;
 use super::lists::{ListSource, Reload};
-use super::notices::{Notices, StartHints};
+use super::notices::{Notices, Severity, StartHints};
 use super::remembered::Remembered;
 use super::room::RoomView;
 use super::room_list::RoomList;
@@ -52,7 +52,8 @@ const MAX_FIRST_LOADS: usize = 8;
 /// Something that the chat wants from the node or the disk. The answer is a [`done::EffectResult`].
 #[derive(Debug, PartialEq)]
 pub(super) enum IoRequest {
-    /// Load a part of a room's transcript.
+    /// Load a part of a room's transcript. `number` comes back with the result, so that an outdated one is recognised. From
+    /// `horizon` on, messages are dated in the future.
     Load { room: RoomName, number: u64, load: Load, horizon: Key },
     /// Tell the node how far a room is read.
     SavePosition { room: RoomName, position: StateChange },
@@ -64,8 +65,7 @@ pub(super) enum IoRequest {
     MarkUnread { position: Option<StateChange>, mark: StateChange },
     /// Open a room that is listed since the start.
     Open(RoomName),
-    /// Open the chat's rooms on a new node. By itself, it has only those that this program opened on the previous one, and
-    /// not those that the chat found open.
+    /// Open the chat's rooms on the node that replaces a stopped one. The new node lacks the rooms that other programs had opened.
     OpenAgain(Vec<RoomName>),
     /// Find out who is in a room.
     Members(RoomName),
@@ -77,7 +77,7 @@ pub(super) enum IoRequest {
     Relays(RoomName),
     /// Read these lines again, for their delivery and the state of their files.
     Unsettled { room: RoomName, keys: Vec<Key> },
-    /// Find the paths that begin with the text before the cursor, from this byte on.
+    /// Complete a path. `before` is the text before the cursor, in which the path begins at byte `from`.
     CompletePath { before: String, from: usize },
     /// Find out the topic of a room, and which of its messages are dated in the future.
     TopicAndFuture { room: RoomName, horizon: Key },
@@ -114,17 +114,17 @@ pub(super) enum Effect {
     Command(Command),
     /// Notify a user who is not looking.
     Notify { key: Key, title: String, text: String },
-    /// The user will be notified of this line, unless another device has read it.
+    /// Keep other programs from notifying of this line, whose notification the chat has deferred.
     WillNotify(Key),
     /// Find out which typed lines another program has erased, and write down what is left.
-    Erased,
+    FindErased,
     /// Redraw the whole screen.
     Redraw,
     /// Show these lines as they are, without anything beside them.
     ShowForCopying(Vec<String>),
-    /// Leave once another node has the user's messages.
+    /// End the chat once another node has the user's messages.
     Leave,
-    /// Leave at once.
+    /// End the chat at once.
     LeaveNow,
 }
 
@@ -239,41 +239,46 @@ impl App {
     pub(super) fn set_status(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
         self.now = now;
         self.node.peers = peers;
-        self.alerts.has_own_room = infos.iter().any(|info| self.node.state.is_notes(&info.name));
+        self.alerts.may_have_other_devices = infos.iter().any(|info| self.node.state.is_notes(&info.name));
         // There may be thousands of rooms. Both lists nearly always have the same order, so the next index is tried first.
-        let mut at = 0;
+        let mut likely_index = 0;
         let mut due = Vec::new();
         for info in infos {
-            if self.rooms.get(at).is_none_or(|room| room.name != info.name) {
-                at = self.rooms.index_of(&info.name).unwrap_or(self.rooms.len());
-            }
-            // Another program that uses the node may have opened it.
-            if at == self.rooms.len() && !self.node.state.is_hidden(&info) {
-                self.open(info.name.clone());
-            }
+            let Some(index) = self.find_or_list(&info, likely_index) else { continue };
+            likely_index = index + 1;
             let is_current = self.rooms.is_current(&info.name);
-            if let Some(room) = self.rooms.get_mut(at) {
-                // The status bar counts the members, so they must not wait for the next tick.
-                let peer_count_changed = room.info.as_ref().map_or(0, |known| known.peers) != info.peers;
-                if peer_count_changed && is_current {
-                    self.effects.push(Effect::Request(IoRequest::Members(room.name.clone())));
-                }
-                room.info = Some(info);
-                for message in room.due() {
-                    // No update tells the view that a message dated in the future has become due.
-                    room.count_again();
-                    due.push((room.name.clone(), message));
-                }
+            let Some(room) = self.rooms.get_mut(index) else { continue };
+            // The status bar counts the members, so they must not wait for the next tick.
+            if is_current && room.peer_count() != info.peers {
+                self.effects.push(Effect::Request(IoRequest::Members(room.name.clone())));
             }
-            at += 1;
+            room.info = Some(info);
+            for message in room.take_due() {
+                // No update tells the view that a message dated in the future has become due.
+                room.count_again();
+                due.push((room.name.clone(), message));
+            }
         }
         for (room, message) in due {
-            self.added(&room, message);
+            self.line_added(&room, message);
         }
         if self.rooms.current_name().is_none() {
             self.switch_to(0);
         }
         self.read_shown();
+    }
+
+    /// Returns the index of an open room, and lists it if another program has opened it. A hidden room is not added.
+    fn find_or_list(&mut self, info: &RoomInfo, likely_index: usize) -> Option<usize> {
+        if self.rooms.get(likely_index).is_some_and(|room| room.name == info.name) {
+            return Some(likely_index);
+        }
+        let index = self.rooms.index_of(&info.name);
+        if index.is_some() || self.node.state.is_hidden(info) {
+            return index;
+        }
+        self.list_room(info.name.clone());
+        Some(self.rooms.len() - 1)
     }
 
     /// Marks the current room as read if its newest message is on the screen, and the user looks.
@@ -292,22 +297,21 @@ impl App {
 
     /// Shows a notice.
     pub(super) fn notice(&mut self, text: &str) {
-        self.notices.add(self.now, text, false);
+        self.notices.add(self.now, text, Severity::Info);
     }
 
     /// Shows a notice in the style of an error, and for longer.
     pub(super) fn error_notice(&mut self, text: &str) {
-        self.notices.add(self.now, text, true);
+        self.notices.add(self.now, text, Severity::Error);
     }
 
-    /// Hides the notices.
+    /// Hides the notices and the hints for the start.
     pub(super) fn dismiss_notices(&mut self) {
         self.hints.dismiss();
         self.notices.dismiss();
     }
 
-    /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and the
-    /// saving of reading positions.
+    /// Makes the requests that follow from the present state. The driver calls this after every input.
     pub(super) fn want(&mut self) {
         self.end_typing();
         self.want_list();
@@ -316,6 +320,8 @@ impl App {
         self.want_transcripts_and_positions();
     }
 
+    /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and the
+    /// saving of reading positions.
     fn want_transcripts_and_positions(&mut self) {
         let in_first_load =
             self.rooms.iter().filter(|room| !room.transcript.is_loaded() && room.transcript.is_loading());
@@ -343,7 +349,7 @@ impl App {
         }
     }
 
-    /// Requests what is updated once a second.
+    /// Does what is due once a second.
     pub(super) fn tick(&mut self) {
         self.notify_of_deferred();
         self.drop_expired();
@@ -353,8 +359,8 @@ impl App {
         let name = room.name.clone();
         let names_stale = std::mem::take(&mut room.names_stale);
         let keys = room.active_transcript().unsettled();
-        let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
-        // No event tells of a member behind a peer, or of the nick of one who has not written.
+        let has_peers = room.peer_count() > 0;
+        // No event tells which member a peer is, or the nick of a member who has not written.
         if names_stale || has_peers {
             if name.is_conversation() {
                 self.request(IoRequest::Contacts);

@@ -9,12 +9,13 @@ use distchat_client::team;
 use distchat_node::{AuthorId, RoomName, Standing};
 
 use super::App;
-use super::items::fits;
+use super::items::matches_filter;
 use super::list::{Choice, Item};
 use crate::lists::{ListContent, ListSource};
-use crate::transcript::names::named;
+use crate::transcript::names::with_digits;
 
 pub(super) fn invitees(room: &RoomName, content: &ListContent, filter: &str) -> Vec<Item> {
+    // Without `who`, the command shows an invitation to pass on.
     let invite = |who: Option<Vec<String>>| match room.team() {
         Some(team) => {
             Command::Team(team::TeamAction::Invite { team: team.to_owned(), who: who.unwrap_or_default() }.into())
@@ -26,9 +27,9 @@ pub(super) fn invitees(room: &RoomName, content: &ListContent, filter: &str) -> 
         items.push(Item::plain("show an invitation to copy", Choice::Run(invite(None))));
     }
     let ListContent::People(people) = content else { return items };
-    let mut people: Vec<_> = people.iter().map(|(author, nick)| (named(*author, nick), author)).collect();
+    let mut people: Vec<_> = people.iter().map(|(author, nick)| (with_digits(*author, nick), author)).collect();
     people.sort_by_cached_key(|(name, _)| name.to_lowercase());
-    for (name, author) in people.into_iter().filter(|(name, _)| fits(name, filter)) {
+    for (name, author) in people.into_iter().filter(|(name, _)| matches_filter(name, filter)) {
         let text =
             format!("{name} will be able to read all of {}, with its history.", room.team().unwrap_or(room.as_str()));
         let question =
@@ -45,21 +46,22 @@ impl App {
             Some(author) if author != self.own => ListSource::Person(author),
             _ => ListSource::People,
         };
-        self.open_list(source, ListContent::Known);
+        self.open_list(source, ListContent::Unfetched);
     }
 
     pub(super) fn person(&self, author: AuthorId) -> String {
         match self.room().and_then(|room| room.names.get(&author)) {
-            Some(member) => named(author, &member.nick),
+            Some(member) => with_digits(author, &member.nick),
             None => author.short(),
         }
     }
 
     pub(super) fn people_items(&self, filter: &str) -> Vec<Item> {
         let Some(room) = self.room() else { return Vec::new() };
-        let others = room.names.members().iter().filter(|member| !member.own && fits(&member.nick, filter));
+        let others = room.names.members().iter().filter(|member| !member.own && matches_filter(&member.nick, filter));
         let others = others.map(|member| {
-            let text = format!("{} {}", if member.online { '●' } else { '○' }, named(member.author, &member.nick));
+            let text =
+                format!("{} {}", if member.online { '●' } else { '○' }, with_digits(member.author, &member.nick));
             Item::plain(text, Choice::Open(ListSource::Person(member.author)))
         });
         let mut items: Vec<Item> = others.collect();

@@ -34,7 +34,7 @@ pub(crate) enum Popup {
     Question(OpenQuestion),
 }
 
-/// A row of a popup, and the index of the search result or the choice that it shows.
+/// A row of a popup, and the index of the list's item or the question's choice that it shows.
 type PopupRow = (Line<'static>, Option<usize>);
 
 impl Popup {
@@ -42,7 +42,7 @@ impl Popup {
         Self::Text { title: title.to_owned(), lines, top: 0 }
     }
 
-    /// Moves by `step` rows, or search results.
+    /// Moves by `step` rows, or items of a list.
     pub(crate) fn scroll(&mut self, step: isize) {
         match self {
             // The next frame finds out where the last row is.
@@ -118,11 +118,13 @@ impl Popup {
         let width = window.width;
         let max_rows = usize::from(window.height).saturating_sub(FRAME_ROWS);
         let first = self.first_shown_row(&rows, max_rows);
-        let has_more = first + max_rows < rows.len() && !matches!(self, Self::Question(_));
-        let (selected, target): (_, fn(usize) -> ClickTarget) = match self {
-            Self::List(list) => (Some(list.at), ClickTarget::Hit),
-            Self::Question(asked) => (Some(asked.at), ClickTarget::Answer),
-            _ => (None, ClickTarget::Hit),
+        let is_question = matches!(self, Self::Question(_));
+        // PageDown does not scroll a question.
+        let has_more = first + max_rows < rows.len() && !is_question;
+        let selected = match self {
+            Self::List(list) => Some(list.at),
+            Self::Question(asked) => Some(asked.at),
+            Self::Text { .. } => None,
         };
 
         Clear.render(window, buffer);
@@ -143,7 +145,8 @@ impl Popup {
                 if selected == Some(*item) {
                     buffer.set_style(row, app.theme.selected);
                 }
-                targets.push((row, target(*item)));
+                let target = if is_question { ClickTarget::Answer(*item) } else { ClickTarget::ListItem(*item) };
+                targets.push((row, target));
             }
         }
     }

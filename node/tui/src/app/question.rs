@@ -12,7 +12,7 @@ use super::App;
 /// How many questions may wait. Further ones are cancelled.
 const MAX_QUESTIONS: usize = 64;
 /// The row of the choice "cancel". The answers follow it.
-const CANCEL: usize = 0;
+pub(super) const CANCEL: usize = 0;
 
 /// A question on the screen.
 #[derive(Clone, Debug)]
@@ -59,8 +59,10 @@ impl App {
     /// Closes the open question with the choice in this row.
     pub(super) fn answer(&mut self, at: usize) {
         let Some(OpenQuestion { question, room, .. }) = self.questions.pop_front() else { return };
+        // A command asks this before it acts. Other questions are about a typed line, or only warn.
         let is_confirmation = question.line.is_empty() && !question.answers.is_empty();
-        let Some(answer) = at.checked_sub(1).and_then(|at| question.answers.into_iter().nth(at)) else {
+        let chosen = if at == CANCEL { None } else { question.answers.into_iter().nth(at - 1) };
+        let Some(answer) = chosen else {
             // Whoever has typed "yes" must not believe that it is done.
             if is_confirmation && !self.input.editor.is_empty() {
                 self.notice("cancelled: nothing was done; the arrow keys choose an answer");

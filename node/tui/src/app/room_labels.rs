@@ -21,15 +21,23 @@ pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomNa
     // The widest room decides, so that the team reads the same in all its rows.
     let widest = siblings.clone().map(columns).max().unwrap_or(0);
     let left_over = without_slash.saturating_sub(widest);
+    // A team that cannot be confused with another may shrink to `…`.
     let is_only_team = room.team().is_some() && listed.filter_map(RoomName::team).all(|team| team == prefix);
-    let gives_way = is_only_team && left_over < MIN_TEAM_WIDTH && columns(prefix) > MIN_TEAM_WIDTH;
-    let prefix_width = if gives_way { 1 } else { left_over.max(MIN_TEAM_WIDTH) }.min(without_slash);
+    let hides_team = is_only_team && left_over < MIN_TEAM_WIDTH && columns(prefix) > MIN_TEAM_WIDTH;
+    let wanted_width = if hides_team { columns("…") } else { left_over.max(MIN_TEAM_WIDTH) };
+    let prefix_width = wanted_width.min(without_slash);
     let short_prefix = shorten(prefix, prefixes, prefix_width);
     let short_room_part = shorten(room_part, siblings, without_slash.saturating_sub(columns(&short_prefix)));
     format!("{short_prefix}/{short_room_part}")
 }
 
-/// Cuts off the end of a name. If others would then read the same, cuts off the start that they share.
+/// Shortens a name so that it differs from the others:
+///
+/// | The others | What stays | Example |
+/// | --- | --- | --- |
+/// | begin differently | the start | `northwi…` |
+/// | have the same start | the end | `…-berlin` |
+/// | have the same start and end | the word that differs, and the end | `alpha…support-eu` |
 fn shorten<'a>(name: &str, others: impl Iterator<Item = &'a str> + Clone, width: usize) -> String {
     let others = others.filter(|other| *other != name);
     let cut = fit(name, width);
@@ -58,7 +66,8 @@ fn word_start(text: &str) -> Option<usize> {
     text.rfind(SEPARATORS).map(|at| at + 1)
 }
 
-/// Returns as much of a name's end as fits. If that hides where the name departs from the start `shared`, begins at that word or letter.
+/// Returns an end of the name that includes the first letter after `shared`, the start that it has in common with others.
+/// This is the longest end that fits. If none does, it begins with that letter's word, or with the letter if the word is long.
 fn distinguishing_end<'a>(name: &'a str, shared: &str, width: usize) -> &'a str {
     let end = |at: usize| name.get(at..).unwrap_or_default();
     let fitting = shared.char_indices().map(|(at, _)| at).find(|at| columns(end(*at)) <= width);

@@ -8,17 +8,18 @@ use distchat_node::{Key, RoomName, StateChange};
 use super::{App, Effect, IoRequest, popup::Popup};
 use crate::input::history::InputHistory;
 use crate::lists::ListSource;
-use crate::room::{Pause, RoomView};
+use crate::room::{ReadingPause, RoomView};
 
 impl App {
-    pub(super) fn open(&mut self, name: RoomName) {
+    /// Adds a room to the list. One that is listed already is loaded again.
+    pub(super) fn list_room(&mut self, name: RoomName) {
         match self.rooms.named_mut(&name) {
             // What was requested while the room was down may have failed.
-            Some(room) => room.refresh(),
+            Some(room) => room.mark_stale(),
             None => {
                 let mut room = RoomView::new(name);
                 self.remembered.recall(&mut room);
-                room.follow(&self.node.state);
+                room.take_state(&self.node.state);
                 self.rooms.push(room);
             }
         }
@@ -31,16 +32,16 @@ impl App {
         self.node.state.apply(change);
         match change {
             StateChange::Closed { room, closed: true } => self.room_left(room),
-            // The notification that follows needs the room.
-            StateChange::Joined(room) if was_closed => self.open(room.clone()),
+            // A mention brings a closed room back, and its notification needs the room listed.
+            StateChange::Joined(room) if was_closed => self.list_room(room.clone()),
             _ => {}
         }
         if let Some(name) = change.room()
             && let Some(room) = self.rooms.named_mut(name)
         {
-            room.follow(&self.node.state);
+            room.take_state(&self.node.state);
             if matches!(change, StateChange::Muted { .. }) {
-                room.refresh();
+                room.mark_stale();
                 self.list_reload.is_stale = true;
             }
         }
@@ -59,7 +60,7 @@ impl App {
     }
 
     /// Saves a room as joined, so that later starts open it. Another program may have opened it, perhaps only to read it.
-    pub(super) fn join(&mut self, name: &RoomName) {
+    pub(super) fn save_as_joined(&mut self, name: &RoomName) {
         if !self.node.state.joined.contains(name) {
             self.request(IoRequest::ChangeState(StateChange::Joined(name.clone())));
         }
@@ -70,8 +71,8 @@ impl App {
         self.rooms.iter().filter_map(|room| room.unsaved_position(&self.node.state)).collect()
     }
 
-    /// Removes a room that is no longer open, and remembers it for the next time.
-    pub(super) fn close(&mut self, name: &RoomName) {
+    /// Takes a room off the list, and keeps its draft and reading position.
+    pub(super) fn unlist_room(&mut self, name: &RoomName) {
         let was_current = self.rooms.is_current(name);
         let Some(mut room) = self.rooms.remove(name) else { return };
         if was_current {
@@ -87,30 +88,30 @@ impl App {
     }
 
     /// Restores what the previous run remembered. Must be called before any room is open.
-    pub(crate) fn remember(&mut self, memory: Memory) {
+    pub(crate) fn restore_memory(&mut self, memory: Memory) {
         self.input.history = InputHistory::new(memory.typed.clone());
         self.remembered.restore(memory);
     }
 
     /// Lists the first rooms, and returns the one to open before all others. Whatever is typed from now on is meant for it.
-    pub(crate) fn begin(&mut self, options: &SessionOptions) -> Vec<RoomName> {
+    pub(crate) fn begin(&mut self, options: &SessionOptions) -> Option<RoomName> {
         let rooms = options.first_rooms(&self.node.state);
-        let last = if options.rooms_are_given { None } else { self.remembered.memory().current.as_deref() };
-        let current = rooms.iter().find(|room| Some(room.as_str()) == last).or(rooms.first()).cloned();
+        let last_shown = if options.rooms_are_given { None } else { self.remembered.memory().current.as_deref() };
+        let current = rooms.iter().find(|room| Some(room.as_str()) == last_shown).or(rooms.first()).cloned();
         for room in &rooms {
-            self.open(room.clone());
-            self.join(room);
+            self.list_room(room.clone());
+            self.save_as_joined(room);
         }
         if let Some(room) = &current {
             self.switch(room);
         }
         let others = rooms.into_iter().filter(|room| Some(room) != current.as_ref());
         self.rooms.open_later(others.collect());
-        current.into_iter().collect()
+        current
     }
 
     /// Returns what the next run should remember.
-    pub(crate) fn memory(&mut self) -> &Memory {
+    pub(crate) fn updated_memory(&mut self) -> &Memory {
         self.remembered.note_lifetimes(&self.node.state);
         self.remembered.update(&self.rooms, &self.input);
         self.remembered.memory()
@@ -134,17 +135,18 @@ impl App {
         self.input.completion = None;
         self.room_switch.confirm_room();
         if !self.rooms.contains(name) {
-            self.open(name.clone());
+            self.list_room(name.clone());
         }
         self.rooms.set_current(name.clone());
         if let Some(room) = self.room_mut() {
             room.names_stale = true;
-            room.pause = None;
+            room.reading_pause = None;
             room.move_unread_divider();
             let draft = std::mem::take(&mut room.draft);
             if self.input.editor.is_empty() {
                 self.input.editor.insert(&draft);
             } else {
+                // The input has a text already, so Up brings the draft back.
                 self.input.history.add(&draft, Some(name));
             }
         }
@@ -173,7 +175,7 @@ impl App {
         if let Some(room) = self.room_mut() {
             room.selected = Some(key);
             room.thread = None;
-            room.pause.get_or_insert(Pause::Jumped);
+            room.reading_pause.get_or_insert(ReadingPause::Jumped);
             room.move_unread_divider();
             room.transcript.jump(key);
         }
@@ -191,7 +193,7 @@ impl App {
             return self.error_notice("no message is selected: select one with Ctrl-Up");
         }
         // A reading position that reached the node after the mark would undo the mark.
-        room.pause = Some(Pause::MarkedUnread);
+        room.reading_pause = Some(ReadingPause::MarkedUnread);
         let room = room.name.clone();
         self.notice(&format!("{room} is marked as unread"));
         self.request(IoRequest::MarkUnread { position, mark: StateChange::Unread { room, from } });
@@ -214,7 +216,7 @@ impl App {
     }
 
     /// Switches to another room with unread messages, preferably one in which the user is mentioned. If there is none,
-    /// goes to the line above the new messages of this room.
+    /// goes to this room's unread divider.
     pub(super) fn go_to_news(&mut self) {
         let others = self.rooms.iter().filter(|room| !self.rooms.is_current(&room.name));
         let news = others.filter(|room| room.has_news()).max_by_key(|room| room.mentions > 0);

@@ -161,7 +161,7 @@ pub(super) fn greeting(app: &App) -> Option<String> {
     Some(visible(&notice).into_owned())
 }
 
-/// Says that this is a second window: at the start, and while that may be why the user is alone.
+/// Says that another chat runs the same profile: at the start, and while the user is alone, who may expect to meet that chat.
 pub(super) fn second_window(app: &App) -> Option<String> {
     let is_alone = app.room().is_some_and(|room| room.is_alone() && room.name.is_public());
     if app.hints.are_shown() || is_alone { app.hints.second_window.clone() } else { None }
@@ -170,6 +170,7 @@ pub(super) fn second_window(app: &App) -> Option<String> {
 /// Tells a user who is alone where the others are, or how to find out.
 pub(super) fn nearby(app: &App) -> Option<String> {
     let room = app.room().filter(|room| room.is_alone())?;
+    // In a second window, the hint about the other chat explains why nobody is there.
     if room.suggests_doctor && app.hints.second_window.is_none() {
         return Some(nearby::DOCTOR.to_owned());
     }

@@ -13,6 +13,7 @@ fn requested_lines(thread: Thread, load: Load) -> Loaded {
     let has_first_reply = thread.earlier == 0;
     let root = if has_first_reply { thread.root } else { None };
     let after = if let Load::After(edge, _) = load { Some(edge) } else { None };
+    // As in the room, lines of others that are dated in the future stay hidden.
     let due = root.into_iter().chain(thread.replies).filter(|line| line.own || !line.future);
     Loaded {
         lines: due.filter(|line| after.is_none_or(|edge| line.key > edge)).collect(),
@@ -69,6 +70,7 @@ impl App {
                 return self.error_notice(&format!("the thread cannot be shown: {problem}"));
             }
         };
+        // The view may have been opened with the key of a reply.
         view.key = thread.key;
         view.lacks_root = thread.root.as_ref().is_none_or(|root| root.muted);
         let warns_of_truncation = thread.truncated && !view.transcript.is_loaded();

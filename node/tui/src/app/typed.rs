@@ -22,7 +22,7 @@ impl App {
     /// Sends the typed message, or carries out the typed command.
     pub(super) fn enter(&mut self) {
         if self.input.editor.text().trim().is_empty() {
-            return self.toggle_selected();
+            return self.fold_or_unfold_selected();
         }
         if self.is_quitting {
             return self.error_notice("you are leaving, so this is not sent; Ctrl-C leaves at once");
@@ -38,21 +38,22 @@ impl App {
         let room = self.rooms.current_name().cloned();
         let open_rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
         let namesake_question = command.and_then(|command| switch::check_join(&text, command, &open_rooms));
-        let is_attempt =
+        let tries_to_switch =
             namesake_question.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
         let question = typed::check(&text, command, room.as_ref())
             .or(namesake_question)
             .or_else(|| self.check_room(&text, command?));
         // An attempt to enter another room counts as failed until it has succeeded.
-        if is_attempt {
+        if tries_to_switch {
             self.room_switch.doubt_room();
         }
 
         match (question, parsed) {
             (Some(question), _) => self.ask(room, question),
+            // `/invite` without names opens the picker.
             (None, Ok(Some(command @ Command::Private(PrivateAction::Invite(None))))) => {
                 match room.filter(RoomName::is_private) {
-                    Some(room) => self.open_list(ListSource::Invitees(room), ListContent::Known),
+                    Some(room) => self.open_list(ListSource::Invitees(room), ListContent::Unfetched),
                     None => self.command(command),
                 }
             }
@@ -80,7 +81,7 @@ impl App {
     }
 
     /// Folds or unfolds the selected message.
-    pub(super) fn toggle_selected(&mut self) {
+    pub(super) fn fold_or_unfold_selected(&mut self) {
         let Some(room) = self.room_mut() else { return };
         let Some(selected) = room.selected else { return };
         let expanded = &mut room.active_transcript_mut().expanded;
@@ -93,7 +94,8 @@ impl App {
     /// Writes into the current room. If it is not clear which message the post is about, gives the line back.
     fn post(&mut self, mut post: Post) {
         let is_revision = post.is_revision();
-        if post.target_mut().is_some() {
+        let is_about_a_line = post.target_mut().is_some();
+        if is_about_a_line {
             match self.target(&post) {
                 Ok(key) => {
                     if let Some(target) = post.target_mut() {
@@ -106,6 +108,7 @@ impl App {
                 }
             }
         }
+        // `/edit` without a text asks for the old text.
         if let Post::Edit { to, text } = &post
             && text.is_empty()
         {
@@ -129,14 +132,14 @@ impl App {
             post = Post::Reply { to: thread.key, text: std::mem::take(text) };
         }
         if room.thread.is_some() && matches!(post, Post::Reply { .. }) {
-            room.active_transcript_mut().follow();
+            room.active_transcript_mut().follow_newest();
         } else if post.is_line() {
             room.unread_divider = None;
-            room.pause = None;
+            room.reading_pause = None;
             room.thread = None;
-            self.go(RoomView::go_to_newest);
+            self.move_reader(RoomView::go_to_newest);
         }
-        self.join(&name);
+        self.save_as_joined(&name);
         self.effects.push(Effect::Post { room: name, post });
     }
 
@@ -159,6 +162,7 @@ impl App {
 
     /// Carries out a command, or prepares the chat for it and passes it to the outbox.
     pub(super) fn command(&mut self, mut command: Command) {
+        // If the room was in doubt, the user has been asked by now.
         if command.acts_here() {
             self.room_switch.confirm_room();
         }
@@ -166,15 +170,8 @@ impl App {
             self.hints.dismiss();
         }
 
-        let unselected = self.room().filter(|room| room.selected.is_none());
-        let may_cancel_share = self.may_be_sharing && unselected.is_some();
-        let is_at_newest = unselected.is_some_and(|room| room.thread.is_none() && room.transcript.is_up_to_date());
         match command {
-            // The outbox knows whether a share is still to be cancelled.
-            Command::Post(Post::Retraction { .. }) if may_cancel_share => {}
-            // The line that the post is about may not be loaded. The outbox finds that line, and says which it was.
-            Command::Post(ref post)
-                if is_at_newest && !post.is_revision() && DefaultTarget::of(post).done.is_some() => {}
+            Command::Post(ref post) if self.leaves_target_to_outbox(post) => {}
             Command::Post(post) => return self.post(post),
             Command::File(action) => return self.file_command(action),
             Command::Inbox => return self.open_inbox(),
@@ -221,6 +218,22 @@ impl App {
             _ => {}
         }
         self.effects.push(Effect::Command(command));
+    }
+
+    /// Whether the outbox, and not the chat, finds out which line a post is about.
+    fn leaves_target_to_outbox(&self, post: &Post) -> bool {
+        let Some(room) = self.room() else { return false };
+        if room.selected.is_some() {
+            return false;
+        }
+        // `/delete` may mean a file that is still being shared, which only the outbox can cancel.
+        if matches!(post, Post::Retraction { .. }) && self.may_be_sharing {
+            return true;
+        }
+        // The line may not be loaded. The user need not see it first if the result says which line it was.
+        let result_names_the_line = !post.is_revision() && DefaultTarget::of(post).done.is_some();
+        let is_at_newest = room.thread.is_none() && room.transcript.is_up_to_date();
+        result_names_the_line && is_at_newest
     }
 
     /// Returns the line that a post is about: the selected one, or else its [`DefaultTarget`]. Everybody sees the post, so the

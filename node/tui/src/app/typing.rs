@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use distchat_node::{AuthorId, RoomName, Typist};
 
 use super::{App, IoRequest};
-use crate::transcript::names::named;
+use crate::transcript::names::with_digits;
 
 const RENEWAL_MS: u64 = Typist::RENEWAL.as_secs() * 1000;
 /// After how long an update no longer counts, because the node has gone or the next one was missed.
@@ -25,7 +25,7 @@ fn is_message(text: &str) -> bool {
 }
 
 impl App {
-    /// Runs the handler of a key or a paste. That is typing if it changes the text, other than by a change of rooms.
+    /// Runs the handler of a key or a paste. If it changes the text and the room stays the same, says that the user is typing.
     pub(crate) fn watch_typing(&mut self, handle: impl FnOnce(&mut Self)) {
         let room = self.rooms.current_name().cloned();
         let before = self.input.editor.text();
@@ -44,9 +44,8 @@ impl App {
 
     /// Tells the node that the user has stopped typing, once the text is sent or gone, or the room has changed.
     pub(super) fn end_typing(&mut self) {
-        let has_ended = |(room, _): &mut (RoomName, u64)| {
-            self.rooms.current_name() != Some(&*room) || !is_message(&self.input.editor.text())
-        };
+        let has_ended =
+            |(room, _): &mut (RoomName, u64)| !self.rooms.is_current(room) || !is_message(&self.input.editor.text());
         if let Some((room, _)) = self.typing.told.take_if(has_ended) {
             self.request(IoRequest::Typing { room, typing: false });
         }
@@ -67,7 +66,7 @@ impl App {
         let room = self.room()?;
         let (authors, _) = self.typing.others.get(&room.name).filter(|(_, at)| self.now.abs_diff(*at) < STALE_MS)?;
         let name = |author: &AuthorId| match room.names.get(author) {
-            Some(member) if member.nick_shared => named(*author, &member.nick),
+            Some(member) if member.nick_shared => with_digits(*author, &member.nick),
             Some(member) => room.names.listed(member),
             None => "somebody".to_owned(),
         };

@@ -3,6 +3,8 @@
 use distchat_client::emoji;
 use distchat_client::slash::{COMMANDS, Slash};
 
+use crate::Direction;
+
 /// A completion in progress. Each further Tab takes the next candidate.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Completion {
@@ -60,10 +62,10 @@ impl Completion {
     }
 
     /// Returns how many bytes before the cursor to replace, and by what.
-    pub(crate) fn step(&mut self, back: bool) -> (usize, String) {
+    pub(crate) fn step(&mut self, direction: Direction) -> (usize, String) {
         let candidate = self.candidates.get(self.at).cloned().unwrap_or_default();
         let count = self.candidates.len();
-        let next = if back { self.at + count - 1 } else { self.at + 1 };
+        let next = if direction == Direction::Previous { self.at + count - 1 } else { self.at + 1 };
         self.at = next % count.max(1);
         let replaced_length = std::mem::replace(&mut self.length, candidate.len());
         (replaced_length, candidate)
@@ -81,7 +83,7 @@ mod tests {
         let mut seen = Vec::new();
         if let Some(mut completion) = Completion::start(before, &known) {
             for _ in 0..completion.candidates.len() {
-                let (erase, candidate) = completion.step(false);
+                let (erase, candidate) = completion.step(Direction::Next);
                 text.truncate(text.len() - erase);
                 text += &candidate;
                 seen.push(text.clone());

@@ -3,11 +3,12 @@
 //! `ratatui-textarea` does the editing and undoing. It moves by code points, so this module moves and erases by what
 //! people see as one character, and finds the cursor's column.
 
-use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use crossterm::event::{KeyCode, KeyEvent};
 use distchat_client::escape::visible;
 use ratatui_textarea::{CursorMove, TextArea};
 use unicode_segmentation::UnicodeSegmentation;
 
+use crate::input::modifiers::Modifiers::{self, Alt, Ctrl, CtrlAlt, Plain};
 use crate::wrap::{cells, columns};
 
 /// How many changes can be undone.
@@ -46,6 +47,7 @@ impl Editor {
 
     /// Returns the text and clears the editor. This cannot be undone.
     pub(crate) fn take(&mut self) -> String {
+        // What Ctrl-U or Ctrl-K has cut can still be pasted with Ctrl-Y.
         let yank = self.area.yank_text();
         let text = self.text();
         *self = Self::default();
@@ -141,21 +143,18 @@ impl Editor {
 
     /// Handles a key. Returns whether it has a meaning here.
     pub(crate) fn key(&mut self, key: KeyEvent) -> bool {
-        let control = key.modifiers.contains(KeyModifiers::CONTROL);
-        let alt = key.modifiers.contains(KeyModifiers::ALT);
         let area = &mut self.area;
-        match (key.code, control, alt) {
-            // Ctrl and Alt together are the right Alt key of many keyboards, which types other characters.
-            (KeyCode::Char(c), false, false) | (KeyCode::Char(c), true, true) => area.insert_char(c),
-            (KeyCode::Left, false, false) | (KeyCode::Char('b'), true, false) => self.back(self.chars_before()),
-            (KeyCode::Right, false, false) | (KeyCode::Char('f'), true, false) => self.forward(self.chars_after()),
-            (KeyCode::Left, ..) | (KeyCode::Char('b'), false, true) => area.move_cursor(CursorMove::WordBack),
-            (KeyCode::Right, ..) | (KeyCode::Char('f'), false, true) => area.move_cursor(CursorMove::WordForward),
-            (KeyCode::Up, false, false) => area.move_cursor(CursorMove::Up),
-            (KeyCode::Down, false, false) => area.move_cursor(CursorMove::Down),
-            (KeyCode::Home, false, _) | (KeyCode::Char('a'), true, false) => area.move_cursor(CursorMove::Head),
-            (KeyCode::End, false, _) | (KeyCode::Char('e'), true, false) => area.move_cursor(CursorMove::End),
-            (KeyCode::Backspace, false, false) | (KeyCode::Char('h'), true, false) => {
+        match (key.code, Modifiers::of(key)) {
+            (KeyCode::Char(c), Plain | CtrlAlt) => area.insert_char(c),
+            (KeyCode::Left, Plain) | (KeyCode::Char('b'), Ctrl) => self.back(self.chars_before()),
+            (KeyCode::Right, Plain) | (KeyCode::Char('f'), Ctrl) => self.forward(self.chars_after()),
+            (KeyCode::Left, _) | (KeyCode::Char('b'), Alt) => area.move_cursor(CursorMove::WordBack),
+            (KeyCode::Right, _) | (KeyCode::Char('f'), Alt) => area.move_cursor(CursorMove::WordForward),
+            (KeyCode::Up, Plain) => area.move_cursor(CursorMove::Up),
+            (KeyCode::Down, Plain) => area.move_cursor(CursorMove::Down),
+            (KeyCode::Home, Plain | Alt) | (KeyCode::Char('a'), Ctrl) => area.move_cursor(CursorMove::Head),
+            (KeyCode::End, Plain | Alt) | (KeyCode::Char('e'), Ctrl) => area.move_cursor(CursorMove::End),
+            (KeyCode::Backspace, Plain) | (KeyCode::Char('h'), Ctrl) => {
                 let chars = self.chars_before();
                 let is_at_start = self.row_and_column() == (0, 0);
                 self.back(chars);
@@ -163,28 +162,29 @@ impl Editor {
                     self.area.delete_str(chars);
                 }
             }
-            (KeyCode::Delete, ..) | (KeyCode::Char('d'), true, false) => {
+            (KeyCode::Delete, _) | (KeyCode::Char('d'), Ctrl) => {
                 self.area.delete_str(self.chars_after());
             }
-            (KeyCode::Backspace, ..) | (KeyCode::Char('w'), true, false) => {
+            (KeyCode::Backspace, _) | (KeyCode::Char('w'), Ctrl) => {
                 area.delete_word();
             }
-            (KeyCode::Char('d'), false, true) => {
+            (KeyCode::Char('d'), Alt) => {
                 area.delete_next_word();
             }
-            (KeyCode::Char('k'), true, false) => {
+            (KeyCode::Char('k'), Ctrl) => {
                 area.delete_line_by_end();
             }
-            (KeyCode::Char('u'), true, false) => {
+            (KeyCode::Char('u'), Ctrl) => {
                 area.delete_line_by_head();
             }
-            (KeyCode::Char('y'), true, false) => {
+            (KeyCode::Char('y'), Ctrl) => {
                 area.paste();
             }
-            (KeyCode::Char('z' | '_' | '7'), true, false) => {
+            // Ctrl-_ and Ctrl-7 are the same byte on a terminal.
+            (KeyCode::Char('z' | '_' | '7'), Ctrl) => {
                 area.undo();
             }
-            (KeyCode::Char('z'), false, true) => {
+            (KeyCode::Char('z'), Alt) => {
                 area.redo();
             }
             _ => return false,
@@ -199,6 +199,7 @@ impl Editor {
 
     /// Returns the text in rows of `width` columns.
     pub(crate) fn wrapped(&self, width: usize) -> WrappedInput {
+        // A wide character must fit into a row.
         let width = width.max(2);
         let (cursor_line, cursor_char) = self.row_and_column();
         let mut rows = Vec::new();
@@ -236,6 +237,8 @@ impl Editor {
 
 #[cfg(test)]
 mod tests {
+    use crossterm::event::KeyModifiers;
+
     use super::*;
 
     fn editor(text: &str) -> Editor {

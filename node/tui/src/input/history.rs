@@ -10,7 +10,7 @@ pub(crate) struct InputHistory {
     /// Oldest first.
     lines: Vec<TypedLine>,
     /// The index of the line that is shown, and the text that was being typed before.
-    at: Option<(usize, String)>,
+    browsing: Option<(usize, String)>,
 }
 
 #[derive(Debug, Default)]
@@ -25,7 +25,10 @@ struct TypedLine {
 impl InputHistory {
     /// Starts with the lines of previous runs.
     pub(crate) fn new(lines: Vec<String>) -> Self {
-        Self { lines: lines.into_iter().map(|text| TypedLine { text, ..TypedLine::default() }).collect(), at: None }
+        Self {
+            lines: lines.into_iter().map(|text| TypedLine { text, ..TypedLine::default() }).collect(),
+            browsing: None,
+        }
     }
 
     /// Returns the lines of previous runs, and of the rooms that `is_kept` selects.
@@ -34,9 +37,9 @@ impl InputHistory {
         kept.map(|line| line.text.clone()).collect()
     }
 
-    /// Adds a line that was typed.
+    /// Adds a line that was typed, unless it is empty, has a secret in it, or repeats the last one.
     pub(crate) fn add(&mut self, line: &str, room: Option<&RoomName>) {
-        self.at = None;
+        self.browsing = None;
         if line.is_empty() || has_secret(line) || self.lines.last().is_some_and(|last| last.text == line) {
             return;
         }
@@ -48,7 +51,7 @@ impl InputHistory {
 
     /// Forgets the matching lines.
     pub(crate) fn erase(&mut self, should_forget: impl Fn(&str) -> bool) {
-        if let Some((_, draft)) = self.at.as_mut().filter(|(_, draft)| should_forget(draft)) {
+        if let Some((_, draft)) = self.browsing.as_mut().filter(|(_, draft)| should_forget(draft)) {
             draft.clear();
         }
         self.remove(|line| should_forget(&line.text));
@@ -64,7 +67,7 @@ impl InputHistory {
     }
 
     fn remove(&mut self, should_forget: impl Fn(&TypedLine) -> bool) {
-        if let Some((at, _)) = &mut self.at {
+        if let Some((at, _)) = &mut self.browsing {
             *at -= self.lines.iter().take(*at).filter(|line| should_forget(line)).count();
         }
         self.lines.retain(|line| !should_forget(line));
@@ -73,18 +76,18 @@ impl InputHistory {
     /// Returns the line before the one that is shown. `typed` is the current text, which [`Self::newer`] gives back in
     /// the end.
     pub(crate) fn older(&mut self, typed: &str) -> Option<&str> {
-        let (at, draft) = self.at.clone().unwrap_or_else(|| (self.lines.len(), typed.to_owned()));
+        let (at, draft) = self.browsing.clone().unwrap_or_else(|| (self.lines.len(), typed.to_owned()));
         let before = at.checked_sub(1)?;
-        self.at = Some((before, draft));
+        self.browsing = Some((before, draft));
         self.lines.get(before).map(|line| line.text.as_str())
     }
 
     /// Returns the line after the one that is shown. After the last one comes the text that was being typed.
     pub(crate) fn newer(&mut self) -> Option<String> {
-        let (at, draft) = self.at.take()?;
+        let (at, draft) = self.browsing.take()?;
         match self.lines.get(at + 1) {
             Some(line) => {
-                self.at = Some((at + 1, draft));
+                self.browsing = Some((at + 1, draft));
                 Some(line.text.clone())
             }
             None => Some(draft),
@@ -92,8 +95,8 @@ impl InputHistory {
     }
 
     /// The user has changed the line that is shown, so it counts as a new one.
-    pub(crate) fn leave(&mut self) {
-        self.at = None;
+    pub(crate) fn stop_browsing(&mut self) {
+        self.browsing = None;
     }
 }
 

@@ -3,6 +3,7 @@
 pub(super) mod completion;
 pub(super) mod editor;
 pub(super) mod history;
+pub(super) mod modifiers;
 
 use crossterm::event::KeyEvent;
 
@@ -24,7 +25,7 @@ impl Input {
         let before = self.editor.text();
         self.editor.key(key);
         if before != self.editor.text() {
-            self.history.leave();
+            self.history.stop_browsing();
         }
     }
 

@@ -33,8 +33,8 @@ fn is_border(cell: &Cell) -> bool {
     cell.symbol().starts_with(|c| ('─'..='╿').contains(&c)) && (cell.fg != Color::Reset || !cell.modifier.is_empty())
 }
 
-/// Forces a full rewrite of each row that has text of doubtful width, or had in the last frame. `before` has to be
-/// passed again for the next frame.
+/// Forces a full rewrite of each row that has text of doubtful width, or had in the last frame. `before` holds the
+/// numbers of the last frame's doubtful rows, and gets those of this frame.
 pub(super) fn write_doubtful_rows(buffer: &mut Buffer, before: &mut BTreeSet<usize>) {
     let width = usize::from(buffer.area.width).max(1);
     let rows = || buffer.content.chunks(width).enumerate();

@@ -54,13 +54,14 @@ impl Decoder {
             [ESCAPE] => self.decode_key(),
             start if BACKGROUND.starts_with(start) => {}
             answer if answer.starts_with(BACKGROUND) => self.decode_answer(byte),
-            // It was Alt-] after all.
+            // It began like the answer, but was the key Alt-], which has no meaning here.
             [ESCAPE, b']', rest @ ..] => {
                 let rest = rest.to_vec();
                 self.pending.clear();
                 self.push_all(&rest, has_more);
             }
             paste if paste.starts_with(PASTE_START) => self.decode_paste(),
+            // Not ASCII.
             [0x80..=0xff, ..] => self.decode_character(has_more),
             _ => self.decode_key(),
         }

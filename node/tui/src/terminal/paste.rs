@@ -3,7 +3,9 @@
 use std::io;
 use std::time::Duration;
 
-use crossterm::event::{Event, KeyCode, KeyModifiers};
+use crossterm::event::{Event, KeyCode};
+
+use crate::input::modifiers::Modifiers;
 
 /// The longest pause between the first keys of a burst. The echo of a typed key waits this long.
 const FIRST_GAP: Duration = Duration::from_millis(5);
@@ -45,12 +47,11 @@ pub(super) fn detect(
 /// Returns the pasted character that would cause this event.
 fn character(event: &Event) -> Option<char> {
     let key = event.as_key_event()?;
-    match (key.code, key.modifiers.contains(KeyModifiers::CONTROL), key.modifiers.contains(KeyModifiers::ALT)) {
-        (KeyCode::Enter, false, false) => Some('\r'),
-        (KeyCode::Enter | KeyCode::Char('j'), true, false) => Some('\n'),
-        (KeyCode::Tab, false, false) => Some('\t'),
-        // Ctrl and Alt together are AltGr.
-        (KeyCode::Char(character), control, alt) if control == alt => Some(character),
+    match (key.code, Modifiers::of(key)) {
+        (KeyCode::Enter, Modifiers::Plain) => Some('\r'),
+        (KeyCode::Enter | KeyCode::Char('j'), Modifiers::Ctrl) => Some('\n'),
+        (KeyCode::Tab, Modifiers::Plain) => Some('\t'),
+        (KeyCode::Char(character), Modifiers::Plain | Modifiers::CtrlAlt) => Some(character),
         _ => None,
     }
 }
@@ -59,7 +60,7 @@ fn character(event: &Event) -> Option<char> {
 mod tests {
     use std::collections::VecDeque;
 
-    use crossterm::event::{KeyEvent, KeyEventKind};
+    use crossterm::event::{KeyEvent, KeyEventKind, KeyModifiers};
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! The terminal while the chat uses it.
 //!
 //! A terminal may take long to accept a frame, or never accept it: the user has pressed Ctrl-S, or a connection hangs.
-//! So a separate thread writes the frames, and a new one is made only when the last one has been written. However the
+//! So a separate thread writes the frames, and a new one is made only when it has taken the last one. However the
 //! program ends, the terminal is restored.
 
 use std::collections::BTreeSet;
@@ -28,6 +28,9 @@ use super::{backend, gate};
 
 /// How long to wait, at the end, for a terminal that accepts nothing.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// OSC 11, which asks for the colour of the background.
+const BACKGROUND_QUERY: &[u8] = b"\x1b]11;?\x1b\\";
+const BELL: &[u8] = b"\x07";
 
 /// Whether the terminal has to be restored.
 static TAKEN: AtomicBool = AtomicBool::new(false);
@@ -104,14 +107,14 @@ impl Screen {
         Ok(Self { terminal, bytes, stale: false, doubtful: BTreeSet::new(), frames, writer: Some(writer), mouse })
     }
 
-    /// Waits until the last frame has been written, for ever if the terminal is gone. Cancel safe.
+    /// Waits until the writer has taken the last frame, for ever if the terminal is gone. Cancel safe.
     pub(crate) async fn ready(&self) {
         if self.frames.reserve().await.is_err() {
             std::future::pending().await
         }
     }
 
-    /// Draws a frame, unless the last one has not been written yet. The caller then has to draw again.
+    /// Draws a frame, or does nothing if the last one still waits. Await [`Self::ready`] first.
     pub(crate) fn draw(&mut self, draw: impl FnOnce(&mut Frame<'_>)) -> std::io::Result<()> {
         let Ok(permit) = self.frames.try_reserve() else { return Ok(()) };
         self.bytes.queue(BeginSynchronizedUpdate)?;
@@ -137,12 +140,12 @@ impl Screen {
     /// Asks for the colour of the background with the next frame. The answer comes among the keys, if the terminal has one.
     pub(crate) fn ask_for_background(&mut self) -> std::io::Result<()> {
         // The console of Windows would deliver the answer as typed text.
-        if cfg!(unix) { self.bytes.write_all(b"\x1b]11;?\x1b\\") } else { Ok(()) }
+        if cfg!(unix) { self.bytes.write_all(BACKGROUND_QUERY) } else { Ok(()) }
     }
 
     /// Rings the bell with the next frame.
     pub(crate) fn ring(&mut self) -> std::io::Result<()> {
-        self.bytes.write_all(b"\x07")
+        self.bytes.write_all(BELL)
     }
 
     /// Shows lines as they are until the next frame. The terminal wraps them, so they can be copied.
@@ -170,7 +173,7 @@ impl Screen {
         Ok(())
     }
 
-    /// Restores the terminal, once it shows the last frame.
+    /// Waits until the terminal shows the last frame. Dropping `self` then restores it.
     pub(crate) async fn close(mut self) {
         let (frames, _) = mpsc::channel(1);
         // This drops the old channel. The writer ends when it has written what it was given.

@@ -52,7 +52,7 @@ fn empty_room_shows_who_has_come() {
 fn reply_to_the_reader_is_a_mention_and_a_link_is_none() {
     let own = message(0, OWN, "question");
     let mut scene = Scene::new(100, 24).with_history([own.clone()]);
-    scene.app.focus(false);
+    scene.app.lose_focus();
     scene.arrives(message(1, 2, "https://x.org/me/repo"));
     scene.shows_not("┃");
     assert_eq!(scene.effects, []);
@@ -183,12 +183,12 @@ fn own_bot_is_news_and_is_deleted_only_on_purpose() {
     let typed = message(0, OWN, "typo");
     let alert = message(1, OWN, "[bot] alertmanager: \ndisk full");
     let mut scene = Scene::new(80, 24).with_history([typed.clone()]);
-    scene.app.focus(false);
+    scene.app.lose_focus();
     scene.arrives(alert.clone());
     for text in ["general 1", "alertmanager bot │ via ", ": disk full"] {
         scene.shows(text);
     }
-    scene.app.focus(true);
+    scene.app.gain_focus();
     enter(&mut scene, "/react x");
     enter(&mut scene, "/delete");
     scene.key(KeyCode::Up, KeyModifiers::CONTROL);

@@ -154,12 +154,12 @@ impl Scene {
 
     /// Ends the chat and starts it again, without any rooms.
     pub(super) fn begin_again(&mut self) {
-        let memory = self.app.memory().clone();
+        let memory = self.app.updated_memory().clone();
         for change in self.app.unsaved_positions() {
             self.change_state(change);
         }
         self.app = app();
-        self.app.remember(memory);
+        self.app.restore_memory(memory);
         self.app.done(EffectResult::State(self.state.clone()));
     }
 

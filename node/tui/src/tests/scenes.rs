@@ -348,9 +348,9 @@ fn a_room_is_asked_for_its_history_once_it_is_open() {
 #[test]
 fn lines_arriving_unfocused_are_below_the_unread_marker() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "seen")]);
-    scene.app.focus(false);
+    scene.app.lose_focus();
     scene.arrives(message(2, 2, "unseen"));
-    scene.app.focus(true);
+    scene.app.gain_focus();
     scene.draw();
     let rows = scene.transcript();
     let line = rows.iter().position(|row| row.contains("── new ──")).unwrap();

@@ -191,7 +191,7 @@ fn selection_stays_on_screen() {
             scene.app.key(KeyEvent::new(code, KeyModifiers::CONTROL));
             scene.settle();
             let room = scene.app.room().unwrap();
-            let seen = room.transcript.seen().unwrap();
+            let seen = room.transcript.visible_range().unwrap();
             let selected = room.selected.unwrap();
             assert!(seen.first <= selected && selected <= seen.last, "{}", scene.screen());
         }
@@ -244,7 +244,7 @@ fn day_separator_keeps_its_position() {
     }
     scene.resize(28, 6);
     let top = message(17_846, 2, "").key;
-    scene.app.room_mut().unwrap().transcript.move_to(ScrollPosition::At { top, behind: -1 });
+    scene.app.room_mut().unwrap().transcript.move_to(ScrollPosition::At { top, row_offset: -1 });
     scene.settle();
     let before = scene.transcript();
     assert!(before[0].contains("Wednesday"), "{}", scene.screen());
@@ -307,7 +307,7 @@ fn act() -> impl Strategy<Value = Act> {
 /// Checks that the screen shows a part of the transcript without gaps, except for what is held back.
 fn check_screen(scene: &Scene) {
     let room = scene.app.room().unwrap();
-    let Some(seen) = room.transcript.seen() else { return };
+    let Some(seen) = room.transcript.visible_range() else { return };
     let all = &scene.history[&room.name];
     let shown: Vec<_> = room.transcript.entries().range(seen.first..=seen.last).map(|(key, _)| *key).collect();
     let held = room.transcript.held();

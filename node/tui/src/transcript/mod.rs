@@ -6,6 +6,8 @@
 //!
 //! A message may arrive anywhere in the transcript. While the user reads older messages, nothing is inserted between
 //! the lines on the screen: it waits in `held` until the reader moves.
+//!
+//! A *place* is a key, with or without a message. The reader *follows* while the screen stays at the newest messages.
 
 pub(super) mod files;
 pub(super) mod names;
@@ -20,6 +22,8 @@ use std::time::Duration;
 
 use distchat_node::{AuthorId, Body, Key, Line, MessageId, Timestamp};
 
+use crate::Direction;
+
 /// How many messages the window holds before those that are far away are dropped.
 const WINDOW_SIZE: usize = 2_000;
 /// How many messages are loaded at once.
@@ -32,7 +36,7 @@ const MAX_PENDING: usize = 1_024;
 /// How many unsettled lines are read again at once. Their delivery or file may still change without an event.
 const MAX_UNSETTLED: usize = 64;
 /// How many late messages are pointed out.
-const MAX_EARLIER: usize = 1_000;
+const MAX_LATE: usize = 1_000;
 /// How many rows are shown above a message that the reader jumps to.
 const CONTEXT_ROWS: isize = 3;
 /// A smaller delay is not mentioned: messages overtake each other on the way.
@@ -47,9 +51,8 @@ pub(super) enum ScrollPosition {
     /// At the newest messages, whatever arrives.
     #[default]
     Following,
-    /// With a fixed row at the top of the screen: the one at the distance `behind` from the first row of the message
-    /// `top`.
-    At { top: Key, behind: isize },
+    /// With a fixed row at the top of the screen: `row_offset` rows below the first row of the message `top`, or above it if negative.
+    At { top: Key, row_offset: isize },
 }
 
 /// What was on the screen in the last frame.
@@ -57,8 +60,8 @@ pub(super) enum ScrollPosition {
 pub(super) struct VisibleRange {
     pub(super) first: Key,
     pub(super) last: Key,
-    /// The distance of the first row, as in [`ScrollPosition::At`].
-    pub(super) behind: isize,
+    /// Which row of `first` is at the top, as in [`ScrollPosition::At`].
+    pub(super) row_offset: isize,
 }
 
 /// A request for messages from the store.
@@ -91,17 +94,18 @@ pub(super) struct Transcript {
     /// The covered range, with both ends. If it extends to [`END`], new messages belong into it.
     covered: Option<(Key, Key)>,
     position: ScrollPosition,
-    seen: Option<VisibleRange>,
-    /// Lines that arrived between those on the screen, and those there that others have reacted to.
+    visible: Option<VisibleRange>,
+    /// Changes that would move the rows on the screen: new lines between them, and lines with new reactions of others.
     held: BTreeMap<Key, Arc<Line>>,
     /// Whether more has arrived there than can be held back.
-    held_more: bool,
+    has_held_overflowed: bool,
     /// The places of late messages that the reader has not seen yet.
-    earlier: BTreeSet<Key>,
+    unseen_late: BTreeSet<Key>,
     /// How many messages have arrived after those on the screen.
-    pub(super) unseen: u64,
+    pub(super) new_below: u64,
+    /// The load in progress, with its number.
     loading: Option<(u64, Load)>,
-    loads: u64,
+    last_load_number: u64,
     /// Messages that arrived during a load, and may be missing in its result.
     meanwhile: Vec<Arc<Line>>,
     /// Whether the window no longer matches the history.
@@ -125,8 +129,8 @@ impl Transcript {
         &self.entries
     }
 
-    pub(super) fn seen(&self) -> Option<VisibleRange> {
-        self.seen
+    pub(super) fn visible_range(&self) -> Option<VisibleRange> {
+        self.visible
     }
 
     pub(super) fn is_following(&self) -> bool {
@@ -159,8 +163,8 @@ impl Transcript {
     }
 
     /// Returns how many late messages the reader has not seen yet.
-    pub(super) fn earlier(&self) -> usize {
-        self.earlier.len()
+    pub(super) fn unseen_late_count(&self) -> usize {
+        self.unseen_late.len()
     }
 
     /// Returns the newest message of the window.
@@ -181,11 +185,11 @@ impl Transcript {
 
     /// Whether the message was on the screen in the last frame.
     pub(super) fn shows(&self, key: Key) -> bool {
-        self.seen.is_some_and(|seen| seen.first <= key && key <= seen.last)
+        self.visible.is_some_and(|visible| visible.first <= key && key <= visible.last)
     }
 
     /// Whether the reader's position is loaded. Until then, other lines stand in on the screen.
-    pub(super) fn is_in_place(&self) -> bool {
+    pub(super) fn is_position_loaded(&self) -> bool {
         match self.position {
             ScrollPosition::Following => self.is_to_end(),
             ScrollPosition::At { top, .. } => self.covers(top),
@@ -194,35 +198,38 @@ impl Transcript {
 
     /// Returns the lines that the reader had on the screen in the last frame.
     pub(super) fn on_screen(&self) -> impl Iterator<Item = &Line> {
-        let seen = if self.is_in_place() { self.seen } else { None };
-        seen.into_iter().flat_map(|seen| self.entries.range(seen.first..=seen.last)).map(|(_, line)| &**line)
+        let visible = if self.is_position_loaded() { self.visible } else { None };
+        visible
+            .into_iter()
+            .flat_map(|visible| self.entries.range(visible.first..=visible.last))
+            .map(|(_, line)| &**line)
     }
 
-    /// Whether the first message after that place was on the screen in the last frame, with the line above it.
+    /// Whether the first message after that place was on the screen in the last frame, with the place for a divider above it.
     pub(super) fn shows_after(&self, key: Key) -> bool {
         if !self.covers(key) {
             return false;
         }
         let Some((next, _)) = self.entries.range(key.next()..).next() else { return false };
-        self.shows(*next) && self.seen.is_some_and(|seen| seen.first < *next || seen.behind < 0)
+        self.shows(*next) && self.visible.is_some_and(|visible| visible.first < *next || visible.row_offset < 0)
     }
 
-    /// Returns the message after `of` if `down`, otherwise the one before it. If `of` is not on the screen, returns the
-    /// first or the last message there.
-    pub(super) fn neighbour(&self, of: Option<Key>, down: bool) -> Option<Key> {
-        let seen = self.seen?;
+    /// Returns the message beside `of`. If `of` is not on the screen, the step comes in from an edge of the screen.
+    pub(super) fn neighbour(&self, of: Option<Key>, direction: Direction) -> Option<Key> {
+        let visible = self.visible?;
+        let down = direction == Direction::Next;
         match of.filter(|key| self.shows(*key)) {
             Some(key) if down => self.entries.range(key.next()..).next().map(|(key, _)| *key),
             Some(key) => self.entries.range(..key).next_back().map(|(key, _)| *key),
-            None if !down => Some(seen.last),
+            None if !down => Some(visible.last),
             // Nothing comes after the newest messages.
             None if self.is_following() => None,
-            None => Some(seen.first),
+            None => Some(visible.first),
         }
     }
 
     /// Marks the window for reloading, because it no longer matches the history.
-    pub(super) fn refresh(&mut self) {
+    pub(super) fn mark_stale(&mut self) {
         self.stale = true;
     }
 
@@ -245,21 +252,21 @@ impl Transcript {
         } else {
             self.wanted_near()?
         };
-        self.loads += 1;
-        self.loading = Some((self.loads, load));
-        Some((self.loads, load))
+        self.last_load_number += 1;
+        self.loading = Some((self.last_load_number, load));
+        Some((self.last_load_number, load))
     }
 
     /// Returns what is missing near the lines on the screen.
     fn wanted_near(&self) -> Option<Load> {
         let (from, to) = self.covered?;
-        let seen = self.seen;
+        let visible = self.visible;
         let above = |first| self.entries.range(..first).rev().take(PREFETCH_DISTANCE).count();
         let below = |last| self.entries.range(last..).skip(1).take(PREFETCH_DISTANCE).count();
-        if from != Key::MIN && seen.is_none_or(|seen| above(seen.first) < PREFETCH_DISTANCE) {
+        if from != Key::MIN && visible.is_none_or(|visible| above(visible.first) < PREFETCH_DISTANCE) {
             return Some(Load::Before(from, LOAD_SIZE));
         }
-        if to != END && seen.is_none_or(|seen| below(seen.last) < PREFETCH_DISTANCE) {
+        if to != END && visible.is_none_or(|visible| below(visible.last) < PREFETCH_DISTANCE) {
             return Some(Load::After(to, LOAD_SIZE));
         }
         None
@@ -270,15 +277,15 @@ impl Transcript {
         let Some((_, load)) = self.loading.take_if(|(expected, _)| *expected == number) else { return };
         let meanwhile = std::mem::take(&mut self.meanwhile);
         if let Some(loaded) = loaded {
-            self.take(load, loaded);
+            self.add_loaded(load, loaded);
         }
         for line in meanwhile {
             self.place(line);
         }
-        self.forget_far();
+        self.drop_far();
     }
 
-    fn take(&mut self, load: Load, loaded: Loaded) {
+    fn add_loaded(&mut self, load: Load, loaded: Loaded) {
         let Loaded { lines, from_start, to_end } = loaded;
         let first = lines.first().map(|line| line.key);
         let last = lines.last().map(|line| line.key);
@@ -291,6 +298,7 @@ impl Transcript {
             (Load::Newest(_) | Load::Around(..), _) => {
                 known = std::mem::take(&mut self.entries);
                 self.held.clear();
+                // Without lines the range is empty, unless it is extended to the start or the end below.
                 (first.unwrap_or(END), last.unwrap_or(Key::MIN))
             }
         };
@@ -298,6 +306,7 @@ impl Transcript {
         let to = if to_end { END } else { to };
         self.covered = if from <= to { Some((from, to)) } else { None };
         for mut line in lines {
+            // A load does not tell the delivery.
             line.delivery = known.get(&line.key).and_then(|known| known.delivery);
             self.insert(Arc::new(line));
         }
@@ -321,17 +330,17 @@ impl Transcript {
         self.keep_meanwhile(line);
         let key = line.key;
         if lateness(line).is_some() && !line.is_by_user() && !line.muted {
-            // If the next frame shows it, it is not pointed out.
-            let is_below_screen = self.seen.is_some_and(|seen| key > seen.last);
-            if !is_below_screen && self.earlier.len() < MAX_EARLIER {
-                self.earlier.insert(key);
+            // The reader will come to a line below the screen anyway.
+            let is_below_screen = self.visible.is_some_and(|visible| key > visible.last);
+            if !is_below_screen && self.unseen_late.len() < MAX_LATE {
+                self.unseen_late.insert(key);
             }
         }
-        if !self.is_following() && self.seen.is_some_and(|seen| key > seen.last) {
-            self.unseen += 1;
+        if !self.is_following() && self.visible.is_some_and(|visible| key > visible.last) {
+            self.new_below += 1;
         }
         self.place(Arc::clone(line));
-        self.forget_far();
+        self.drop_far();
     }
 
     /// Inserts a message if its place is in the window.
@@ -340,18 +349,19 @@ impl Transcript {
         if !self.covers(key) {
             return;
         }
-        let would_shift_screen = self.seen.is_some_and(|seen| {
+        let would_shift_screen = self.visible.is_some_and(|visible| {
             // The divider of a day or of unread messages belongs to the first message below it. If the screen begins
             // with a divider, a message inserted just above that one would take the divider away.
-            let takes_divider =
-                seen.behind < 0 && key < seen.first && self.entries.range(key..seen.first).next().is_none();
-            takes_divider || (seen.first < key && key < seen.last)
+            let takes_divider = visible.row_offset < 0
+                && key < visible.first
+                && self.entries.range(key..visible.first).next().is_none();
+            takes_divider || (visible.first < key && key < visible.last)
         });
         if would_shift_screen && !self.is_following() && !self.entries.contains_key(&key) {
             if self.held.len() < MAX_PENDING {
                 self.held.insert(key, line);
             } else {
-                self.held_more = true;
+                self.has_held_overflowed = true;
             }
         } else {
             self.insert(line);
@@ -391,9 +401,9 @@ impl Transcript {
         self.stale |= self.entries.contains_key(&key) || self.held.contains_key(&key);
     }
 
-    /// Returns the lines on the screen that change without a report, up to a limit.
+    /// Returns the lines on the screen whose delivery or file may change without an update, up to a limit.
     pub(super) fn unsettled(&self) -> Vec<Key> {
-        let shown = self.seen.into_iter().flat_map(|seen| self.entries.range(seen.first..=seen.last));
+        let shown = self.visible.into_iter().flat_map(|visible| self.entries.range(visible.first..=visible.last));
         shown.filter(|(_, line)| !line.is_settled()).map(|(key, _)| *key).take(MAX_UNSETTLED).collect()
     }
 
@@ -407,7 +417,7 @@ impl Transcript {
     }
 
     /// Drops messages that are far from the reader.
-    fn forget_far(&mut self) {
+    fn drop_far(&mut self) {
         let Some((from, to)) = self.covered else { return };
         // Do this only now and then, since it walks through the whole window.
         if self.entries.len() <= WINDOW_SIZE + LOAD_SIZE {
@@ -418,9 +428,11 @@ impl Transcript {
             ScrollPosition::At { top, .. } => top,
         };
         let above = self.entries.range(..top).count();
-        if above > WINDOW_SIZE / 2 {
-            let first_kept =
-                self.entries.keys().nth(self.entries.len() - WINDOW_SIZE).copied().unwrap_or(from).min(top);
+        let drops_oldest = above > WINDOW_SIZE / 2;
+        if drops_oldest {
+            let excess = self.entries.len() - WINDOW_SIZE;
+            let first_that_fits = self.entries.keys().nth(excess).copied().unwrap_or(from);
+            let first_kept = first_that_fits.min(top);
             self.entries = self.entries.split_off(&first_kept);
             self.covered = Some((first_kept, to));
         } else if let Some(last_kept) = self.entries.keys().nth(WINDOW_SIZE - 1).copied() {
@@ -430,23 +442,24 @@ impl Transcript {
     }
 
     /// Notes what is on the screen now.
-    pub(super) fn set_visible_range(&mut self, seen: Option<VisibleRange>, position: ScrollPosition) {
-        self.seen = seen;
+    pub(super) fn set_visible_range(&mut self, visible: Option<VisibleRange>, position: ScrollPosition) {
+        self.visible = visible;
         self.position = position;
-        if let Some(VisibleRange { first, last, .. }) = seen {
+        if let Some(VisibleRange { first, last, .. }) = visible {
             if self.is_following() {
-                self.unseen = 0;
-                self.release();
+                self.new_below = 0;
+                self.release_held();
             }
+            // The late lines in this range are seen now, except for those that are held back.
             let held = &self.held;
-            self.earlier.retain(|key| held.contains_key(key) || *key < first || *key > last);
+            self.unseen_late.retain(|key| held.contains_key(key) || *key < first || *key > last);
         }
     }
 
     /// Inserts everything that was held back. For when the reader moves.
-    pub(super) fn release(&mut self) {
-        if self.held_more {
-            self.held_more = false;
+    pub(super) fn release_held(&mut self) {
+        if self.has_held_overflowed {
+            self.has_held_overflowed = false;
             self.stale = true;
         }
         for line in std::mem::take(&mut self.held).into_values() {
@@ -456,14 +469,14 @@ impl Transcript {
 
     /// Moves the reader to that position.
     pub(super) fn move_to(&mut self, position: ScrollPosition) {
-        self.release();
+        self.release_held();
         self.position = position;
     }
 
     /// Moves the reader to the newest messages.
-    pub(super) fn follow(&mut self) {
+    pub(super) fn follow_newest(&mut self) {
         self.move_to(ScrollPosition::Following);
-        self.unseen = 0;
+        self.new_below = 0;
         if !self.is_to_end() {
             self.leave_window();
         }
@@ -471,15 +484,15 @@ impl Transcript {
 
     /// Moves the reader to that message.
     pub(super) fn jump(&mut self, to: Key) {
-        self.move_to(ScrollPosition::At { top: to, behind: -CONTEXT_ROWS });
+        self.move_to(ScrollPosition::At { top: to, row_offset: -CONTEXT_ROWS });
         if !self.covers(to) {
             self.leave_window();
         }
     }
 
     /// Moves the reader to the first late message that they have not seen yet, and returns it.
-    pub(super) fn jump_to_earlier(&mut self) -> Option<Key> {
-        let key = self.earlier.pop_first()?;
+    pub(super) fn jump_to_late(&mut self) -> Option<Key> {
+        let key = self.unseen_late.pop_first()?;
         self.jump(key);
         Some(key)
     }

@@ -1,4 +1,5 @@
-//! Tells authors apart whose names are the same or look alike.
+//! Tells authors apart whose names are the same or look alike, by their *digits*: the start of their key in hex.
+//! An author without a name has these digits as their nick.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +16,7 @@ pub(crate) const NICK_CHARS: usize = 32;
 pub(crate) struct MemberNames {
     members: Vec<Member>,
     by_author: BTreeMap<AuthorId, usize>,
-    /// For each look of a name, the authors whose names look like that.
+    /// The authors by the [`look`] of their names, which is equal for names that can be confused.
     by_look: BTreeMap<String, BTreeSet<AuthorId>>,
 }
 
@@ -49,14 +50,14 @@ impl MemberNames {
     }
 
     /// Whether another author has a name that looks like this one.
-    pub(crate) fn is_doubtful(&self, author: AuthorId, nick: &str) -> bool {
+    pub(crate) fn has_lookalike(&self, author: AuthorId, nick: &str) -> bool {
         self.by_look.get(&look(nick)).is_some_and(|others| others.iter().any(|other| *other != author))
     }
 
     /// Returns a name, with its author's digits if another looks like it.
     pub(crate) fn display_name(&self, author: AuthorId, nick: &str) -> String {
-        let is_doubtful = self.is_doubtful(author, nick) && nick != author.short();
-        if is_doubtful { format!("≈{}", named(author, nick)) } else { visible_start(nick, NICK_CHARS) }
+        let has_lookalike = self.has_lookalike(author, nick) && nick != author.short();
+        if has_lookalike { format!("≈{}", with_digits(author, nick)) } else { visible_start(nick, NICK_CHARS) }
     }
 
     /// Like [`Self::display_name`], with a word in place of the digits of an [unknown](is_unknown) member.
@@ -71,13 +72,13 @@ impl MemberNames {
     /// Returns a short name for a line's author, with digits only if they are needed to tell authors apart.
     pub(crate) fn called(&self, line: &Line) -> String {
         let Line { author, nick, nick_shared, .. } = line;
-        let is_unclear = *nick_shared || self.is_doubtful(*author, nick);
-        with_bot(line, if is_unclear { named(*author, nick) } else { visible_start(nick, NICK_CHARS) })
+        let is_unclear = *nick_shared || self.has_lookalike(*author, nick);
+        with_bot(line, if is_unclear { with_digits(*author, nick) } else { visible_start(nick, NICK_CHARS) })
     }
 }
 
 /// Returns a name with its author's digits. For places where it is unknown who else has that name.
-pub(crate) fn named(author: AuthorId, nick: &str) -> String {
+pub(crate) fn with_digits(author: AuthorId, nick: &str) -> String {
     if nick == author.short() {
         author.short()
     } else {
@@ -122,9 +123,9 @@ mod tests {
             (6, "eve·0505", true),
             (5, "eve·0505", false),
         ] {
-            assert_eq!(names.is_doubtful(author(n), nick), doubtful, "{nick}");
+            assert_eq!(names.has_lookalike(author(n), nick), doubtful, "{nick}");
         }
-        assert!(!MemberNames::new(vec![member(1, "ana")]).is_doubtful(author(1), "ana"));
+        assert!(!MemberNames::new(vec![member(1, "ana")]).has_lookalike(author(1), "ana"));
     }
 
     #[test]

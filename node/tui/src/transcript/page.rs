@@ -8,6 +8,10 @@ use distchat_node::{Key, Line};
 use super::rows::Look;
 use super::{ScrollPosition, Transcript, VisibleRange};
 
+/// Row offsets that lie outside of any message.
+const BEFORE_ALL_ROWS: isize = isize::MIN;
+const AFTER_ALL_ROWS: isize = isize::MAX;
+
 /// The rows of a message.
 #[derive(Debug, Default)]
 pub(crate) struct Block {
@@ -22,14 +26,14 @@ pub(crate) struct PageRow {
     /// The message to which the row belongs.
     pub(crate) key: Key,
     /// The distance from the first row of the message itself. Negative for the rows before it, see [`Block::lead`].
-    behind: isize,
+    row_offset: isize,
     pub line: ratatui::text::Line<'static>,
 }
 
 impl PageRow {
     /// Returns the position with this row at the top of the screen.
     fn position(&self) -> ScrollPosition {
-        ScrollPosition::At { top: self.key, behind: self.behind }
+        ScrollPosition::At { top: self.key, row_offset: self.row_offset }
     }
 }
 
@@ -37,11 +41,11 @@ fn rows(transcript: &Transcript, look: &Look<'_>, entry: &Line) -> impl DoubleEn
     let key = entry.key;
     let before = transcript.entries().range(..key).next_back().map(|(_, entry)| &**entry);
     let Block { rows, lead } = look.block(transcript, before, entry);
-    let row = move |(number, line)| PageRow { key, behind: (number as isize).saturating_sub_unsigned(lead), line };
+    let row = move |(number, line)| PageRow { key, row_offset: (number as isize).saturating_sub_unsigned(lead), line };
     rows.into_iter().enumerate().map(row)
 }
 
-/// Returns the rows before `to`, from the bottom up.
+/// Returns the rows before `to`, from the bottom up. Without `to`, they begin at the end of the window.
 fn rows_above(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>) -> impl Iterator<Item = PageRow> {
     let entries = transcript.entries();
     let candidates = match to {
@@ -50,26 +54,26 @@ fn rows_above(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>
     };
     candidates.rev().flat_map(move |(key, entry)| {
         let end_offset = match to {
-            Some((top, behind)) if top == *key => behind,
-            _ => isize::MAX,
+            Some((top, row_offset)) if top == *key => row_offset,
+            _ => AFTER_ALL_ROWS,
         };
-        rows(transcript, look, entry).filter(move |row| row.behind < end_offset).rev()
+        rows(transcript, look, entry).filter(move |row| row.row_offset < end_offset).rev()
     })
 }
 
-/// Returns the row of message `top` at the distance `behind`, and the rows after it.
-fn rows_from(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) -> impl Iterator<Item = PageRow> {
+/// Returns the row of message `top` at `row_offset`, and the rows after it.
+fn rows_from(transcript: &Transcript, look: &Look<'_>, top: Key, row_offset: isize) -> impl Iterator<Item = PageRow> {
     transcript.entries().range(top..).flat_map(move |(_, entry)| {
-        rows(transcript, look, entry).filter(move |row| row.key != top || row.behind >= behind)
+        rows(transcript, look, entry).filter(move |row| row.key != top || row.row_offset >= row_offset)
     })
 }
 
 /// Scrolls just as far as it takes to show that message. If it does not fit on the screen, its start is shown.
 pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, height: usize) {
-    let Some(VisibleRange { first, behind, .. }) = transcript.seen() else { return };
-    let rows_up = rows_above(transcript, look, Some((first, behind))).take_while(|row| row.key >= key).count();
-    let rows_to_start = rows_from(transcript, look, first, behind).take_while(|row| row.key < key).count();
-    let rows_to_end = rows_from(transcript, look, first, behind).take_while(|row| row.key <= key).count();
+    let Some(VisibleRange { first, row_offset, .. }) = transcript.visible_range() else { return };
+    let rows_up = rows_above(transcript, look, Some((first, row_offset))).take_while(|row| row.key >= key).count();
+    let rows_to_start = rows_from(transcript, look, first, row_offset).take_while(|row| row.key < key).count();
+    let rows_to_end = rows_from(transcript, look, first, row_offset).take_while(|row| row.key <= key).count();
     let rows_down = rows_to_end.saturating_sub(height).min(rows_to_start);
     if rows_up != rows_down {
         scroll(transcript, look, rows_down as isize - rows_up as isize, height);
@@ -78,50 +82,50 @@ pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, hei
 
 /// Scrolls the transcript by `step` rows, up if negative.
 pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, height: usize) {
-    // Keys can come faster than frames, and each counts.
+    // Keys can come faster than frames, so the visible range is brought up to date first.
     page(transcript, look, height);
-    let Some(VisibleRange { first, behind, .. }) = transcript.seen() else { return };
-    transcript.release();
+    let Some(VisibleRange { first, row_offset, .. }) = transcript.visible_range() else { return };
+    transcript.release_held();
     let distance = step.unsigned_abs();
     if step < 0 {
-        let above = rows_above(transcript, look, Some((first, behind))).take(distance).last();
+        let above = rows_above(transcript, look, Some((first, row_offset))).take(distance).last();
         let position = match above {
             Some(row) => row.position(),
             // This is the very first row. Hold it, so that messages that arrive before it do not move it.
-            None => ScrollPosition::At { top: first, behind },
+            None => ScrollPosition::At { top: first, row_offset },
         };
         return transcript.move_to(position);
     }
-    let rest: Vec<PageRow> = rows_from(transcript, look, first, behind).skip(distance).take(height + 1).collect();
+    let rest: Vec<PageRow> = rows_from(transcript, look, first, row_offset).skip(distance).take(height + 1).collect();
     match rest.first() {
         Some(row) if rest.len() > height || !transcript.is_to_end() => transcript.move_to(row.position()),
-        _ => transcript.follow(),
+        _ => transcript.follow_newest(),
     }
 }
 
-/// Returns the rows at the reader's position, for a screen of that height.
+/// Returns the rows at the reader's position, for a screen of that height, and notes them as the visible range.
 pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) -> Vec<PageRow> {
     let mut position = transcript.position;
     let rows = match position {
         ScrollPosition::Following => None,
-        ScrollPosition::At { top, behind } => page_at(transcript, look, top, behind, height),
+        ScrollPosition::At { top, row_offset } => page_at(transcript, look, top, row_offset, height),
     };
     // Near the end there are not enough rows below. Then the last screen is shown, and new messages are followed.
     if rows.is_none() && transcript.is_to_end() {
         position = ScrollPosition::Following;
     }
     let rows = rows.unwrap_or_else(|| last_page(transcript, look, height));
-    let seen = match (rows.first(), rows.last()) {
-        (Some(top), Some(end)) => Some(VisibleRange { first: top.key, last: end.key, behind: top.behind }),
+    let visible = match (rows.first(), rows.last()) {
+        (Some(top), Some(end)) => Some(VisibleRange { first: top.key, last: end.key, row_offset: top.row_offset }),
         _ => None,
     };
-    if let (ScrollPosition::At { top, .. }, Some(VisibleRange { first, behind, .. })) = (position, seen)
+    if let (ScrollPosition::At { top, .. }, Some(VisibleRange { first, row_offset, .. })) = (position, visible)
         && transcript.covers(top)
     {
         // Hold the row that is on the screen: what arrives before it must not move it.
-        position = ScrollPosition::At { top: first, behind };
+        position = ScrollPosition::At { top: first, row_offset };
     }
-    transcript.set_visible_range(seen, position);
+    transcript.set_visible_range(visible, position);
     rows
 }
 
@@ -132,15 +136,22 @@ fn last_page(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<Pag
 }
 
 /// Returns the rows of a screen that begins with the given row, or `None` if the history ends on that screen.
-fn page_at(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize, height: usize) -> Option<Vec<PageRow>> {
-    let first = rows_from(transcript, look, top, isize::MIN).next()?;
-    let rows_wanted_above = if first.key == top { first.behind.saturating_sub(behind) } else { 0 };
+fn page_at(
+    transcript: &Transcript,
+    look: &Look<'_>,
+    top: Key,
+    row_offset: isize,
+    height: usize,
+) -> Option<Vec<PageRow>> {
+    let first = rows_from(transcript, look, top, BEFORE_ALL_ROWS).next()?;
+    // After a jump, the offset reaches back into the messages before `top`.
+    let rows_wanted_above = if first.key == top { first.row_offset.saturating_sub(row_offset) } else { 0 };
     let mut rows: Vec<PageRow> = match usize::try_from(rows_wanted_above) {
-        Ok(above @ 1..) => rows_above(transcript, look, Some((top, isize::MIN))).take(above.min(height)).collect(),
+        Ok(above @ 1..) => rows_above(transcript, look, Some((top, BEFORE_ALL_ROWS))).take(above.min(height)).collect(),
         _ => Vec::new(),
     };
     rows.reverse();
-    rows.extend(rows_from(transcript, look, top, behind).take(height - rows.len()));
+    rows.extend(rows_from(transcript, look, top, row_offset).take(height - rows.len()));
     // If the rows below are only not loaded yet, the rest of the screen stays empty for a moment.
     let history_ends = rows.len() < height && transcript.is_to_end();
     if history_ends { None } else { Some(rows) }

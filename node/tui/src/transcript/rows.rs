@@ -15,7 +15,7 @@ use super::page::Block;
 use super::styled::{Paragraph, paragraphs};
 use super::{Transcript, files, lateness};
 use crate::theme::Theme;
-use crate::wrap::{cells, columns, fit, span_columns, wrap};
+use crate::wrap::{Piece, cells, columns, fit, span_columns, wrap};
 
 /// How many rows of a message are shown before the rest is folded.
 const FOLDED_ROWS: usize = 16;
@@ -50,8 +50,8 @@ pub(crate) struct Look<'a> {
     pub(crate) notes: &'a Notes,
     pub(crate) own: AuthorId,
     pub(crate) own_nick: &'a str,
-    /// The last message that was read. The line above new messages follows it.
-    pub read: Option<Key>,
+    /// The place after which the unread divider stands.
+    pub(crate) unread_divider: Option<Key>,
     pub(crate) selected: Option<Key>,
     /// The first line of the thread that is shown, which its replies need not quote.
     pub(crate) thread: Option<Key>,
@@ -63,6 +63,7 @@ impl Look<'_> {
         let mut rows = self.lead(transcript, before, line);
         let lead = rows.len();
 
+        // Every direct message concerns the reader, so that is no reason for a mark.
         let concerns_reader =
             line.concern.is_some_and(|concern| concern != Concern::Direct) || line.concerns(self.own_nick);
         let (mut head, indent) = self.head(line, concerns_reader);
@@ -93,7 +94,7 @@ impl Look<'_> {
         match transcript.entries().range(line.key.next()..).next() {
             Some((next, _)) => rows.extend(self.notes(line.key..*next)),
             None if transcript.is_to_end() => {
-                rows.extend(self.divider(Some(line), None));
+                rows.extend(self.successor_divider(Some(line), None));
                 rows.extend(self.notes(line.key..));
             }
             None => {}
@@ -124,13 +125,13 @@ impl Look<'_> {
         let is_first = before.is_none() && transcript.is_from_start();
         let mut rows = if is_first { self.notes(..line.key) } else { Vec::new() };
         if is_first || before.is_some() {
-            rows.extend(self.divider(before, Some(line)));
+            rows.extend(self.successor_divider(before, Some(line)));
         }
         let day = self.clock.date(line.key.time.millis());
         if is_first || before.is_some_and(|before| self.clock.date(before.key.time.millis()) != day) {
             rows.push(self.rule(&clock::day(day), self.theme.day));
         }
-        if let Some(read) = self.read
+        if let Some(read) = self.unread_divider
             && before.is_some_and(|before| before.key <= read)
             && line.key > read
         {
@@ -145,7 +146,8 @@ impl Look<'_> {
         self.notes.lines(places, self.names).into_iter().map(row).collect()
     }
 
-    fn divider(&self, before: Option<&Line>, after: Option<&Line>) -> Option<Row> {
+    /// Returns the rule at which the lines of an earlier room begin or end.
+    fn successor_divider(&self, before: Option<&Line>, after: Option<&Line>) -> Option<Row> {
         let before = before.and_then(|line| line.earlier.as_ref());
         let after = after.and_then(|line| line.earlier.as_ref());
         let text = divider(before, after)?;
@@ -153,6 +155,7 @@ impl Look<'_> {
         Some(self.rule(&text, self.theme.warning))
     }
 
+    /// Returns a horizontal line with a text in its middle.
     fn rule(&self, text: &str, style: Style) -> Row {
         let text = format!(" {text} ");
         let left = self.width.saturating_sub(columns(&text)) / 2;
@@ -200,14 +203,14 @@ impl Look<'_> {
     /// Returns the author's name, in at most `width` columns. It has the digits of their key if it may pass for another.
     fn name(&self, line: &Line, width: usize) -> Vec<Span<'static>> {
         let Line { author, nick, nick_shared, own, .. } = line;
-        let doubtful = self.names.is_doubtful(*author, nick);
-        let is_unclear = doubtful || *nick_shared;
+        let has_lookalike = self.names.has_lookalike(*author, nick);
+        let is_unclear = has_lookalike || *nick_shared;
         let tag = if is_unclear { format!("·{}", author.short()) } else { String::new() };
         let mut style = self.theme.nick(*author);
         if *own {
             style = style.add_modifier(Modifier::BOLD);
         }
-        let mark = if doubtful { "≈" } else { "" };
+        let mark = if has_lookalike { "≈" } else { "" };
         // Authors without a name go by these digits.
         if *nick == author.short() {
             return vec![Span::styled(nick.clone(), style)];
@@ -216,7 +219,7 @@ impl Look<'_> {
         vec![
             Span::styled(mark, self.theme.warning),
             Span::styled(nick, style),
-            Span::styled(tag, if doubtful { self.theme.warning } else { self.theme.dim }),
+            Span::styled(tag, if has_lookalike { self.theme.warning } else { self.theme.dim }),
         ]
     }
 
@@ -228,41 +231,16 @@ impl Look<'_> {
             let text = text.chars().take(max_chars).collect::<String>().replace('\t', "    ");
             text.trim_end_matches('\n').split('\n').map(visible).collect::<Vec<_>>().join("\n")
         };
-        let mut lead = Vec::new();
-        if line.body.is_action() || line.bot.is_some() {
-            if line.bot.is_some() {
-                lead.push(("via ".to_owned(), self.theme.dim));
-            }
-            lead.extend(self.name(line, NICK_CHARS).into_iter().map(|span| (span.content.into_owned(), span.style)));
-            if line.bot.is_some() {
-                lead.push((":".to_owned(), self.theme.dim));
-            }
-            lead.push((" ".to_owned(), Style::new()));
-        }
+        let mut prefix = self.author_in_text(line);
         // Only what the author has typed has markup, and not a file's name.
         let whole = line.display_text();
         let typed = line.text();
         let description = whole.strip_suffix(typed).filter(|description| !description.is_empty());
         let style = if matches!(line.body, Body::Deleted { .. }) { self.theme.dim } else { Style::new() };
-        lead.extend(description.map(|description| (shown(description), style)));
+        prefix.extend(description.map(|description| (shown(description), style)));
 
-        let mut names: Vec<&str> = Vec::new();
-        for mention in &line.mentions {
-            let includes_user = mention.authors.is_empty() || mention.authors.contains(&self.own);
-            if line.is_by_user() || includes_user {
-                names.push(&mention.text);
-            }
-        }
-        if line.concerns(self.own_nick) {
-            names.push(self.own_nick);
-        }
-        // Only the node knows whether the first name is unambiguous.
-        let has_at_mention = line.mentions.iter().any(|mention| mention.authors.contains(&self.own));
-        let is_bare_mention = line.concern == Some(Concern::Mention) && !has_at_mention;
-        if is_bare_mention && distchat_node::addressed(line.text(), self.own_nick).is_empty() {
-            names.extend(self.own_nick.split_whitespace().next());
-        }
-        let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);
+        let names = self.highlighted_names(line);
+        let mut paragraphs = paragraphs(prefix, &shown(typed), &names, self.theme);
         if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
             pieces.push((marks(line, Wording::Plain), self.theme.dim));
             if let Some(delay) = lateness(line) {
@@ -271,6 +249,43 @@ impl Look<'_> {
             }
         }
         paragraphs
+    }
+
+    /// Returns the author's name as the start of the text, if a bot's name or an action's star has its usual place.
+    fn author_in_text(&self, line: &Line) -> Vec<Piece> {
+        if line.bot.is_none() && !line.body.is_action() {
+            return Vec::new();
+        }
+        let name = self.name(line, NICK_CHARS);
+        let mut pieces: Vec<Piece> = name.into_iter().map(|span| (span.content.into_owned(), span.style)).collect();
+        if line.bot.is_some() {
+            pieces.insert(0, ("via ".to_owned(), self.theme.dim));
+            pieces.push((":".to_owned(), self.theme.dim));
+        }
+        pieces.push((" ".to_owned(), Style::new()));
+        pieces
+    }
+
+    /// Returns the names that stand out in a line: those that mean the user, and all that the user has mentioned.
+    fn highlighted_names<'s>(&'s self, line: &'s Line) -> Vec<&'s str> {
+        let mut names: Vec<&str> = Vec::new();
+        for mention in &line.mentions {
+            let is_for_everybody = mention.authors.is_empty();
+            let includes_user = is_for_everybody || mention.authors.contains(&self.own);
+            if line.is_by_user() || includes_user {
+                names.push(&mention.text);
+            }
+        }
+        if line.concerns(self.own_nick) {
+            names.push(self.own_nick);
+        }
+        // If the node has found a mention without an `@` and without the whole name, it was the user's first name.
+        let has_at_mention = line.mentions.iter().any(|mention| mention.authors.contains(&self.own));
+        let is_bare_mention = line.concern == Some(Concern::Mention) && !has_at_mention;
+        if is_bare_mention && distchat_node::addressed(line.text(), self.own_nick).is_empty() {
+            names.extend(self.own_nick.split_whitespace().next());
+        }
+        names
     }
 
     /// Returns a row with the start of the message that a reply answers.
@@ -282,6 +297,7 @@ impl Look<'_> {
         self.aside(head, &format!("↪ {}: {start}", self.names.called(quoted)))
     }
 
+    /// Returns one dim row, cut at the edge.
     fn aside(&self, indent: &[Span<'static>], text: &str) -> Row {
         let taken: usize = indent.iter().map(Span::width).sum();
         let mut row = indent.to_vec();
@@ -340,6 +356,7 @@ fn delivery_mark(delivery: Delivery) -> Option<String> {
         Delivery::Carried => "→".to_owned(),
         Delivery::Stored { on: 0, .. } => "○".to_owned(),
         Delivery::Stored { on, of } if on == of => "✓".to_owned(),
+        // More than two digits would not fit into `MARK_WIDTH`.
         Delivery::Stored { on, of } => format!("✓{}/{}", on.min(99), of.min(99)),
         _ => return None,
     })

@@ -19,15 +19,16 @@ pub(super) struct Paragraph {
     pub(super) pieces: Vec<Piece>,
 }
 
-/// Returns the paragraphs of a text that follows `lead`: at least one. Mentions of `names` are highlighted.
-pub(super) fn paragraphs(lead: Vec<Piece>, text: &str, names: &[&str], theme: &Theme) -> Vec<Paragraph> {
+/// Returns the paragraphs of a text that follows `prefix`: at least one. Mentions of `names` are highlighted.
+pub(super) fn paragraphs(prefix: Vec<Piece>, text: &str, names: &[&str], theme: &Theme) -> Vec<Paragraph> {
     let blocks = markup::parse(text).unwrap_or_else(|| vec![Block::plain(text)]);
     let mut paragraphs: Vec<_> = blocks.iter().map(|block| paragraph(block, names, theme)).collect();
+    // A quote, a list or code begins on a row of its own, below the prefix.
     match paragraphs.first_mut() {
-        Some(first) if first.head.is_empty() || lead.is_empty() => {
-            first.pieces.splice(..0, lead);
+        Some(first) if first.head.is_empty() || prefix.is_empty() => {
+            first.pieces.splice(..0, prefix);
         }
-        _ => paragraphs.insert(0, Paragraph { pieces: lead, ..Paragraph::default() }),
+        _ => paragraphs.insert(0, Paragraph { pieces: prefix, ..Paragraph::default() }),
     }
     paragraphs
 }
@@ -85,6 +86,7 @@ fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
             // A click finds a link by exactly this style.
             SpanStyle::Link => theme.link,
         });
+        // Without colours, only the backticks mark code.
         let keeps_backticks = styles.contains(&SpanStyle::Code) && theme.code == Style::new();
         if keeps_backticks {
             pieces.push(backtick());
