@@ -1,4 +1,4 @@
-//! Decides which addresses can be dialled, and takes them apart.
+//! Decides which addresses can be dialled, and takes them apart. A *bare* address is one without a peer id at its end.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -33,8 +33,12 @@ pub(super) fn dialable_or_named(address: &Multiaddr) -> Option<Dialable> {
     if name(address).is_none() {
         return dialable(address);
     }
-    let Dialable { address: bare, peer } = dialable(&with_host(address, Ipv4Addr::LOCALHOST.into()))?;
-    Some(Dialable { address: address.iter().take(1).chain(bare.iter().skip(1)).collect(), peer })
+    // The parts after the name are checked with an IP address in its place.
+    let stand_in = dialable(&with_host(address, Ipv4Addr::LOCALHOST.into()))?;
+    let host_name = address.iter().take(1);
+    let transport = stand_in.address.iter().skip(1);
+    let bare = host_name.chain(transport).collect();
+    Some(Dialable { address: bare, peer: stand_in.peer })
 }
 
 /// Returns the host name at the front of a multiaddr.
@@ -50,7 +54,7 @@ pub(super) fn with_host(address: &Multiaddr, host: IpAddr) -> Multiaddr {
     std::iter::once(Protocol::from(host)).chain(address.iter().skip(1)).collect()
 }
 
-/// Whether an address means something on other machines, whichever link they are on.
+/// Whether an address means something on other machines, whichever network they are on.
 pub(super) fn is_routable(address: &Multiaddr) -> bool {
     match ip(address) {
         Some(IpAddr::V4(ip)) => !ip.is_loopback(),

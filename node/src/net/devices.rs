@@ -52,7 +52,7 @@ pub(crate) struct Grant {
     /// The new device's id.
     pub(crate) id: DeviceId,
     pub(crate) from: Identity,
-    /// The name of a user who has not chosen one.
+    /// The name under which the user appears until they choose one.
     pub(crate) nick: Option<String>,
     /// The public rooms to catch up with.
     pub(crate) rooms: Vec<RoomName>,

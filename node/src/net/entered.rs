@@ -1,8 +1,8 @@
 //! Which peers have entered which rooms.
 //!
-//! The rooms decide that. The network task knows it as well, so that a peer that has entered no room takes up no space in a
-//! room's inbox and none among the pending requests. A room records the peer before it answers the enter, so the peer's next
-//! request finds the record.
+//! Each room decides who enters it. The network task keeps a copy, so that it can refuse a stranger's requests before
+//! they take up space in the room's inbox. A room records the peer here before it answers the request to enter, so the
+//! peer's next request finds the record.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,7 +20,7 @@ use libp2p::PeerId;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Entered {
     members: Arc<RwLock<Members>>,
-    /// Peers that have entered a request for a conversation. Anybody can do that, so they do not count as members.
+    /// Peers that have entered a conversation which the user has not accepted. Anybody can do that, so they are no members.
     strangers: Arc<Mutex<BTreeSet<(PeerId, u32)>>>,
     changed: Arc<AtomicBool>,
 }
@@ -45,19 +45,19 @@ impl Entered {
         self.strangers().insert((peer, room));
     }
 
-    /// Whether a peer has entered a room.
+    /// Whether a peer has entered this room, as a member or as a stranger.
     pub(super) fn has(&self, peer: &PeerId, room: u32) -> bool {
         self.read().get(peer).is_some_and(|member| member.rooms.contains(&room))
             || self.strangers().contains(&(*peer, room))
     }
 
-    /// Whether a peer has entered any room.
-    pub(super) fn any(&self, peer: &PeerId) -> bool {
+    /// Whether a peer has entered any room as a member.
+    pub(super) fn is_member(&self, peer: &PeerId) -> bool {
         self.read().contains_key(peer)
     }
 
-    /// Forgets a peer. Returns true if it had entered any room.
-    pub(super) fn gone(&self, peer: &PeerId) -> bool {
+    /// Forgets a peer. Returns true if it was a member.
+    pub(super) fn remove_peer(&self, peer: &PeerId) -> bool {
         self.strangers().retain(|(stranger, _)| stranger != peer);
         self.write_and_mark_changed().remove(peer).is_some()
     }
@@ -74,7 +74,7 @@ impl Entered {
         }
     }
 
-    /// The peers that have entered any room.
+    /// The peers that have entered any room as members.
     pub(super) fn members(&self) -> Vec<PeerId> {
         self.read().keys().copied().collect()
     }
@@ -90,13 +90,13 @@ impl Entered {
     }
 
     /// Forgets peers that are not connected any more. A room may have recorded one after it disconnected.
-    pub(super) fn keep(&self, connected: impl Fn(&PeerId) -> bool) {
+    pub(super) fn retain_connected(&self, connected: impl Fn(&PeerId) -> bool) {
         self.strangers().retain(|(peer, _)| connected(peer));
         self.write().retain(|peer, _| connected(peer));
     }
 
     /// Forgets a room that has been left.
-    pub(super) fn left(&self, room: u32) {
+    pub(super) fn remove_room(&self, room: u32) {
         self.strangers().retain(|(_, entered)| *entered != room);
         self.write_and_mark_changed().retain(|_, EnteredRooms { rooms, .. }| {
             rooms.remove(&room);
@@ -104,7 +104,7 @@ impl Entered {
         });
     }
 
-    /// Whether the members may have changed since the last call, other than by [`Self::keep`].
+    /// Whether the members may have changed since the last call, other than by [`Self::retain_connected`].
     pub(super) fn take_changed(&self) -> bool {
         self.changed.swap(false, Ordering::Relaxed)
     }

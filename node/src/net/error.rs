@@ -62,7 +62,7 @@ impl ConnectError {
 /// Why a request has no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub(crate) enum RequestError {
-    /// The request was not sent: the peer has not identified itself yet, or has too many open requests.
+    /// The request was not sent: the peer has not shown that it speaks the protocol, or has too many open requests.
     #[error("not sent")]
     Unsent,
     /// The request was not sent because the peer is not connected.

@@ -1,14 +1,13 @@
 //! Holds peers back from rooms until they are admitted.
 //!
-//! The invariant: nothing of a guarded room passes to or from a peer that was not admitted to it. Such a peer gets no
-//! enter, and its own is answered as if the room were not open. So it never enters, which sync, member records and files
-//! require. Gossip requires only the room's name, so gossipsub is not told that the peer has subscribed.
+//! The invariant: nothing of a guarded room passes to or from a peer that was not admitted to it.
+//!
+//! * Sync, member records and files require an *enter*: the request with which a peer proves that it knows a room. A held
+//!   peer is sent no enter, and its own is answered as if the room were not open.
+//! * Gossip requires only the room's name. So gossipsub is not told that a held peer has subscribed.
 //!
 //! The gate decides nothing. It lists who waits and who is inside, and the node admits and revokes. gossipsub cannot be made to
 //! forget a subscription, so revoking closes the connection.
-//!
-//! An *enter* is the request with which a peer proves that it knows a room. A *far* peer was met through a relay. A public
-//! room's *home* is a network on which the room admits everybody.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,7 +26,8 @@ use tokio::sync::Notify;
 
 use super::teams::clearance::Clearances;
 
-/// How many authors that members have vouched for are remembered, in all rooms. Beyond that, the list begins anew.
+/// A member *vouches* for an author by passing on that author's member record. This many such authors are remembered, in all
+/// rooms together. Beyond that, the list begins anew.
 const MAX_VOUCHED: usize = 32 * 1024;
 
 /// Whom a room holds back until they are admitted.
@@ -38,11 +38,11 @@ pub(crate) enum Guard {
     Public,
     /// A room that has a successor holds back all peers, because the removed members still know its name.
     Earlier,
-    /// All peers that are not inside this team.
+    /// A team's room holds back all peers that have not confirmed its epoch as members: see [`Clearances`].
     Team(TeamId),
 }
 
-/// A peer that is in a guarded room, where no home network decides about it.
+/// A peer and a guarded room that it waits for or is inside. See [`Gate::visits`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Visit {
     pub(crate) peer: PeerId,
@@ -63,7 +63,7 @@ pub(crate) struct Route {
     pub(crate) local: Option<IpAddr>,
     /// Whether the peer has dialled, and this node has not.
     pub(crate) is_inbound: bool,
-    /// Whether discovery has found the peer. It is then on the link, though perhaps in another subnet.
+    /// Whether discovery has found the peer. It is then on the same LAN, though perhaps in another subnet.
     pub(crate) is_discovered: bool,
     /// Whether the peer was met through a relay.
     pub(crate) is_far: bool,
@@ -124,10 +124,15 @@ struct PeerAccess {
     topics: BTreeSet<Topic>,
     /// Those of `topics` that gossipsub knows of.
     known_to_gossip: BTreeSet<Topic>,
-    /// The rooms to which the peer was admitted, and whether it has entered each.
-    admitted: BTreeMap<Topic, bool>,
+    /// The rooms to which the peer was admitted.
+    admitted: BTreeMap<Topic, Admission>,
     /// The open rooms of which the peer has said that this network is not their home.
     away: BTreeSet<Topic>,
+}
+
+#[derive(Debug)]
+struct Admission {
+    has_entered: bool,
 }
 
 impl PeerAccess {
@@ -152,7 +157,8 @@ impl GateState {
             Some(Guard::Public) => self.has_homes || connected.is_some_and(|access| access.candidate.route.is_far),
             Some(Guard::Nobody) | None => false,
         };
-        is_guarded && connected.is_none_or(|connected| !connected.admitted.contains_key(topic))
+        let is_admitted = || connected.is_some_and(|access| access.admitted.contains_key(topic));
+        is_guarded && !is_admitted()
     }
 
     fn is_public(&self, topic: &Topic) -> bool {
@@ -170,7 +176,8 @@ impl Gate {
         self.state().has_homes
     }
 
-    /// Whether this peer has to pass the gate at all.
+    /// Whether the gate filters this peer's gossip. It does for every peer whose route it knows. With home networks it does
+    /// for the others as well, which can then never be admitted.
     pub(super) fn applies_to(&self, peer: &PeerId) -> bool {
         let state = self.state();
         state.has_homes || state.peers.contains_key(peer)
@@ -200,6 +207,11 @@ impl Gate {
         candidates
     }
 
+    /// The cases that are not decided by home networks:
+    ///
+    /// * any peer in an earlier private room,
+    /// * a far peer in a public room,
+    /// * a near peer that waits for a public room, if the node has no home networks.
     pub(crate) fn visits(&self) -> Vec<Visit> {
         let state = self.state();
         let earlier_rooms = state.rooms.iter().filter(|(_, guard)| **guard == Guard::Earlier);
@@ -232,7 +244,8 @@ impl Gate {
         std::mem::take(&mut self.state().arrivals)
     }
 
-    /// Notes that a peer has entered a room as this author.
+    /// Notes that a peer has entered a room as this author. The first time after an admission to a public room is an
+    /// arrival.
     pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
         let mut state = self.state();
         let is_public = state.is_public(&topic);
@@ -241,7 +254,7 @@ impl Gate {
         if !is_public || candidate.route.is_far {
             return;
         }
-        let Some(has_entered) = admitted.get_mut(&topic) else { return };
+        let Some(Admission { has_entered }) = admitted.get_mut(&topic) else { return };
         if !*has_entered {
             *has_entered = true;
             let route = candidate.route.clone();
@@ -336,13 +349,14 @@ impl Gate {
         let Some(connected) = state.peers.get_mut(peer) else { return false };
         let waited = connected.candidate.waits_for.remove(&topic);
         if waited {
-            connected.admitted.insert(topic, false);
+            connected.admitted.insert(topic, Admission { has_entered: false });
             connected.known_to_gossip.insert(topic);
         }
         waited
     }
 
-    /// Notes that a peer is in a room. Returns whether gossipsub may know that: the room is open, and does not hold it.
+    /// Notes that a peer is in a room. Returns whether gossipsub may know that: the room is open, and does not hold the
+    /// peer back.
     pub(super) fn subscribed(&self, peer: &PeerId, topic: Topic) -> bool {
         let mut state = self.state();
         let is_open = state.rooms.contains_key(&topic);
@@ -407,23 +421,24 @@ impl Gate {
     pub(super) fn connected(&self, peer: PeerId, route: Route) {
         self.teams.connected(peer);
         let mut state = self.state();
-        let public: BTreeSet<Topic> = if route.is_far {
-            state.rooms.keys().filter(|topic| state.is_public(topic)).copied().collect()
-        } else {
-            BTreeSet::new()
+        let GateState { rooms, peers, .. } = &mut *state;
+        let Some(PeerAccess { candidate, known_to_gossip, admitted, .. }) = peers.get_mut(&peer) else {
+            peers.insert(peer, PeerAccess::new(peer, route));
+            return;
         };
-        if let Some(PeerAccess { candidate, known_to_gossip, admitted, .. }) = state.peers.get_mut(&peer) {
-            if route.is_far {
-                // Without home networks, the peer has needed no admission so far.
-                candidate
-                    .waits_for
-                    .extend(known_to_gossip.intersection(&public).filter(|topic| !admitted.contains_key(topic)));
+        if route.is_far {
+            // Without home networks, the peer has been in public rooms without an admission. Now it needs one.
+            for topic in known_to_gossip.iter() {
+                let is_public = rooms.get(topic) == Some(&Guard::Public);
+                if is_public && !admitted.contains_key(topic) {
+                    candidate.waits_for.insert(*topic);
+                }
             }
-            let is_inbound = route.is_inbound && (candidate.route.is_inbound || candidate.route.is_far);
-            candidate.route = Route { is_inbound, ..route };
-            return self.notify();
         }
-        state.peers.insert(peer, PeerAccess::new(peer, route));
+        // A peer that this node has dialled stays so when it dials back. A dial through a relay does not count.
+        let was_dialled = !candidate.route.is_inbound && !candidate.route.is_far;
+        candidate.route = Route { is_inbound: route.is_inbound && !was_dialled, ..route };
+        self.notify();
     }
 
     /// Notes that a peer has answered at an address that the user gave.

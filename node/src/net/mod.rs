@@ -3,13 +3,22 @@
 //! # Input
 //! A room [joins](Network::join) with an inbox, sends requests to peers, publishes gossip frames and reports its verdict on
 //! received ones. None of this waits for the network: if a queue is full, the item is dropped and counted, and anti-entropy
-//! makes up for it. Only [`Network::join`], [`Network::leave`] and [`Network::connect`] wait until the task has processed
-//! the command.
+//! makes up for it. Only the `async` methods wait: for space in the queue, and for the result if there is one.
 //!
 //! # Output
 //! [`NetInput`]s go into the rooms' inboxes, [`NetEvent`]s to users. The task never waits for a reader. Peer changes and
 //! responses, which a room must not miss, are kept until its inbox has space; there are never more of them than peers and
 //! requests.
+//!
+//! # Terms
+//! * A *topic* is what a room is called on the network. It does not reveal the room's name.
+//! * A *handle* is the number that a room gets when it joins. Each node has its own numbers: the methods of [`Network`] take
+//!   this node's, while a request carries those of the peer that it goes to.
+//! * A room's *inbox* is its queue of [`NetInput`]s. It has nothing to do with the user's inbox.
+//! * A peer *enters* a room by proving that it knows the room. It is then a *member*, and until then a *stranger*.
+//! * A *hello* is the sync request that compares fingerprints. One hello can serve several rooms.
+//! * The *reception* answers the peers that try to enter a room that is not open here: see [`pins`].
+//! * To *charge* a peer is to count an offence or a cost against it.
 //!
 //! # Modules
 //! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
@@ -255,8 +264,8 @@ enum NetCommand {
 /// requests.
 #[derive(Debug)]
 enum JudgedFrame {
-    /// The room has read the frame, and `new` of its bytes were new.
-    Read { ticket: GossipTicket, verdict: Verdict, new: usize },
+    /// The room has read the frame, and did not have `new_bytes` of it before.
+    Read { ticket: GossipTicket, verdict: Verdict, new_bytes: usize },
     /// The room has dropped the frame without reading it.
     Unread(GossipTicket),
 }
@@ -322,19 +331,19 @@ impl Network {
         self.ask(|done| NetCommand::Forget { address, done }).await.ok_or(ConnectError::Closed)
     }
 
-    /// Sets what this node's member record says in the room with this (own) handle.
+    /// Sets what this node's member record says in the room with this handle.
     pub(crate) fn introduce(&self, handle: u32, room: RoomId, signer: Arc<dyn Signer>, nick: &str) {
-        self.members.roster().introduce(handle, room, signer, nick);
+        self.members.table().introduce(handle, room, signer, nick);
     }
 
     /// The members of that room whose records are here. Of several records of one author, the last counts.
     pub(crate) fn present(&self, handle: u32) -> Vec<Present> {
-        self.members.roster().present(handle, crate::util::time::now_ms())
+        self.members.table().present(handle, crate::util::time::now_ms())
     }
 
-    /// The peers of that room that are connected to everybody, if it is large.
+    /// The peers of that room that are connected to everybody. `None` if they are too few for a crowd.
     pub(crate) fn crowd(&self, handle: u32) -> Option<Arc<std::collections::BTreeSet<PeerId>>> {
-        self.members.roster().crowd(handle)
+        self.members.table().crowd(handle)
     }
 
     /// Joins a room's topic. The inbox is told of every connected peer at once, unless the room is asleep. Returns the
@@ -387,7 +396,7 @@ impl Network {
         let _ = self.commands.send(NetCommand::Revoke { peer }).await;
     }
 
-    /// Like [`Network::join`], but without gossip, whose subscriptions every peer sees.
+    /// Like [`Network::join`], but without gossip. A subscription would show every peer that the room is open here.
     pub(crate) async fn join_directly(&self, topic: Topic, inbox: Inbox) -> Result<u32, Closed> {
         self.join_with(topic, None, Guard::Nobody, inbox).await
     }
@@ -410,7 +419,7 @@ impl Network {
         let _ = self.commands.send(NetCommand::Leave { handle }).await;
     }
 
-    /// Sends a request for the room with this (own) handle. The response arrives as [`NetInput::Response`] with the same id.
+    /// Sends a request for the room with this handle. The response arrives as [`NetInput::Response`] with the same id.
     /// If the queue is full or the task has ended, no response arrives, and the request is counted as dropped.
     pub(crate) fn request(&self, handle: u32, peer: PeerId, id: u64, request: Request) {
         self.queue_request(NetCommand::Request(OutgoingRequest { handle, peer, id, request }));
@@ -441,8 +450,8 @@ impl Network {
         self.ask(|reply| NetCommand::Device { peer, request, reply }).await
     }
 
-    /// Sends a team's greeting. Returns `None` if that fails, and `Some(None)` if the peer has no greeting in return.
-    pub(crate) async fn greet(&self, peer: PeerId, frame: Box<teams::Frame>) -> Option<Option<Box<teams::Frame>>> {
+    /// Sends a team's greeting. Returns `None` if that fails.
+    pub(crate) async fn greet(&self, peer: PeerId, frame: Box<teams::Frame>) -> Option<teams::GreetingResponse> {
         self.ask(|reply| NetCommand::Greet { peer, frame, reply }).await
     }
 
@@ -456,6 +465,7 @@ impl Network {
     pub(crate) async fn settle(&self, team: Option<TeamId>) {
         if let Some(gate) = self.gate().filter(|gate| !gate.teams.is_settled(team)) {
             let settled = gate.teams.settle(team, |peer| self.commands.try_send(NetCommand::Expel { peer }).is_ok());
+            // If the network task has ended, nobody would disconnect the stale peers.
             futures::future::select(Box::pin(settled), Box::pin(self.commands.closed())).await;
         }
     }
@@ -464,7 +474,7 @@ impl Network {
         self.peers.clone()
     }
 
-    /// Sends signs of presence to those of these peers that have entered the room with this (own) handle, and know such signs.
+    /// Sends signs of presence to those of these peers that have entered the room with this handle, and know such signs.
     pub(crate) fn send_signs(&self, handle: u32, peers: Vec<PeerId>, signs: Signs) {
         if self.commands.try_send(NetCommand::Signs { handle, peers, signs }).is_err() {
             self.signs_dropped();
@@ -479,15 +489,16 @@ impl Network {
     /// because the network task has enough to do.
     pub(crate) fn publish(&self, room: &RoomId, frame: &[u8]) {
         let Some(sealed) = GossipKey::of(room).seal(frame) else { return self.counting.publish_dropped.add() };
-        if !self.publisher.publish(room.topic(), sealed) {
+        let is_queued = self.publisher.publish(room.topic(), sealed);
+        if !is_queued {
             self.counting.publish_left.add();
         }
     }
 
     /// Reports the verdict on a gossip frame, and how many of its bytes were new. Without a verdict the frame is not
     /// forwarded.
-    pub(crate) fn verdict(&self, ticket: GossipTicket, verdict: Verdict, new: usize) {
-        self.report(JudgedFrame::Read { ticket, verdict, new });
+    pub(crate) fn verdict(&self, ticket: GossipTicket, verdict: Verdict, new_bytes: usize) {
+        self.report(JudgedFrame::Read { ticket, verdict, new_bytes });
     }
 
     /// Reports that the room cannot take in a gossip frame now. The frame is counted and not forwarded. Its sender is not
@@ -503,15 +514,16 @@ impl Network {
         }
     }
 
-    /// Notes that a peer has entered the room with this (own) handle as this author. From now on its requests reach the
+    /// Notes that a peer has entered the room with this handle as this author. From now on its requests reach the
     /// room.
     pub(crate) fn entered(&self, handle: u32, peer: PeerId, author: AuthorId) {
         self.entered.note(peer, handle, author);
-        self.members.roster().entered(handle, peer);
+        self.members.table().entered(handle, peer);
     }
 
-    /// Like [`Network::entered`], for a conversation. It has no member records, and only an accepted author gets the
-    /// privileges of a member.
+    /// Like [`Network::entered`], for a conversation, which has no member records. `accepted` is the peer's author if the
+    /// user has accepted the conversation. Without it, the peer's requests reach the room, but the peer keeps the limits
+    /// of a stranger.
     pub(crate) fn entered_directly(&self, handle: u32, peer: PeerId, accepted: Option<AuthorId>) {
         match accepted {
             Some(author) => self.entered.note(peer, handle, author),
@@ -522,7 +534,7 @@ impl Network {
     /// Notes that a peer is no longer in that room. If it has reconnected in the meantime, it enters again.
     pub(crate) fn left(&self, handle: u32, peer: &PeerId) {
         self.entered.take_out(peer, handle);
-        self.members.roster().left(handle, peer);
+        self.members.table().left(handle, peer);
     }
 
     /// Charges a peer for bytes that no correct program sends. After several charges it is disconnected and refused.

@@ -75,8 +75,9 @@ fn on_command(command: NetCommand, last_handle: &mut u32, book: &AddressBook, me
             };
             let _ = done.send(was_known);
         }
-        NetCommand::Leave { handle } => members.roster().close(handle),
+        NetCommand::Leave { handle } => members.table().close(handle),
         NetCommand::Join { joined, .. } => {
+            // As with a network, no room gets the handle 0.
             *last_handle = last_handle.wrapping_add(1).max(1);
             let _ = joined.send(*last_handle);
         }

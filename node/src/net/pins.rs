@@ -1,7 +1,8 @@
 //! Which author each connected peer belongs to, also without a common room.
 //!
-//! Every enter carries its author's signature over the peer id. Enters for unknown topics go to the node's *reception*,
-//! which joins the network like a room, and pins the first author that a peer proves.
+//! Every request to enter a room carries its author's signature over the peer id. If that room is not open here, the request
+//! goes to the node's *reception*, which joins the network like a room. The reception *pins* the first author that a peer
+//! proves: it remembers that author for as long as the peer is connected.
 
 use std::{
     collections::BTreeMap,
@@ -61,6 +62,7 @@ impl Pins {
     }
 }
 
+// The reception never sleeps. It has a waker only so that `answer` can keep requests from it.
 impl RoomWaker for Pins {
     fn is_awake(&self) -> bool {
         true
@@ -70,10 +72,11 @@ impl RoomWaker for Pins {
         true
     }
 
-    /// A peer may ask for thousands of rooms that are not here. Only the first of these requests needs the reception.
+    /// A peer may ask for thousands of rooms that are not here. Once its author is pinned, only a request to enter the
+    /// conversation with that author needs the reception.
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
-        let topic = self.get(asker)?.conversation;
-        let is_conversation = matches!(request, Request::Enter(enter) if Some(enter.topic) == topic);
+        let pinned = self.get(asker)?;
+        let is_conversation = matches!(request, Request::Enter(enter) if Some(enter.topic) == pinned.conversation);
         if is_conversation { None } else { Some(Response::Refused(Refusal::Unknown)) }
     }
 }

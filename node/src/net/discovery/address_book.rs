@@ -91,6 +91,7 @@ impl AddressBook {
         }
         self.worked(now_ms, address);
         self.saved.edit(|SavedAddresses { addresses, vpn, .. }| {
+            // Addresses that have expired or were displaced leave this set only here.
             vpn.retain(|address| addresses.contains_key(address));
             vpn.insert(address.clone())
         });
@@ -103,7 +104,8 @@ impl AddressBook {
 
     pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
         self.saved.edit(|SavedAddresses { addresses, .. }| {
-            if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH_INTERVAL.as_millis() as u64) {
+            let is_recent = |worked_ms: &u64| now_ms.abs_diff(*worked_ms) < REFRESH_INTERVAL.as_millis() as u64;
+            if addresses.get(address).is_some_and(is_recent) {
                 return false;
             }
             if addresses.len() >= MAX_ADDRESSES && !addresses.contains_key(address) {

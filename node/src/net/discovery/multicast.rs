@@ -14,7 +14,7 @@ const GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
 const PORT: u16 = 5353;
 /// The value from RFC 6762. Routers never forward packets to this group, whatever their time to live.
 const TIME_TO_LIVE: u32 = 255;
-/// How many packets a call sends, since some may be lost.
+/// How many packets [`call`] sends, since some may be lost.
 pub const CALLS: usize = 4;
 /// How long a call takes, including the way of its last packet.
 pub const PERIOD: Duration = Duration::from_secs(2);
@@ -47,7 +47,7 @@ impl Link {
     }
 }
 
-/// Returns the IPv4 addresses of all interfaces that are up. Blocks for a moment.
+/// Returns the IPv4 addresses of this machine's interfaces. Blocks for a moment.
 ///
 /// # Errors
 /// If the system does not report its interfaces.
@@ -147,12 +147,14 @@ pub(crate) fn send(socket: SockRef<'_>, from: Ipv4Addr, packet: &[u8]) -> io::Re
 /// # Errors
 /// If the system refuses to send any of them, because a firewall of this machine blocks it or there is no route.
 pub async fn call(link: &Link, packet: &[u8]) -> io::Result<()> {
-    // If the port is taken, `listen` reports that. An error here would be blamed on a firewall.
+    // If mDNS's port is taken, any other will do. `listen` reports that problem, while an error here would be blamed on a
+    // firewall.
     let socket = open(PORT).or_else(|_| open(0))?;
     socket.set_multicast_if_v4(&link.address)?;
     let mut sent = Ok(());
     for n in 0..CALLS {
         if n > 0 {
+            // This leaves half of the period for the last packet's way.
             tokio::time::sleep(PERIOD / (CALLS as u32 + 2)).await;
         }
         if let Err(error) = send(SockRef::from(&socket), link.address, packet) {

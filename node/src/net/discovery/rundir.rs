@@ -27,15 +27,17 @@ use crate::util::{poller::Poller, private};
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// How often unchanged neighbours are reported again.
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
-/// How many files are read.
-const MAX_ENTRIES: usize = 256;
+/// How many other nodes are listed.
+const MAX_NEIGHBOURS: usize = 256;
+/// How many files are looked at. A node has two, and may have a draft of each.
+const MAX_FILES: usize = 4 * MAX_NEIGHBOURS;
 /// How many bytes of a file are read, and how many of its addresses are used.
-const MAX_FILE: u64 = 8192;
+const MAX_FILE_LEN: u64 = 8192;
 const MAX_ADDRESSES: usize = 32;
 /// The age at which an unfinished file is considered abandoned.
 const STALE_AFTER: Duration = Duration::from_secs(60);
-/// How often the task is restarted after a panic, and the pause before that.
-const RESTARTS: usize = 5;
+/// After how many panics the task is given up, and the pause after each.
+const MAX_CRASHES: usize = 5;
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
 /// The other nodes on this machine, with their addresses.
@@ -59,7 +61,7 @@ pub(crate) async fn run(
     poller: Poller,
     shutdown: CancellationToken,
 ) {
-    for _ in 0..RESTARTS {
+    for _ in 0..MAX_CRASHES {
         let watcher = tokio::spawn(watch_dir(
             dir.clone(),
             me,
@@ -88,14 +90,15 @@ async fn watch_dir(
     shutdown: CancellationToken,
 ) {
     let mut files = RunFiles::new(dir, me);
-    let mut last: Option<(Neighbours, Instant)> = None;
+    let mut last_report: Option<(Neighbours, Instant)> = None;
     // Why the directory cannot be used.
     let mut unusable: Option<String> = None;
     loop {
+        // The first scan does not wait.
         let due = async {
             if unusable.is_some() {
                 sleep(RETRY_PAUSE).await;
-            } else if let Some((known, at)) = &last {
+            } else if let Some((known, at)) = &last_report {
                 poller.until(files.change_check(known.clone(), *at + REPORT_INTERVAL)).await;
             }
         };
@@ -122,12 +125,13 @@ async fn watch_dir(
                 if unusable.take().is_some() {
                     debug!("the run directory can be used again");
                 }
-                let is_reported =
-                    last.as_ref().is_some_and(|(known, at)| *known == neighbours && at.elapsed() < REPORT_INTERVAL);
+                let is_reported = last_report
+                    .as_ref()
+                    .is_some_and(|(known, at)| *known == neighbours && at.elapsed() < REPORT_INTERVAL);
                 if is_reported {
                     continue;
                 }
-                last = Some((neighbours.clone(), Instant::now()));
+                last_report = Some((neighbours.clone(), Instant::now()));
                 RunDirEvent::Neighbours(neighbours)
             }
             Err(Unusable(why)) => {
@@ -171,7 +175,9 @@ pub(crate) fn neighbours(dir: &Path) -> Result<Neighbours, String> {
         // The owner of `/proc/self` is the user of this process.
         #[cfg(target_os = "linux")]
         check_own_dir(dir, &fs::metadata("/proc/self")?)?;
-        Ok(RunFiles::new(dir.to_owned(), PeerId::random()).others()?)
+        // No node has this id, so all of them are "others".
+        let nobody = PeerId::random();
+        Ok(RunFiles::new(dir.to_owned(), nobody).others()?)
     };
     list().map_err(|Unusable(why)| why)
 }
@@ -193,8 +199,11 @@ impl RunFiles {
         self.dir.join(format!("{peer}.{extension}"))
     }
 
-    /// Returns a check for whether this node's files are gone, or the neighbours are to be reported. It creates no file, so it
-    /// may still run when these are removed.
+    /// Returns a check for the poller, which yields `Some` when the directory must be scanned: this node's files are
+    /// gone, the neighbours have changed, or their report is to be repeated.
+    ///
+    /// The poller may still run the check after shutdown has removed this node's files. So the check must not create them
+    /// again.
     fn change_check(&self, known: Neighbours, repeat_at: Instant) -> impl FnMut() -> Option<()> + Send + use<> {
         let files = Self::new(self.dir.clone(), self.me);
         move || {
@@ -266,8 +275,8 @@ impl RunFiles {
     /// Returns the other nodes that are alive, and removes the files of dead ones.
     fn others(&self) -> io::Result<Neighbours> {
         let mut others = Neighbours::new();
-        for entry in fs::read_dir(&self.dir)?.take(4 * MAX_ENTRIES).flatten() {
-            if others.len() >= MAX_ENTRIES {
+        for entry in fs::read_dir(&self.dir)?.take(MAX_FILES).flatten() {
+            if others.len() >= MAX_NEIGHBOURS {
                 break;
             }
             let path = entry.path();
@@ -324,9 +333,10 @@ impl RunFiles {
     }
 }
 
+/// Returns `None` if the file is unreadable or empty, or has a line that is no address.
 fn read_addresses(path: &Path) -> Option<Vec<Multiaddr>> {
     let mut text = String::new();
-    File::open(path).ok()?.take(MAX_FILE).read_to_string(&mut text).ok()?;
+    File::open(path).ok()?.take(MAX_FILE_LEN).read_to_string(&mut text).ok()?;
     let addresses = text.lines().take(MAX_ADDRESSES).map(|line| line.parse().ok()).collect::<Option<Vec<_>>>();
     addresses.filter(|addresses| !addresses.is_empty())
 }

@@ -7,8 +7,8 @@
 //!
 //! An author's share depends on what the others say (see [`super::author_rates`]).
 //!
-//! A node respects the same limits when it publishes, as far as it knows whom other nodes hear. What its own author says
-//! beyond them waits. A peer that sends more than any node publishes does so on purpose ([`PublishLimit`]).
+//! A node respects the same limits when it publishes, assuming that its peers hear the same authors. Its own frames
+//! beyond the limits wait. A peer that sends more than any node publishes does so on purpose ([`PublishLimit`]).
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -67,7 +67,7 @@ impl AuthorLimits {
     /// connections.
     pub(super) fn allows(&mut self, now: Instant, author: &AuthorId) -> bool {
         let all_spent = self.all.wait(now).is_some();
-        let rate = self.rate(now, Some(*author));
+        let rate = self.rate(now, Speaker::Other(*author));
         let Some(share) = self.authors.get_mut(author) else {
             return !all_spent || self.connected.contains(author);
         };
@@ -78,8 +78,8 @@ impl AuthorLimits {
         if !all_spent {
             return true;
         }
-        let three_quarters = share.burst() / 4 * 3;
-        self.connected.contains(author) && share.left(now) > three_quarters
+        let has_said_little = share.left(now) > share.burst() / 4 * 3;
+        has_said_little && self.connected.contains(author)
     }
 
     /// Accounts for a frame by this author that brought something new.
@@ -93,14 +93,14 @@ impl AuthorLimits {
                 self.authors.remove(&fullest);
             }
         }
-        self.rates.count(now, Some(author), cost);
-        let rate = self.rate(now, Some(author));
+        self.rates.count(now, Speaker::Other(author), cost);
+        let rate = self.rate(now, Speaker::Other(author));
         self.authors.entry(author).or_insert_with(|| TokenBucket::full(rate, now)).spend(now, cost);
     }
 
     /// How long to wait until a frame of this node's author may be published. `None` if it may be now.
     pub(super) fn publishes_in(&mut self, now: Instant) -> Option<Duration> {
-        let Rate { per_second, burst } = self.rate(now, None);
+        let Rate { per_second, burst } = self.rate(now, Speaker::Own);
         self.own.set_rate(Rate { per_second: per_second * OWN_EIGHTHS / 8, burst: burst * OWN_EIGHTHS / 8 });
         self.own.wait(now)
     }
@@ -108,7 +108,7 @@ impl AuthorLimits {
     /// Accounts for a published frame of this node's author.
     pub(super) fn spend_own(&mut self, now: Instant, bytes: usize) {
         let cost = bytes as u64 + FRAME_COST;
-        self.rates.count(now, None, cost);
+        self.rates.count(now, Speaker::Own, cost);
         self.own.spend(now, cost);
     }
 
@@ -119,8 +119,8 @@ impl AuthorLimits {
     }
 }
 
-/// Compares what a peer sends of its own author with the most that a node ever publishes, which is less than an author who
-/// talks alone may say.
+/// Detects a peer that publishes faster than a correct node ever does. The limit is that of an author who talks alone, and a
+/// correct node stays below it ([`OWN_EIGHTHS`]).
 #[derive(Debug)]
 pub(super) struct PublishLimit(TokenBucket);
 

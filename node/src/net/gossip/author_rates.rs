@@ -16,15 +16,20 @@ use crate::util::token_bucket::Rate;
 
 /// The limit for an author who talks alone.
 pub(super) const AUTHOR: Rate = Rate { per_second: 6 * 1024 * 1024, burst: 1024 * 1024 };
-/// The limit for an author while others talk: at least this many bytes a second, or this many times the rate of the loudest
-/// other author.
+/// How many bytes a second an author may say in any case while others talk.
 pub(super) const AMONG_OTHERS: u64 = 1024 * 1024;
+/// An author may say this many times as much as the loudest other one, up to [`AUTHOR`].
 pub(super) const LOUDER: u64 = 3;
 /// The length of a counting period.
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// Another node's author, or `None` for this node's own.
-pub(super) type Speaker = Option<AuthorId>;
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Speaker {
+    /// This node's author.
+    #[default]
+    Own,
+    Other(AuthorId),
+}
 
 /// Keeps track of the loudest authors.
 #[derive(Debug)]
@@ -94,7 +99,7 @@ impl AuthorRates {
         match self.loudest_other_bytes(now, speaker) {
             0 => AUTHOR,
             others => {
-                let bytes = AUTHOR.per_second.min(AMONG_OTHERS.max(LOUDER * others));
+                let bytes = (LOUDER * others).clamp(AMONG_OTHERS, AUTHOR.per_second);
                 // The others may have to wait for a burst, so it is no more than this speaker may say in a quarter of a
                 // second.
                 Rate { per_second: bytes, burst: AUTHOR.burst.min(bytes / 4) }
@@ -115,16 +120,21 @@ mod tests {
     fn two_loudest_authors_are_tracked() {
         let now = Instant::now();
         let mut loudness = AuthorRates::new(now);
-        for (speaker, bytes) in [(None, 5), (Some(author(1)), 3), (Some(author(2)), 4), (Some(author(1)), 3), (None, 1)]
-        {
+        for (speaker, bytes) in [
+            (Speaker::Own, 5),
+            (Speaker::Other(author(1)), 3),
+            (Speaker::Other(author(2)), 4),
+            (Speaker::Other(author(1)), 3),
+            (Speaker::Own, 1),
+        ] {
             loudness.count(now, speaker, bytes);
         }
-        assert_eq!(loudness.loudest_other_bytes(now, Some(author(3))), 6);
-        assert_eq!(loudness.loudest_other_bytes(now, Some(author(1))), 6, "the own author");
-        loudness.count(now, Some(author(1)), 1);
-        assert_eq!(loudness.loudest_other_bytes(now, Some(author(1))), 6);
-        assert_eq!(loudness.loudest_other_bytes(now, None), 7);
-        assert_eq!(loudness.loudest_other_bytes(now + PERIOD, None), 7, "that was lately");
-        assert_eq!(loudness.loudest_other_bytes(now + 2 * PERIOD, None), 0, "that is over");
+        assert_eq!(loudness.loudest_other_bytes(now, Speaker::Other(author(3))), 6);
+        assert_eq!(loudness.loudest_other_bytes(now, Speaker::Other(author(1))), 6, "the own author");
+        loudness.count(now, Speaker::Other(author(1)), 1);
+        assert_eq!(loudness.loudest_other_bytes(now, Speaker::Other(author(1))), 6);
+        assert_eq!(loudness.loudest_other_bytes(now, Speaker::Own), 7);
+        assert_eq!(loudness.loudest_other_bytes(now + PERIOD, Speaker::Own), 7, "that was lately");
+        assert_eq!(loudness.loudest_other_bytes(now + 2 * PERIOD, Speaker::Own), 0, "that is over");
     }
 }

@@ -174,6 +174,7 @@ impl Gossip {
         Some((topic, key))
     }
 
+    /// Without connections there is no mesh to maintain, so gossipsub may go on resting.
     fn note_topic_change(&mut self) {
         if self.peer_limits.has_connections() {
             self.heartbeat.note_change(Instant::now());
@@ -220,8 +221,9 @@ impl Gossip {
         self.author_limits.set_connected(authors);
     }
 
-    /// Whether any connected peer is known to subscribe to a topic of this node.
-    pub(in crate::net) fn is_shared(&self, topic: &Topic) -> bool {
+    /// Whether a topic's mesh has any peer. Subscribing fills the mesh from the known subscribers, so right after that, this
+    /// tells whether others are in the room, without a look at every peer.
+    pub(in crate::net) fn has_mesh_peer(&self, topic: &Topic) -> bool {
         self.gossipsub.mesh_peers(&gossip_topic(topic).hash()).next().is_some()
     }
 
@@ -255,7 +257,7 @@ impl Gossip {
     }
 }
 
-// libp2p drives gossip through this trait. Each call is passed on to gossipsub.
+// libp2p drives gossip through this trait. The calls are passed on to gossipsub, except for `poll` while it rests.
 impl NetworkBehaviour for Gossip {
     type ConnectionHandler = PacedHandler;
     type ToSwarm = gossipsub::Event;
@@ -324,7 +326,11 @@ impl NetworkBehaviour for Gossip {
         }
         self.forwarding.forward_due(&mut self.gossipsub, cx);
 
-        if !self.heartbeat.is_due(now, self.peer_limits.has_connections()) {
+        // gossipsub rests only when it has nothing to do. No waker is needed: new work comes through a call from the
+        // network task, which ends the rest, and the task then polls again. Its upkeep timer provides for the rare beats
+        // in between.
+        let may_rest = !self.heartbeat.is_due(now, self.peer_limits.has_connections());
+        if may_rest {
             return Poll::Pending;
         }
         let polled = self.gossipsub.poll(cx);

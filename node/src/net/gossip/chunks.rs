@@ -26,7 +26,7 @@ pub(super) struct Chunk {
 
 impl Chunks {
     /// Handles an event from a connection. Returns it if gossipsub can have it at once.
-    pub(super) fn take(&mut self, peer: PeerId, id: ConnectionId, event: FromHandler) -> Option<FromHandler> {
+    pub(super) fn pass_or_queue(&mut self, peer: PeerId, id: ConnectionId, event: FromHandler) -> Option<FromHandler> {
         let FromHandler::Message { mut rpc, invalid_messages } = event else { return Some(event) };
         // Events of one connection must stay in order.
         let must_queue = self.0.iter().any(|chunk| chunk.connection == id);
@@ -40,15 +40,16 @@ impl Chunks {
         empty_frame.control_msgs.clear();
         loop {
             let chunk: Vec<_> = subscriptions.by_ref().take(CHUNK_TOPICS).collect();
-            if subscriptions.peek().is_none() {
+            let is_last = subscriptions.peek().is_none();
+            if is_last {
                 rpc.subscriptions = chunk;
                 let event = FromHandler::Message { rpc, invalid_messages };
                 self.0.push_back(Chunk { peer, connection: id, event });
                 return None;
             }
-            let mut rpc = empty_frame.clone();
-            rpc.subscriptions = chunk;
-            let event = FromHandler::Message { rpc, invalid_messages: Vec::new() };
+            let mut only_topics = empty_frame.clone();
+            only_topics.subscriptions = chunk;
+            let event = FromHandler::Message { rpc: only_topics, invalid_messages: Vec::new() };
             self.0.push_back(Chunk { peer, connection: id, event });
         }
     }
@@ -64,7 +65,7 @@ impl Chunks {
     }
 }
 
-/// Returns the approximate length of a frame in bytes.
+/// Returns the approximate length of a frame in bytes. gossipsub does not tell the length, but hashing visits all contents.
 pub(super) fn size(rpc: &impl Hash) -> u64 {
     /// Counts the bytes that are hashed.
     struct Count(u64);

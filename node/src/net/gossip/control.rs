@@ -8,8 +8,9 @@
 //! With PRUNE, a peer leaves the mesh of a topic. gossipsub remembers that for up to an hour, for each peer and topic, also if
 //! the peer was in no mesh and is gone. So somebody who comes back with ever new keys could take all memory.
 //!
-//! This node neither announces nor requests: anti-entropy delivers what gossip does not. Everything else that nodes send is
-//! short, and comes alone in its frame.
+//! This node neither announces nor requests: anti-entropy delivers what gossip does not. So IHAVE and IWANT are dropped. A
+//! correct node's other control messages are short, and come one in a frame. So their length and number are limited, and
+//! so is the rate of PRUNEs.
 
 use std::{
     fmt::{self, Debug, Write},

@@ -37,6 +37,7 @@ impl Deferred {
         }
         let wait = rand::random_range(MIN_WAIT..MAX_WAIT) * crowd.min(LARGEST_CROWD) as u32;
         self.frames.insert((Instant::now() + wait, id.clone()), from);
+        // This frame may be due first, so the next poll sets the timer anew.
         self.timer = None;
         true
     }

@@ -18,7 +18,7 @@ const BULK_BYTES: usize = 4 * 1024;
 
 #[derive(Default)]
 pub(super) struct Forwarding {
-    /// The peers that may be the only connection to others.
+    /// The peers that may be the only connection to another network. They get every accepted frame.
     bridges: BTreeSet<PeerId>,
     deferred: Deferred,
 }
@@ -32,6 +32,7 @@ impl Forwarding {
         verdict: Verdict,
         crowd: Option<&BTreeSet<PeerId>>,
     ) {
+        // With a bridge, there may be nodes that the author has not reached.
         let is_second_path = verdict == Verdict::Accept && ticket.is_from_author && self.bridges.is_empty();
         if is_second_path && ticket.bytes > BULK_BYTES {
             gossipsub.report_message_validation_result(&ticket.id, &ticket.from, MessageAcceptance::Ignore);
@@ -47,8 +48,9 @@ impl Forwarding {
             }
         }
 
-        // gossipsub forwards to its mesh, which a bridge need not be in, and to "explicit" peers. But it never takes an explicit
-        // peer into the mesh, and dials such a peer by itself. So the bridges are explicit only for this one call.
+        // gossipsub forwards to its mesh, which a bridge need not be in, and to "explicit" peers. But it never takes an
+        // explicit peer into the mesh, and dials such a peer by itself. So the bridges are explicit only for this one
+        // call.
         for bridge in &self.bridges {
             gossipsub.add_explicit_peer(bridge);
         }

@@ -45,14 +45,17 @@ impl Gated {
             true
         });
         // A graft is a request to join the mesh.
-        let passes = |topic: Option<Topic>| topic.is_none_or(|topic| !self.gate.holds(&peer, &topic));
-        rpc.control_msgs.retain(|message| !is_one_of(message, &["Graft"]) || passes(topic_in(message)));
+        let is_held = |topic: Option<Topic>| topic.is_some_and(|topic| self.gate.holds(&peer, &topic));
+        rpc.control_msgs.retain(|message| {
+            let is_held_graft = is_one_of(message, &["Graft"]) && is_held(topic_in(message));
+            !is_held_graft
+        });
         let before = rpc.messages.len();
-        rpc.messages.retain(|message| passes(room_topic(&message.topic)));
+        rpc.messages.retain(|message| !is_held(room_topic(&message.topic)));
         before - rpc.messages.len()
     }
 
-    /// Returns a frame in which a peer subscribes to a topic.
+    /// Returns a frame in which a peer subscribes to a topic. `None` until some peer has sent a subscription to copy.
     pub(super) fn subscription(&self, topic: &Topic) -> Option<FromHandler> {
         self.subscribe.as_ref().map(|subscribe| subscribe(topic))
     }
@@ -75,7 +78,7 @@ fn subscription_maker(event: &FromHandler) -> Option<Subscribe> {
     }))
 }
 
-/// Returns the topic of a control message, from its debug output.
+/// Returns the topic of a control message, from its debug output, where it is in quotes. The field is private.
 fn topic_in(message: &impl Debug) -> Option<Topic> {
     format!("{message:?}").split('"').find_map(Topic::from_hex)
 }

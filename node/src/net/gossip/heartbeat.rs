@@ -1,6 +1,11 @@
 //! When gossipsub is polled. Its heartbeat runs only then.
 //!
 //! A beat wakes several threads and looks at every topic, but has work only for a while after something has happened.
+//! Gossip is
+//! *lively* during that while, and *rests* afterwards.
+//!
+//! A *graft* asks to join a peer's mesh, and a *prune* leaves it. A *back-off* is the time after a prune in which no
+//! graft may follow.
 
 use std::time::{Duration, Instant};
 

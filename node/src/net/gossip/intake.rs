@@ -60,7 +60,7 @@ impl Intake {
 
     /// Gives gossipsub an event, or queues the event for [`Self::deliver_next_chunk`].
     pub(super) fn deliver(&mut self, gossipsub: &mut Gossipsub, peer: PeerId, id: ConnectionId, event: FromHandler) {
-        if let Some(event) = self.chunks.take(peer, id, event) {
+        if let Some(event) = self.chunks.pass_or_queue(peer, id, event) {
             self.subscriptions.set_peer(peer);
             gossipsub.on_connection_handler_event(peer, id, event);
         }

@@ -1,4 +1,7 @@
 //! Gossip: one gossipsub topic for each room, in which encrypted frames of signed messages are published.
+//!
+//! To gossipsub, such a frame is a "message". It travels inside a frame of gossipsub's own, an `rpc`, which may also carry
+//! subscriptions and control messages. [`intake`] deals with those outer frames.
 
 use std::time::Duration;
 
@@ -45,11 +48,13 @@ const MAX_CONTROL: usize = MAX_TOPICS * TOPIC_BYTES;
 /// and the beginning of the next. If this were only one frame's length, two long frames in a row would end the stream.
 const MAX_TRANSMIT: usize = MAX_CONTROL + MAX_GOSSIP;
 /// How many messages one gossipsub frame may contain. gossipsub itself sends one in each.
-const MAX_FRAMES: usize = 16;
+const MAX_MESSAGES_PER_FRAME: usize = 16;
 /// How many frames may wait for one peer.
 pub(super) const QUEUE: usize = 256;
 /// The length of a message id.
 const ID_LEN: usize = 20;
+/// Stands in for the author of a frame that is too short to name one. It is left to the room to reject such a frame.
+const NO_AUTHOR: AuthorId = AuthorId([0; 32]);
 
 type Gossipsub = Behaviour<topics::OwnTopics, topics::SubscriptionFilter>;
 
@@ -66,15 +71,15 @@ pub(crate) struct GossipTicket {
     author: AuthorId,
     /// Whether the sender has entered the room as this author.
     is_from_author: bool,
+    /// The length of the decrypted frame.
     bytes: usize,
-    /// Whether the sender says more as this author than any node publishes.
+    /// Whether the sender is the author, and publishes faster than a correct node ever does.
     floods: bool,
 }
 
 impl GossipTicket {
     fn new(id: MessageId, from: PeerId, entered_as: Option<AuthorId>, topic: Topic, frame: &[u8]) -> Self {
-        // A frame too short to contain an author is too short for a message, but that is for the room to say.
-        let author = author_limits::author_of(frame).unwrap_or(AuthorId([0; 32]));
+        let author = author_limits::author_of(frame).unwrap_or(NO_AUTHOR);
         let is_from_author = entered_as == Some(author);
         Self { id, from, topic, author, is_from_author, bytes: frame.len(), floods: false }
     }
@@ -112,7 +117,7 @@ fn config() -> Result<Config, libp2p::gossipsub::ConfigBuilderError> {
         .message_id_fn(message_id)
         .max_transmit_size(MAX_TRANSMIT)
         .max_control_message_size(MAX_CONTROL)
-        .max_publish_messages(MAX_FRAMES)
+        .max_publish_messages(MAX_MESSAGES_PER_FRAME)
         .connection_handler_queue_len(QUEUE)
         .flood_publish(true)
         .mesh_n(6)

@@ -16,10 +16,11 @@ use libp2p::{PeerId, swarm::ConnectionId};
 use super::{
     GossipTicket,
     author_limits::PublishLimit,
-    read_limit::{COST, ReadLimit, Strangers, USELESS},
+    read_limit::{READ_COST, ReadLimit, Strangers, USELESS_COST},
 };
 
-/// How many more times a frame is charged if its sender is also its author, and says more than any node publishes.
+/// By what the charge for a frame is multiplied if its sender is its author, and publishes faster than a correct node
+/// ever does.
 const FLOOD_FACTOR: u64 = 4;
 
 /// The limits of all connected peers.
@@ -89,37 +90,37 @@ impl PeerLimits {
     pub(super) fn charge_unreadable(&self, now: Instant, peer: &PeerId) {
         // An honest peer decrypts a frame before forwarding it.
         let is_to_blame = true;
-        self.charge(now, peer, USELESS, is_to_blame);
+        self.charge(now, peer, USELESS_COST, is_to_blame);
     }
 
     /// Charges for a frame beyond its author's share. That share depends on which authors this node hears, which the sender
-    /// need not know. So the charge is multiplied only above a limit that no node exceeds by mistake.
+    /// need not know. So the charge is multiplied only if the sender also exceeds the fixed [`PublishLimit`].
     pub(super) fn charge_excess(&self, now: Instant, ticket: &GossipTicket) {
         let factor = if ticket.floods { FLOOD_FACTOR } else { 1 };
-        let cost = factor * (COST + ticket.bytes as u64);
+        let cost = factor * (READ_COST + ticket.bytes as u64);
         self.charge(now, &ticket.from, cost, ticket.is_from_author);
     }
 
     /// Charges for a frame that its room has ignored or rejected.
     pub(super) fn charge_useless(&self, now: Instant, ticket: &GossipTicket, verdict: Verdict) {
         // Old messages use up none of their author's share, so a flood of them has to be charged here.
-        let cost = if ticket.floods { FLOOD_FACTOR * (COST + ticket.bytes as u64) } else { USELESS };
+        let cost = if ticket.floods { FLOOD_FACTOR * (READ_COST + ticket.bytes as u64) } else { USELESS_COST };
         let is_to_blame = ticket.is_from_author || verdict == Verdict::Reject;
         self.charge(now, &ticket.from, cost, is_to_blame);
     }
 
     /// Slows down the reading of a peer. If the peer is to blame, the cost also counts towards [`Self::flooding`].
     ///
-    /// A member that only forwards is not to blame: the author, or somebody who encrypts the same messages again, may send
-    /// different frames to different nodes, and could otherwise make honest nodes refuse each other. A peer that has entered
-    /// no room is to blame for everything.
+    /// A member that only forwards is not to blame. An attacker can send the same messages to two honest nodes in
+    /// different frames. Each would find the other's frames useless, and they would refuse each other. A stranger is to
+    /// blame for everything.
     fn charge(&self, now: Instant, peer: &PeerId, cost: u64, is_to_blame: bool) {
         let is_to_blame = is_to_blame || !self.members.contains_key(peer);
         for connection in self.connections.values().filter(|connection| connection.peer == *peer) {
             if is_to_blame {
                 connection.limit.spend(now, cost);
             } else {
-                connection.limit.slow(now, cost);
+                connection.limit.spend_without_blame(now, cost);
             }
         }
     }

@@ -15,11 +15,11 @@ use std::{
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// The fixed cost of a frame, in addition to its bytes, for hashing, lookups and announcements.
-pub(super) const COST: u64 = 2 * 1024;
+pub(super) const READ_COST: u64 = 2 * 1024;
 /// The additional cost of a frame that was not worth forwarding.
-pub(super) const USELESS: u64 = 4 * 1024;
-/// The limit for a peer that has entered a room. It is much more than a node publishes, and forwards of what it accepts
-/// itself (see [`super::author_limits`]).
+pub(super) const USELESS_COST: u64 = 4 * 1024;
+/// The limit for a peer that has entered a room. It is much more than a correct node publishes and forwards
+/// together (see [`super::author_limits`]).
 const MEMBER_RATE: Rate = Rate { per_second: 24 * 1024 * 1024, burst: 48 * 1024 * 1024 };
 /// The limit for a peer that has not. A new peer sends its topics, and gossip until it has entered.
 const STRANGER_RATE: Rate = Rate { per_second: 256 * 1024, burst: 2 * 1024 * 1024 };
@@ -53,18 +53,20 @@ impl Blame {
     fn spend(&mut self, now: Instant, bytes: u64) {
         self.refresh(now);
         self.bucket.spend(now, bytes);
-        if self.low_since.is_none() {
+        if self.is_low(now) && self.low_since.is_none() {
             self.low_since = Some(now);
         }
-        self.refresh(now);
     }
 
-    /// Clears `low_since` if at least half of the limit is left.
+    /// Clears `low_since` if the bucket has recovered in the meantime.
     fn refresh(&mut self, now: Instant) {
-        let is_low = self.bucket.left(now) < self.bucket.burst() / 2;
-        if !is_low {
+        if !self.is_low(now) {
             self.low_since = None;
         }
+    }
+
+    fn is_low(&mut self, now: Instant) -> bool {
+        self.bucket.left(now) < self.bucket.burst() / 2
     }
 }
 
@@ -94,7 +96,8 @@ impl ReadLimit {
 
     /// Notes that the peer has entered a room.
     pub(super) fn promote_to_member(&self, now: Instant) {
-        if !self.member.swap(true, Ordering::Relaxed) {
+        let was_member = self.member.swap(true, Ordering::Relaxed);
+        if !was_member {
             *locked(&self.own) = TokenBucket::full(MEMBER_RATE, now);
             *locked(&self.blame) = Blame::new(MEMBER_RATE, now);
         }
@@ -102,15 +105,15 @@ impl ReadLimit {
 
     /// Accounts for a frame of this many bytes.
     pub(super) fn spend(&self, now: Instant, bytes: u64) {
-        locked(&self.blame).spend(now, COST + bytes);
-        self.slow(now, bytes);
+        locked(&self.blame).spend(now, READ_COST + bytes);
+        self.spend_without_blame(now, bytes);
     }
 
-    /// Accounts for what a frame has cost in addition, without blaming a room member for it.
-    pub(super) fn slow(&self, now: Instant, bytes: u64) {
-        locked(&self.own).spend(now, COST + bytes);
+    /// Like [`Self::spend`], but this only slows the reading down, and does not count towards [`Self::floods`].
+    pub(super) fn spend_without_blame(&self, now: Instant, bytes: u64) {
+        locked(&self.own).spend(now, READ_COST + bytes);
         if !self.member.load(Ordering::Relaxed) {
-            locked(&self.strangers.0).spend(now, COST + bytes);
+            locked(&self.strangers.0).spend(now, READ_COST + bytes);
         }
     }
 
@@ -120,6 +123,7 @@ impl ReadLimit {
         if self.member.load(Ordering::Relaxed) {
             return own;
         }
+        // The longer wait counts. `None` is less than any.
         own.max(locked(&self.strangers.0).wait(now))
     }
 
@@ -167,10 +171,10 @@ mod tests {
         let now = Instant::now();
         let limit = ReadLimit::new(now, Strangers::new(now));
         let frame = 1024;
-        let expected = (STRANGER_RATE.burst + 10 * STRANGER_RATE.per_second) / (COST + frame);
+        let expected = (STRANGER_RATE.burst + 10 * STRANGER_RATE.per_second) / (READ_COST + frame);
         assert!(read_in(&limit, now, 10 * SECOND, frame).abs_diff(expected) < 20);
         limit.promote_to_member(now + 10 * SECOND);
-        let expected = (MEMBER_RATE.burst + 10 * MEMBER_RATE.per_second) / (COST + frame);
+        let expected = (MEMBER_RATE.burst + 10 * MEMBER_RATE.per_second) / (READ_COST + frame);
         assert!(read_in(&limit, now + 10 * SECOND, 10 * SECOND, frame).abs_diff(expected) < expected / 50);
     }
 
@@ -180,7 +184,7 @@ mod tests {
         let strangers = Strangers::new(now);
         let limits: Vec<_> = (0..100).map(|_| ReadLimit::new(now, strangers.clone())).collect();
         let read: u64 = limits.iter().map(|limit| read_in(limit, now, SECOND, 0)).sum();
-        assert!(read * COST <= ALL_STRANGERS_RATE.burst + 2 * ALL_STRANGERS_RATE.per_second, "{read}");
+        assert!(read * READ_COST <= ALL_STRANGERS_RATE.burst + 2 * ALL_STRANGERS_RATE.per_second, "{read}");
         let member = ReadLimit::new(now, strangers);
         member.promote_to_member(now);
         assert_eq!(member.wait(now), None, "members do not wait for strangers");
@@ -208,7 +212,7 @@ mod tests {
         limit.promote_to_member(now);
         for second in 0..60 {
             let now = now + second * SECOND;
-            limit.slow(now, MEMBER_RATE.per_second);
+            limit.spend_without_blame(now, MEMBER_RATE.per_second);
             limit.spend(now, MEMBER_RATE.per_second / 4);
         }
         assert!(limit.wait(now + 60 * SECOND).is_some(), "it is read slowly");

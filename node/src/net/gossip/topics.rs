@@ -25,7 +25,8 @@ use libp2p::{
 use super::{MAX_TOPICS, room_topic};
 use crate::net::counters::LiveCounters;
 
-/// The topics of this node's rooms. It counts the received messages.
+/// The topics of this node's rooms. As gossipsub's "transform", it sees each received message first, counts it, and drops it
+/// if its topic is foreign.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OwnTopics {
     topics: Arc<RwLock<BTreeSet<Topic>>>,
@@ -72,6 +73,8 @@ impl DataTransform for OwnTopics {
 /// bytes.
 const FOREIGN_PER_PEER: usize = 1024;
 const FOREIGN_POOL: usize = 128 * 1024;
+/// The most for one peer. It is more than a node can have at once, because unsubscribing gives nothing back.
+const MAX_FOREIGN_PER_PEER: usize = 2 * MAX_TOPICS;
 
 /// Decides which subscriptions of peers gossipsub notes.
 #[derive(Clone, Debug)]
@@ -101,7 +104,7 @@ impl SubscriptionFilter {
         self.foreign.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Sets the peer whose subscriptions are processed next.
+    /// Sets the peer whose subscriptions are processed next. gossipsub tells its filter only the topic.
     pub(super) fn set_peer(&self, peer: PeerId) {
         self.lock_foreign().current_peer = Some(peer);
     }
@@ -127,7 +130,7 @@ impl TopicSubscriptionFilter for SubscriptionFilter {
         let ForeignSubscriptions { by_peer, from_pool, .. } = &mut *foreign;
         let count = by_peer.entry(peer).or_default();
         if *count >= FOREIGN_PER_PEER {
-            if *from_pool >= FOREIGN_POOL || *count >= 2 * MAX_TOPICS {
+            if *from_pool >= FOREIGN_POOL || *count >= MAX_FOREIGN_PER_PEER {
                 return false;
             }
             *from_pool += 1;

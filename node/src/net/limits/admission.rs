@@ -1,4 +1,5 @@
-//! Decides which incoming connections are accepted, and which one is closed when there are too many.
+//! Decides which incoming connections are accepted, and which one is closed when there are too many. Admission to a room is
+//! another matter, and that of the gate.
 //!
 //! The number of incoming connections is limited. If the first ones could keep their places, a stranger with two hundred
 //! keys would shut everybody else out, and two nodes besieged like that could never meet. So a newcomer takes the place of
@@ -48,13 +49,13 @@ const CIRCUIT_ORIGIN: Origin = Origin(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub(super) enum Denied {
     #[error("this address opens too many connections at once")]
-    AttemptLimiter,
+    TooManyAttempts,
     #[error("too many connections from this address")]
-    OfOne,
+    TooManyFromAddress,
     #[error("too many connections")]
     Full,
     #[error("too many connections with this peer")]
-    WithOne,
+    TooManyWithPeer,
     #[error("too many outgoing connections")]
     Dialled,
 }
@@ -85,6 +86,7 @@ impl AttemptLimiter {
 struct InboundConnection {
     peer: PeerId,
     origin: Origin,
+    /// Whether it counts towards [`MAX_OVER_QUIC`].
     is_quic: bool,
     since: Instant,
 }
@@ -125,7 +127,7 @@ impl InboundConnections {
         }
         let count = |origin: &Origin| by_origin.get(origin).copied().unwrap_or(0);
         if count(&inbound.origin) >= MAX_PER_ORIGIN && inbound.origin != CIRCUIT_ORIGIN {
-            return Err(Denied::OfOne);
+            return Err(Denied::TooManyFromAddress);
         }
         let too_much_quic =
             inbound.is_quic && self.connections.values().filter(|other| other.is_quic).count() >= MAX_OVER_QUIC;
@@ -148,31 +150,34 @@ impl InboundConnections {
         count: impl Fn(&Origin) -> usize,
         entered: impl Fn(&PeerId) -> bool,
     ) -> Result<Evicted, Denied> {
+        let now = inbound.since;
         let kept = self.kept(&entered);
         let rank = |other: &InboundConnection| {
-            let age = inbound.since.saturating_duration_since(other.since);
+            let age = now.saturating_duration_since(other.since);
             EvictionRank { is_idle: age >= TIME_TO_ENTER && !entered(&other.peer), from_origin: count(&other.origin) }
         };
         let frees_a_place = |other: &InboundConnection| other.is_quic || !too_much_quic;
         let candidates = self.connections.iter().filter(|(id, other)| !kept.contains(id) && frees_a_place(other));
         let worst = candidates.clone().map(|(_, other)| rank(other)).max().ok_or(Denied::Full)?;
-        // If no address has more connections than the newcomer's own, the newcomer itself is the one too many. The places
-        // over QUIC may all be taken by honest peers from an address each, which must not displace each other for ever.
-        let mut own = count(&inbound.origin);
+        let mut from_own_origin = count(&inbound.origin);
         if too_much_quic {
-            own += 1;
+            // Here the newcomer counts, too. Otherwise honest peers, from an address each, would displace each other for
+            // ever.
+            from_own_origin += 1;
         }
-        if !worst.is_idle && own >= worst.from_origin {
+        // If no address has more connections than the newcomer's own, the newcomer itself is the one too many.
+        if !worst.is_idle && from_own_origin >= worst.from_origin {
             return Err(Denied::Full);
         }
 
         let mut equals: Vec<_> = candidates.filter(|(_, other)| rank(other) == worst).collect();
         let is_rotation = !worst.is_idle && worst.from_origin == 1;
         if is_rotation {
-            if self.rotated.is_some_and(|at| inbound.since.saturating_duration_since(at) < ROTATION) {
+            let has_rotated_lately = self.rotated.is_some_and(|at| now.saturating_duration_since(at) < ROTATION);
+            if has_rotated_lately {
                 equals.retain(|(_, other)| !entered(&other.peer));
             } else {
-                self.rotated = Some(inbound.since);
+                self.rotated = Some(now);
             }
         }
         if equals.is_empty() {
@@ -188,6 +193,7 @@ impl InboundConnections {
         let mut members: Vec<_> = self.connections.iter().filter(|(_, inbound)| entered(&inbound.peer)).collect();
         members.sort_by_key(|(_, inbound)| inbound.since);
         let mut origins = BTreeSet::new();
+        // `insert` is true only for the first member from an address.
         members.retain(|(_, inbound)| origins.insert(inbound.origin));
         members.into_iter().take(KEPT_MEMBERS).map(|(id, _)| *id).collect()
     }
@@ -212,7 +218,7 @@ impl Admission {
     pub(super) fn attempt(&mut self, remote: &Multiaddr) -> Result<(), Denied> {
         let Some(origin) = Origin::of(remote) else { return Ok(()) };
         let is_allowed = self.attempts.try_attempt(Instant::now(), origin);
-        if is_allowed { Ok(()) } else { Err(Denied::AttemptLimiter) }
+        if is_allowed { Ok(()) } else { Err(Denied::TooManyAttempts) }
     }
 
     /// Admits a connection. Returns the connection that must be closed in exchange, if any.
@@ -227,7 +233,7 @@ impl Admission {
         // A peer that has a circuit is punching a hole and cannot choose TCP, so the limit on QUIC does not apply.
         let is_quic = !has_circuit && remote.iter().any(|part| part == Protocol::QuicV1);
         let inbound = InboundConnection { peer, origin, is_quic, since: Instant::now() };
-        self.inbound.admit(id, inbound, |peer| self.entered.any(peer))
+        self.inbound.admit(id, inbound, |peer| self.entered.is_member(peer))
     }
 
     pub(super) fn closed(&mut self, id: &ConnectionId) {

@@ -115,7 +115,7 @@ fn connections_and_attempts_are_limited_per_address() {
     for _ in 0..MAX_PER_ORIGIN {
         assert_eq!(fixture.connect(now, 1).1, Ok(None));
     }
-    assert_eq!(fixture.connect(now, 1).1, Err(Denied::OfOne));
+    assert_eq!(fixture.connect(now, 1).1, Err(Denied::TooManyFromAddress));
     assert_eq!(fixture.connect(now, 2).1, Ok(None));
 
     let mut attempts = AttemptLimiter::default();

@@ -35,6 +35,19 @@ const FUND: Rate = Rate { burst: 2 * 1024 * 1024, per_second: 64 * 1024 };
 /// How many addresses have a fund of their own.
 const MAX_FUNDS: usize = 1024;
 
+// The least lengths of the parts of a request in CBOR, in bytes. An overhead is what surrounds the contents of variable
+// length.
+const ENTER_LEN: usize = 160;
+const KEY_LEN: usize = 36;
+const HELLO_OVERHEAD: usize = 12;
+const HELLO_ROOM_LEN: usize = 40;
+const NODES_OVERHEAD: usize = 16;
+const BRANCH_OVERHEAD: usize = 8;
+const FETCH_OVERHEAD: usize = 16;
+const RANGE_OVERHEAD: usize = 12;
+const OFFER_OVERHEAD: usize = 8;
+const HAVE_OVERHEAD: usize = 8;
+
 /// What one peer has earned.
 #[derive(Debug)]
 pub(crate) struct Allowance {
@@ -58,11 +71,12 @@ impl Allowance {
         let earned = REQUEST_FACTOR.saturating_mul(bytes).saturating_add(TAKEN_FACTOR.saturating_mul(self.taken));
         self.bucket.credit(now, earned, MAX_SAVED);
         self.taken = 0;
+        // This fails if the peer is in debt.
         let left = u64::try_from(self.bucket.left(now)).ok()?;
         if left < MIN_ANSWER {
             return None;
         }
-        // The peer may send more requests before this one is answered.
+        // Half is kept for the requests that the peer may send before this one is answered.
         let limit = (left / 2).min(wanted).clamp(MIN_ANSWER, MAX_ANSWER);
         self.bucket.spend(now, limit);
         Some(limit)
@@ -104,23 +118,26 @@ impl Funds {
 /// Returns the approximate length of a request on the wire, never more than the real one.
 pub(crate) fn length(request: &Request) -> u64 {
     let bytes: usize = match request {
-        Request::Enter(_) => 160,
-        Request::Hello(hello) => 12 + 40 * hello.rooms.len(),
-        Request::Nodes(nodes) => 16 + nodes.items.iter().map(|item| 8 + item.branch.hashes.len()).sum::<usize>(),
-        Request::Fetch(fetch) => {
-            let item = |item: &Wanted| match item {
-                Wanted::Key(_) => 36,
-                Wanted::Range(range) => {
-                    let (Filter::Except(filter) | Filter::Only(filter)) = &range.filter;
-                    12 + filter.len()
-                }
-            };
-            16 + fetch.items.iter().map(item).sum::<usize>()
+        Request::Enter(_) => ENTER_LEN,
+        Request::Hello(hello) => HELLO_OVERHEAD + HELLO_ROOM_LEN * hello.rooms.len(),
+        Request::Nodes(nodes) => {
+            NODES_OVERHEAD + nodes.items.iter().map(|item| BRANCH_OVERHEAD + item.branch.hashes.len()).sum::<usize>()
         }
-        Request::Offer(offer) => 8 + offer.messages.len(),
-        Request::Have(have) => 8 + 36 * have.keys.len(),
+        Request::Fetch(fetch) => FETCH_OVERHEAD + fetch.items.iter().map(wanted_len).sum::<usize>(),
+        Request::Offer(offer) => OFFER_OVERHEAD + offer.messages.len(),
+        Request::Have(have) => HAVE_OVERHEAD + KEY_LEN * have.keys.len(),
     };
     bytes as u64
+}
+
+fn wanted_len(wanted: &Wanted) -> usize {
+    match wanted {
+        Wanted::Key(_) => KEY_LEN,
+        Wanted::Range(range) => {
+            let (Filter::Except(filter) | Filter::Only(filter)) = &range.filter;
+            RANGE_OVERHEAD + filter.len()
+        }
+    }
 }
 
 #[cfg(test)]

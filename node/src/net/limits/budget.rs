@@ -26,11 +26,11 @@ const MAX_OFFENCES: u32 = 8;
 /// How long it takes until one offence is forgiven.
 const FORGIVE_AFTER: Duration = Duration::from_secs(60);
 /// How long a peer is refused after too many offences.
-pub(crate) const REFUSED: Duration = Duration::from_secs(10 * 60);
+pub(crate) const REFUSED_FOR: Duration = Duration::from_secs(10 * 60);
 /// How many offenders are remembered.
 const MAX_OFFENDERS: usize = 1024;
 
-/// Returns the approximate length of an answer on the wire. It is exact for long ones.
+/// Returns what an answer costs: about its length on the wire, but at least [`MIN_COST`].
 pub(crate) fn cost(response: &Response) -> u64 {
     let bytes = match response {
         Response::Entered(_) | Response::Offered(_) | Response::Refused(_) => 0,
@@ -44,8 +44,11 @@ pub(crate) fn cost(response: &Response) -> u64 {
 
 /// Returns the additional cost of an offer with this many bytes. Bytes that brought new messages are free.
 pub(crate) fn cost_of_offer(bytes: u64, response: &Response) -> u64 {
-    let Response::Offered(new) = response else { return bytes };
-    USELESS_OFFER_FACTOR * bytes.saturating_sub(u64::from(*new) * MAX_MESSAGE as u64)
+    // A refused offer was only read, and not checked.
+    let Response::Offered(new_messages) = response else { return bytes };
+    // The response has only their number, so each new message is taken to be of the greatest length.
+    let useful_bytes = u64::from(*new_messages) * MAX_MESSAGE as u64;
+    USELESS_OFFER_FACTOR * bytes.saturating_sub(useful_bytes)
 }
 
 /// The length of an encoded key in bytes, including what surrounds it.
@@ -139,7 +142,7 @@ impl Offences {
         if let Some(oldest) = oldest {
             self.refused.remove(&oldest);
         }
-        self.refused.insert(peer, now + REFUSED);
+        self.refused.insert(peer, now + REFUSED_FOR);
         oldest
     }
 
@@ -222,7 +225,7 @@ mod tests {
         }
         let released = offences.refuse(start + Duration::from_secs(2), PeerId::random());
         assert_eq!(released, Some(first), "the oldest makes room");
-        assert_eq!(offences.pardon(start + REFUSED).len(), 0);
-        assert_eq!(offences.pardon(start + REFUSED + Duration::from_secs(2)).len(), MAX_OFFENDERS);
+        assert_eq!(offences.pardon(start + REFUSED_FOR).len(), 0);
+        assert_eq!(offences.pardon(start + REFUSED_FOR + Duration::from_secs(2)).len(), MAX_OFFENDERS);
     }
 }

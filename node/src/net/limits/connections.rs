@@ -57,7 +57,11 @@ impl Limits {
     }
 
     fn check_peer_limit(&self, peer: &PeerId) -> Result<(), Denied> {
-        if self.per_peer.get(peer).is_some_and(|count| *count >= MAX_PER_PEER) { Err(Denied::WithOne) } else { Ok(()) }
+        if self.per_peer.get(peer).is_some_and(|count| *count >= MAX_PER_PEER) {
+            Err(Denied::TooManyWithPeer)
+        } else {
+            Ok(())
+        }
     }
 
     fn deny_inbound(&self, why: Denied) -> ConnectionDenied {
@@ -136,7 +140,7 @@ impl NetworkBehaviour for Limits {
                     self.per_peer.insert(peer_id, remaining_established);
                 }
             }
-            // This never concerns an admitted connection, because no behaviour after this one denies any.
+            // A precaution: an admitted connection could fail only if a behaviour after this one denied it, and none does.
             FromSwarm::ListenFailure(failed) => self.admission.closed(&failed.connection_id),
             _ => {}
         }

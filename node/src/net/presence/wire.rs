@@ -63,6 +63,7 @@ impl Guest {
         Self(author, signature)
     }
 
+    /// Whether the guest has signed that this host speaks for them in this room.
     pub(crate) fn is_of(&self, verifier: &dyn Verifier, room: &RoomId, host: &PeerId) -> bool {
         let Self(author, signature) = self;
         verifier.verify(author, &bytes_to_sign(room, host), signature)

@@ -26,10 +26,10 @@ const MIN_DIALLED_PORT: u16 = 1024;
 /// How many interfaces are used for listening.
 const MAX_LINKS: usize = 32;
 
-/// Fulfils a request of the peer at this address.
+/// Fulfils a request of the peer at this address. `mdns` is whether this node uses mDNS.
 pub(in crate::net) async fn help(request: Request, asker: IpAddr, mdns: bool) -> Answer {
     let found = spawn_blocking(move || Ok::<_, io::Error>((links()?, route(asker)?))).await;
-    let (links, own) = match found.map_err(io::Error::other).flatten() {
+    let (links, source_ip) = match found.map_err(io::Error::other).flatten() {
         Ok(found) => found,
         Err(error) => {
             debug!(%error, "cannot tell where an asker is");
@@ -37,7 +37,7 @@ pub(in crate::net) async fn help(request: Request, asker: IpAddr, mdns: bool) ->
         }
     };
     // Prefer the link from which packets to the asker leave, then any link on the asker's network.
-    let routed = links.iter().find(|link| IpAddr::V4(link.address) == own && link.holds(asker));
+    let routed = links.iter().find(|link| IpAddr::V4(link.address) == source_ip && link.holds(asker));
     let Some(link) = routed.or_else(|| links.iter().find(|link| link.holds(asker))) else {
         return Answer::Refused(Refusal::Foreign);
     };
@@ -55,7 +55,7 @@ pub(in crate::net) async fn help(request: Request, asker: IpAddr, mdns: bool) ->
 }
 
 async fn multicast(link: &Link, links: &[Link], asker_nonce: u64, own_nonce: u64) -> Heard {
-    let mut deaf = None;
+    let mut listen_error = None;
     let mut sockets = Vec::new();
     for other in links.iter().filter(|other| !other.address.is_loopback()).take(MAX_LINKS) {
         // One socket is enough for an interface with several addresses.
@@ -64,7 +64,7 @@ async fn multicast(link: &Link, links: &[Link], asker_nonce: u64, own_nonce: u64
         }
         match listen(other) {
             Ok(socket) => sockets.push((other.name.clone(), socket)),
-            Err(error) if other.name == link.name => deaf = Some(short(error.to_string())),
+            Err(error) if other.name == link.name => listen_error = Some(short(error.to_string())),
             Err(error) => debug!(%error, interface = other.name, "cannot listen"),
         }
     }
@@ -75,7 +75,7 @@ async fn multicast(link: &Link, links: &[Link], asker_nonce: u64, own_nonce: u64
     Heard {
         interface: link.name.clone(),
         heard: heard.iter().filter(|arrivals| arrivals.from_asker).map(|arrivals| arrivals.interface.clone()).collect(),
-        deaf,
+        deaf: listen_error,
         mute: sent.err().map(|error| short(error.to_string())),
         echo: heard.iter().any(|arrivals| arrivals.from_self),
     }

@@ -25,12 +25,16 @@
 //! Discovery uses the same kind of socket, so the network treats both alike. Nobody answers them.
 //!
 //! # What a helper cannot be made to do
-//! A helper keeps no socket open between requests, and no state except their count. It answers only on the connection, so
-//! only to peers that have shown that they own their address. Elsewhere it sends at most [`CALLS`] packets of 61 bytes to a
-//! link-local group, or opens one TCP connection or sends [`CALLS`] datagrams of 8 bytes to the asker's address, never to a
-//! port below 1024. This is less than the request took, so there is nothing to amplify or reflect. It helps only peers that
-//! are on a network of one of its own interfaces, `PER_MINUTE` times a minute for each address, and a few at once. It
-//! reveals its clock, the name of one interface, and what the network would have shown anyway.
+//! The *helper* is the node that answers.
+//!
+//! * It keeps no socket open between requests, and no state except their count.
+//! * It answers only on the connection, so only to peers that have shown that they own their address.
+//! * For **multicast** it sends [`CALLS`] packets of 61 bytes to a link-local group. For **dial** it opens one TCP
+//!   connection, or sends [`CALLS`] datagrams of 8 bytes, to the asker's address and never to a port below 1024. This is
+//!   less than the request took, so there is nothing to amplify or reflect.
+//! * It helps only peers that are on a network of one of its own interfaces: twelve times a minute for each address, and
+//!   a few at once.
+//! * It reveals its clock, the names of a few interfaces, and what the network would have shown anyway.
 //!
 //! ```
 //! # #[tokio::main]

@@ -177,8 +177,8 @@ impl Prober {
         };
         self.peer = Some(peer);
         let speaks = |name: &str| info.protocols.iter().any(|protocol| protocol.as_ref() == name);
-        let family = SYNC_PROTOCOL.trim_end_matches(|c: char| c != '/');
-        let versions = info.protocols.iter().filter_map(|protocol| protocol.as_ref().strip_prefix(family));
+        let before_version = SYNC_PROTOCOL.trim_end_matches(|c: char| c != '/');
+        let versions = info.protocols.iter().filter_map(|protocol| protocol.as_ref().strip_prefix(before_version));
         Ok(Met {
             peer,
             speaks: speaks(SYNC_PROTOCOL),
@@ -233,7 +233,8 @@ impl Prober {
                     sleep_until(sent + ECHO_PAUSE).await;
                 }
                 Err(OutboundFailure::UnsupportedProtocols) => return None,
-                // The transport itself ends a connection on which nothing moves.
+                // The transport ends a connection on which nothing moves, before the echo times out. So any late failure
+                // is a stall.
                 Err(_) if sent.elapsed() > ECHO_TIMEOUT / 2 => transfer.stalled = true,
                 Err(_) => transfer.dropped = true,
             }
@@ -318,12 +319,16 @@ fn innermost(error: &io::Error) -> (io::ErrorKind, String) {
         };
     }
     if kind == io::ErrorKind::Other
-        && let Some((_, suffix)) = text.rsplit_once("(os error ")
-        && let Some(digits) = suffix.strip_suffix(')')
-        && let Ok(code) = digits.parse()
+        && let Some(code) = os_error_code(&text)
     {
         // The error of a combined transport does not expose its source, but its text includes the code.
         kind = io::Error::from_raw_os_error(code).kind();
     }
     (kind, text)
+}
+
+/// Returns the number in a text such as "Connection refused (os error 111)".
+fn os_error_code(text: &str) -> Option<i32> {
+    let (_, rest) = text.rsplit_once("(os error ")?;
+    rest.strip_suffix(')')?.parse().ok()
 }

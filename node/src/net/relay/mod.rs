@@ -31,16 +31,18 @@ use crate::model::private::{
     relay::{FarPeer, MAX_RELAYS, Nat, PunchFailure, RelayState},
 };
 
-/// How long a relay holds back the answer to a wait at most.
+/// How long a relay holds back the answer to [`wire::Request::Wait`] at most.
 pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
 /// How long the first attempt to punch takes at most.
 const FIRST_PUNCH_TIME: Duration = Duration::from_secs(5);
+/// How many requests may be open on a link.
+const MAX_REQUESTS: usize = 16;
 
 pub(crate) type Requests = request_response::Behaviour<ShortFrames<wire::Request, wire::Response, { wire::MAX_FRAME }>>;
 
 pub(crate) fn requests(support: ProtocolSupport) -> Requests {
     let config = request_response::Config::default().with_request_timeout(2 * LONGEST_WAIT);
-    Requests::new([(StreamProtocol::new(wire::PROTOCOL), support)], config.with_max_concurrent_streams(16))
+    Requests::new([(StreamProtocol::new(wire::PROTOCOL), support)], config.with_max_concurrent_streams(MAX_REQUESTS))
 }
 
 /// Returns `None` if the address has no valid key.
@@ -72,23 +74,25 @@ pub(crate) struct LinkStatus {
     pub(crate) addresses: BTreeSet<RelayAddress>,
     pub(crate) state: RelayState,
     pub(crate) problem: Option<String>,
-    /// Whether the present attempt has the addresses of the relay's host.
+    /// Whether the present attempt has looked up the relay's host name, and has begun to dial.
     pub(crate) is_resolved: bool,
-    /// The token that the relay has taken, and the id of its mailbox.
+    /// Set while the relay serves this node: the token that it has accepted, and the id of its mailbox.
     pub(crate) welcome: Option<(Token, u64)>,
     /// For each tag, a number that changes whenever there may be new items.
     pub(crate) mail: BTreeMap<Tag, u64>,
     pub(crate) peers: usize,
     pub(crate) nat: Option<Nat>,
     pub(crate) round_trip: Option<Duration>,
-    /// How far the relay's clock is ahead, if the two differ much.
+    /// How far the relay's clock is ahead of this node's, if the two differ much.
     pub(crate) clock_offset_ms: Option<i64>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Far {
     pub(super) peer: PeerId,
+    /// `None` once the connection is direct.
     pub(super) relayed_since: Option<Instant>,
+    /// What would explain a failed punch.
     pub(super) obstacle: Option<PunchFailure>,
 }
 
@@ -136,7 +140,8 @@ impl Links {
     }
 }
 
-/// The peer ids of all relays that the network task has dialled. A late connection must not pass for that of a peer.
+/// The peer ids of all relays that the network task has dialled. None is ever removed: a connection that opens after its
+/// link was given up must not pass for that of a peer.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RelayIds(watch::Sender<BTreeSet<PeerId>>);
 

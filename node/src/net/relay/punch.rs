@@ -79,6 +79,7 @@ impl NetworkBehaviour for Punch {
             FromSwarm::ConnectionClosed(closed) => {
                 self.circuits.remove(&closed.connection_id);
             }
+            // Only the instance that has asked for a dial knows it. The others ignore its failure.
             FromSwarm::DialFailure(_) => {
                 for dcutr in self.circuits.values_mut() {
                     dcutr.on_swarm_event(event);

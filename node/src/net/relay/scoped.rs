@@ -38,6 +38,10 @@ impl<B> Scoped<B> {
         self.connections.entry(peer).or_default().insert(id)
     }
 
+    fn is_in_scope(&self, peer: &PeerId, id: ConnectionId) -> bool {
+        self.connections.get(peer).is_some_and(|all| all.contains(&id))
+    }
+
     /// If a connection is in the scope, returns how many others of its peer are.
     fn others(&self, peer: &PeerId, id: ConnectionId) -> Option<usize> {
         let all = self.connections.get(peer)?;
@@ -91,6 +95,7 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Scoped<B> {
     }
 
     fn on_swarm_event(&mut self, mut event: FromSwarm<'_>) {
+        // The swarm counts all of a peer's connections. The inner behaviour must get the number of those that it knows.
         match &mut event {
             FromSwarm::ConnectionEstablished(opened) => {
                 let Some(others) = self.others(&opened.peer_id, opened.connection_id) else { return };
@@ -105,13 +110,14 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Scoped<B> {
                     all.remove(&closed.connection_id);
                 }
             }
-            FromSwarm::AddressChange(change) if self.others(&change.peer_id, change.connection_id).is_none() => return,
+            FromSwarm::AddressChange(change) if !self.is_in_scope(&change.peer_id, change.connection_id) => return,
             _ => {}
         }
         self.inner.on_swarm_event(event);
     }
 
     fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, event: THandlerOutEvent<Self>) {
+        // The dummy handler on the right has no events.
         let Either::Left(event) = event;
         self.inner.on_connection_handler_event(peer, id, event);
     }

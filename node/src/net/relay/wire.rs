@@ -14,6 +14,7 @@ pub(crate) const MAX_PEERS: usize = 256;
 /// How many items a page has at most, and how many bytes in all.
 pub(crate) const PAGE_ITEMS: usize = 1024;
 pub(crate) const PAGE_BYTES: usize = 256 * 1024;
+/// A full page, with a few bytes of CBOR around each item.
 pub(crate) const MAX_FRAME: usize = PAGE_BYTES + 8 * PAGE_ITEMS;
 
 /// Sealed messages of one room.
@@ -63,7 +64,7 @@ pub(crate) enum Response {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct News {
-    /// The multiaddrs from which the node's connections come.
+    /// The multiaddrs from which the node's two connections come, by TCP and by QUIC.
     pub(crate) observed: List<Blob<64>, 2>,
     /// Whether the node's router keeps its UDP port. `None` if no UDP has come.
     pub(crate) keeps_port: Option<bool>,
@@ -81,6 +82,7 @@ pub(crate) struct Listed {
     /// Whether this peer's hello came before that of the node that is told. The later one dials.
     pub(crate) earlier: bool,
     pub(crate) keeps_port: Option<bool>,
+    /// Whether the relay sees both nodes at one IP address, so that they are behind the same router.
     pub(crate) same_address: bool,
 }
 

@@ -33,6 +33,7 @@ struct PendingNotice {
 }
 
 impl NetworkTask {
+    /// Sends a peer the notice about a room, and admits the peer once it has answered.
     pub(super) fn admit_away(&mut self, peer: PeerId, topic: Topic) {
         let waiting = self.away_notices.by_peer.entry(peer).or_default();
         if !waiting.sent.contains(&topic) {
@@ -50,7 +51,7 @@ impl NetworkTask {
                 // This fails if the peer has gone.
                 let _ = self.swarm.behaviour_mut().chat.away.send_response(channel, ());
             }
-            // Earlier releases do not speak this, and have no homes.
+            // The peer is admitted after a failure, too: earlier releases do not speak this protocol, and have no homes.
             Event::Message { peer, message: Message::Response { .. }, .. } | Event::OutboundFailure { peer, .. } => {
                 if let Some(waiting) = self.away_notices.by_peer.get_mut(&peer) {
                     let sent = std::mem::take(&mut waiting.sent);
@@ -65,9 +66,11 @@ impl NetworkTask {
     }
 
     fn send_notice(&mut self, peer: PeerId) {
-        let Some(waiting) = self.away_notices.by_peer.get_mut(&peer).filter(|waiting| waiting.sent.is_empty()) else {
+        let Some(waiting) = self.away_notices.by_peer.get_mut(&peer) else { return };
+        let awaits_answer = !waiting.sent.is_empty();
+        if awaits_answer {
             return;
-        };
+        }
         waiting.sent = std::iter::from_fn(|| waiting.unsent.pop_first()).take(MAX_TOPICS).collect();
         // libp2p would dial a peer that has gone.
         if waiting.sent.is_empty() || !self.swarm.is_connected(&peer) {

@@ -11,14 +11,15 @@ use tracing::debug;
 use super::{NetworkTask, other_versions::VersionWarnings};
 use crate::net::{
     address::ip,
-    limits::budget::{Offence, Offences, REFUSED},
+    limits::budget::{Offence, Offences, REFUSED_FOR},
 };
 
 #[derive(Default)]
 pub(super) struct Bans {
     offences: Offences,
     version_warnings: VersionWarnings,
-    /// These peers are blocked until their last connection has closed. A new one before that would keep them in the team's rooms.
+    /// These peers are blocked until their last connection has closed. A new one before that would keep them in the
+    /// team's rooms.
     expelled: BTreeSet<PeerId>,
 }
 
@@ -41,7 +42,7 @@ impl NetworkTask {
 
     /// Drops the peers that have not identified themselves in time, whose gossip stream is broken, or that flood.
     pub(super) fn drop_misbehaving_peers(&mut self, now: Instant) {
-        for peer in self.peers.strangers(now) {
+        for peer in self.peers.overdue(now) {
             // This fails if the peer has disconnected by itself.
             let _ = self.swarm.disconnect_peer_id(peer);
         }
@@ -52,7 +53,8 @@ impl NetworkTask {
         let flooding = self.swarm.behaviour().chat.gossip.flooding(now);
         for peer in flooding {
             // What a member has written until now is not lost: others have it, and anti-entropy fetches it from them.
-            let how = if self.rooms.entered.any(&peer) { "with messages" } else { "without having entered a room" };
+            let how =
+                if self.rooms.entered.is_member(&peer) { "with messages" } else { "without having entered a room" };
             self.refuse_because(peer, &format!("it floods this computer {how}"));
         }
     }
@@ -78,7 +80,7 @@ impl NetworkTask {
         self.out.counting.refused.add();
         self.out.warn(
             "peer-refused",
-            format!("the computer {peer} is refused for {} minutes: {why}", REFUSED.as_secs() / 60),
+            format!("the computer {peer} is refused for {} minutes: {why}", REFUSED_FOR.as_secs() / 60),
         );
         self.refuse(peer);
     }
@@ -92,7 +94,7 @@ impl NetworkTask {
         self.swarm.behaviour_mut().refused.block_peer(peer);
         // If the peer was expelled, too, the end of its last connection must not lift this block.
         self.bans.expelled.remove(&peer);
-        self.dialer.refuse(now, peer, now + REFUSED);
+        self.dialer.refuse(now, peer, now + REFUSED_FOR);
     }
 
     pub(super) fn end_expired_refusals(&mut self, now: Instant) {

@@ -54,9 +54,11 @@ const TEAM_REQUESTS: usize = 2 * crate::model::team::MAX_TEAMS;
 /// How long a connection may be idle: practically for ever, since a quiet room is no reason to disconnect.
 pub(crate) const IDLE: Duration = Duration::from_secs(365 * 24 * 3600);
 
-/// The node's libp2p behaviours. Their order matters: those that may deny a connection come first, because the later ones
-/// record it at once, and would keep the record of a connection that is then denied. The limits are the last that may
-/// deny, because they may close another connection in exchange for the one that they admit.
+/// The node's libp2p behaviours. Their order matters:
+///
+/// * `refused` and `limits` may deny a connection, so they come first. The others record a connection at once, and would
+///   keep that record after a denial.
+/// * `limits` comes after `refused`, because it may close another connection in exchange for the one that it admits.
 #[derive(NetworkBehaviour)]
 pub(super) struct Behaviour {
     pub(super) refused: allow_block_list::Behaviour<BlockedPeers>,
@@ -106,6 +108,7 @@ impl Behaviour {
             refused: allow_block_list::Behaviour::default(),
             limits: Limits::new(entered, Arc::clone(&counting)),
             chat: Scoped::new(Chat::new(keypair, gate, counting)?, move |peer, _| !relays_for_chat.has(peer)),
+            // The QUIC connection to a relay carries nothing. It only shows the relay this node's UDP port.
             link: Scoped::new(link, move |peer, address| relays.has(peer) && tcp(address).is_some()),
             punch: Punch::new(keypair.public().to_peer_id()),
             ping: transport::pings(),

@@ -92,14 +92,14 @@ impl NetworkTask {
             if name(&address).is_some() {
                 self.dials.resolving.push(async move { (dial, resolve(&address).await) }.boxed());
             } else {
-                self.dial(dial, vec![address], DialError::NoAddresses);
+                self.dial(dial, vec![address]);
             }
         }
     }
 
     pub(super) fn on_resolved(&mut self, (dial, addresses): Resolved) {
         match addresses {
-            Ok(addresses) => self.dial(dial, addresses, DialError::NoAddresses),
+            Ok(addresses) => self.dial(dial, addresses),
             Err(error) => {
                 let error = DialError::Transport(vec![(dial.address.clone(), TransportError::Other(error))]);
                 self.dial_failed(dial, &error);
@@ -107,11 +107,22 @@ impl NetworkTask {
         }
     }
 
-    /// Dials the first of these addresses. If none is left, the dial has failed with `error`.
-    fn dial(&mut self, dial: Dial, mut addresses: Vec<Multiaddr>, mut error: DialError) {
+    fn dial(&mut self, dial: Dial, addresses: Vec<Multiaddr>) {
+        self.dial_or_fail(dial, addresses, DialError::NoAddresses);
+    }
+
+    /// Dials the first of these addresses that the swarm accepts. If there is none, the dial has failed with the latest
+    /// `error`.
+    fn dial_or_fail(&mut self, dial: Dial, mut addresses: Vec<Multiaddr>, mut error: DialError) {
         while !addresses.is_empty() {
+            // A connection through a relay must not prevent an ordinary one.
             let is_far = |peer| self.may_be_far(&peer) && self.peers.path(&peer) != Some(Path::Ordinary);
-            let opts = options(dial.peer, addresses.remove(0), dial.peer.is_some_and(is_far));
+            let condition = if dial.peer.is_some_and(is_far) {
+                PeerCondition::Always
+            } else {
+                PeerCondition::DisconnectedAndNotDialing
+            };
+            let opts = options(dial.peer, addresses.remove(0), condition);
             let connection = opts.connection_id();
             match self.swarm.dial(opts) {
                 Ok(()) => {
@@ -125,20 +136,23 @@ impl NetworkTask {
     }
 
     pub(super) fn on_dial_error(&mut self, connection: ConnectionId, error: DialError) {
-        let Some((dial, mut rest)) = self.dials.connecting.remove(&connection) else { return };
-        if !matches!(error, DialError::Transport(_)) {
-            rest.clear();
+        let Some((dial, untried)) = self.dials.connecting.remove(&connection) else { return };
+        // Another address of the same host helps only if this one was unreachable.
+        if matches!(error, DialError::Transport(_)) {
+            self.dial_or_fail(dial, untried, error);
+        } else {
+            self.dial_failed(dial, &error);
         }
-        self.dial(dial, rest, error);
     }
 
     /// Notes a new connection, which may be the result of a dial.
     pub(super) fn on_dial_success(&mut self, connection: ConnectionId, peer: PeerId, address: &Multiaddr) {
         let Some((dial, _)) = self.dials.connecting.remove(&connection) else { return };
         self.dialer.reached(&dial.target, peer, address);
-        // Once the member that introduced this one is gone, nothing else would find it again after a restart.
-        let was_introduced = matches!(dial.target, Target::Found(_)) && !self.is_nearby(&peer, address);
-        if !was_introduced || !is_routable(address) {
+        // A peer that is known only from a member record is remembered. After a restart, nobody may be there to pass on
+        // its record.
+        let is_only_from_record = matches!(dial.target, Target::Found(_)) && !self.is_nearby(&peer, address);
+        if !is_only_from_record || !is_routable(address) {
             return;
         }
         let Ok(known) = dial.address.with_p2p(peer) else { return };
@@ -160,7 +174,7 @@ impl NetworkTask {
     pub(super) fn learn_vpn_addresses(&mut self) {
         let subnets = self.supervised.subnets.borrow();
         let is_in_vpn = |address: &Multiaddr| matches!(ip(address), Some(IpAddr::V4(ip)) if subnets.is_in_vpn(ip));
-        for (peer, address) in self.peers.take_claimed(is_in_vpn) {
+        for (peer, address) in self.peers.take_record_addresses(is_in_vpn) {
             let Some(bare) = dialable(&address).map(|dialable| dialable.address) else { continue };
             if self.supervised.is_given(&bare) {
                 continue;
@@ -180,7 +194,7 @@ impl NetworkTask {
     pub(super) fn update_book(&mut self) {
         let now_ms = now_ms();
         for (address, peer, reason) in self.dialer.working() {
-            if reason != Reason::Given && self.peers.is_ready(&peer) {
+            if reason.belongs_in_book() && self.peers.is_ready(&peer) {
                 self.supervised.book().worked(now_ms, address);
             }
         }
@@ -213,13 +227,12 @@ fn is_loopback(address: &Multiaddr) -> bool {
     ip(address).is_some_and(|ip| ip.is_loopback())
 }
 
-fn options(peer: Option<PeerId>, address: Multiaddr, is_far: bool) -> DialOpts {
+fn options(peer: Option<PeerId>, address: Multiaddr, condition: PeerCondition) -> DialOpts {
     // TCP uses a new local port. A dial from the listening port fails if the other host still has an old connection
     // between the same two ports, or dials back at the same moment.
     let is_tcp = tcp(&address).is_some();
     match peer {
         Some(peer) => {
-            let condition = if is_far { PeerCondition::Always } else { PeerCondition::DisconnectedAndNotDialing };
             let opts = DialOpts::peer_id(peer).addresses(vec![address]).condition(condition);
             if is_tcp { opts.allocate_new_port().build() } else { opts.build() }
         }
@@ -237,7 +250,7 @@ fn dial_failure(dial: &Dial, error: &DialError) -> Failure {
         DialError::DialPeerConditionFalse(_) => Failure::Unneeded,
         // This node itself denied the connection, because it has too many.
         DialError::Denied { .. } if matches!(dial.target, Target::Found(_)) => Failure::Unneeded,
-        // The swarm leaves out addresses on which it listens itself.
+        // The swarm leaves out addresses on which it listens itself, so this node is at that address.
         DialError::NoAddresses => match dial.target {
             Target::Wanted(_) => Failure::Myself,
             Target::Found(_) => Failure::OtherPeer,

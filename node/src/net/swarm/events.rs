@@ -31,7 +31,8 @@ use crate::net::{
 
 impl NetworkTask {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
-        if self.intercept_for_relays(&event) {
+        let concerns_only_relays = self.intercept_for_relays(&event);
+        if concerns_only_relays {
             return;
         }
         match event {
@@ -96,11 +97,11 @@ impl NetworkTask {
             ChatEvent::Gossip(gossipsub::Event::SlowPeer { peer_id, .. }) => debug!(peer = %peer_id, "slow"),
             ChatEvent::Gossip(gossipsub::Event::Subscribed { topic, .. }) => {
                 if let Some(topic) = room_topic(&topic) {
-                    self.rooms.met(&topic);
+                    self.rooms.make_due(&topic);
                 }
             }
             ChatEvent::Gossip(gossipsub::Event::Unsubscribed { peer_id, topic }) => {
-                if let Some(handle) = room_topic(&topic).and_then(|topic| self.rooms.of_topic(&topic)) {
+                if let Some(handle) = room_topic(&topic).and_then(|topic| self.rooms.handle_of(&topic)) {
                     self.supervised.members().left(handle, &peer_id);
                 }
             }
@@ -116,11 +117,10 @@ impl NetworkTask {
             ChatEvent::Probe(event) => self.on_probe(event),
             ChatEvent::Identify(identify::Event::Received { peer_id, info, .. }) => {
                 if is_prober(&info) {
-                    self.peers.welcome(&peer_id);
+                    self.peers.note_prober(&peer_id);
                     return;
                 }
-                let speaks_sync = info.protocols.iter().any(|protocol| protocol.as_ref() == SYNC_PROTOCOL);
-                if speaks_sync {
+                if speaks(&info, SYNC_PROTOCOL) {
                     self.on_identified(peer_id, &info);
                 } else {
                     self.refuse_foreign(peer_id, &info);
@@ -135,28 +135,12 @@ impl NetworkTask {
         let now = Instant::now();
         let is_inbound = endpoint.is_listener();
         let was_far = self.peers.is_far(&peer);
-        let path = self.note_path(peer, id, endpoint, self.dials.has(id));
+        let is_ordinary_dial = self.dials.has(id);
+        let path = self.note_path(peer, id, endpoint, is_ordinary_dial);
         self.on_dial_success(id, peer, endpoint.get_remote_address());
-        let mut address = match endpoint {
-            ConnectedPoint::Listener { local_addr, .. } if path == Path::Circuit => local_addr.clone(),
-            _ => endpoint.get_remote_address().clone(),
-        };
-        // On the dialling side the address ends in the peer id, which is known already.
-        if matches!(address.iter().last(), Some(Protocol::P2p(_))) {
-            address.pop();
-        }
-        match path {
-            Path::Ordinary => {
-                for abandoned in self.peers.left(now, &peer, &address) {
-                    if let Some(remote) = tcp(&abandoned) {
-                        self.teardown.cut_to(remote);
-                    }
-                }
-            }
-            // The peer would not come through the relay if its direct connection still worked.
-            Path::Circuit if is_inbound && self.peers.is_settled_directly(now, &peer) => self.cut_off(peer),
-            Path::Circuit | Path::Punched => {}
-        }
+        let address = address_of(endpoint, path);
+        self.cut_dead_connections(now, peer, &address, path, is_inbound);
+
         let is_first =
             self.peers.opened(peer, id, Connection { address: address.clone(), since: now, path, is_inbound });
         if is_first {
@@ -170,12 +154,31 @@ impl NetworkTask {
         } else if is_first {
             self.note_route(peer, address, is_inbound);
         } else {
+            // The gate keeps the route that it has, but the peer's best path may be another now.
             self.peers_changed();
         }
     }
 
+    /// Ends the older connections with a peer, if a new one shows that they lead nowhere any more.
+    fn cut_dead_connections(&mut self, now: Instant, peer: PeerId, address: &Multiaddr, path: Path, is_inbound: bool) {
+        match path {
+            Path::Ordinary => {
+                for abandoned in self.peers.abandoned_addresses(now, &peer, address) {
+                    if let Some(remote) = tcp(&abandoned) {
+                        self.teardown.cut_to(remote);
+                    }
+                }
+            }
+            // The peer would not come through the relay if its direct connection still worked.
+            Path::Circuit if is_inbound && self.peers.is_settled_directly(now, &peer) => self.cut_off(peer),
+            Path::Circuit | Path::Punched => {}
+        }
+    }
+
+    /// Notes a connection that makes its peer near.
     pub(super) fn connected_ordinarily(&mut self, peer: PeerId, address: Multiaddr, is_inbound: bool, was_far: bool) {
         self.dialer.connected(Instant::now(), peer, &address);
+        // While the peer was far, no member records were exchanged with it.
         if was_far
             && self.peers.is_ready(&peer)
             && let Some(ip) = ip(&address)
@@ -189,6 +192,7 @@ impl NetworkTask {
     fn closed(&mut self, peer: PeerId, connection: ConnectionId) {
         let now = Instant::now();
         match self.peers.closed(now, &peer, connection) {
+            // The peer's best path may be another now.
             End::Remains if self.may_be_far(&peer) => self.peers_changed(),
             End::Remains => {}
             End::Reset => {
@@ -218,7 +222,7 @@ impl NetworkTask {
         }
         // Rooms may know a peer from requests that it sent before it identified itself. They know nothing of
         // strangers.
-        let had_entered = self.rooms.entered.gone(&peer);
+        let had_entered = self.rooms.entered.remove_peer(&peer);
         if had_entered || ready {
             self.rooms.deliver_all(|| NetInput::PeerDown { peer });
         }
@@ -229,16 +233,16 @@ impl NetworkTask {
 
     /// Handles the identify message of a peer that speaks the sync protocol. Only its first such message counts.
     fn on_identified(&mut self, peer: PeerId, info: &identify::Info) {
-        let Some(known) = self.peers.get(&peer) else { return };
+        let Some(known) = self.peers.get_mut(&peer) else { return };
         if known.ready {
             return;
         }
         known.ready = true;
-        known.speaks_presence = info.protocols.iter().any(|protocol| protocol.as_ref() == presence::wire::PROTOCOL);
+        known.speaks_presence = speaks(info, presence::wire::PROTOCOL);
         let address = known.address();
         if let Some(ip) = address.as_ref().and_then(ip)
             && !self.peers.is_far(&peer)
-            && info.protocols.iter().any(|protocol| protocol.as_ref() == members::PROTOCOL)
+            && speaks(info, members::PROTOCOL)
         {
             self.supervised.members().connected(Instant::now(), peer, ip);
         }
@@ -263,4 +267,21 @@ impl NetworkTask {
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
         self.review_gate();
     }
+}
+
+/// The address under which a new connection is recorded, without the peer's id.
+fn address_of(endpoint: &ConnectedPoint, path: Path) -> Multiaddr {
+    let mut address = match endpoint {
+        // The remote address of an incoming circuit is only a peer id. The local one names the relay.
+        ConnectedPoint::Listener { local_addr, .. } if path == Path::Circuit => local_addr.clone(),
+        _ => endpoint.get_remote_address().clone(),
+    };
+    if matches!(address.iter().last(), Some(Protocol::P2p(_))) {
+        address.pop();
+    }
+    address
+}
+
+fn speaks(info: &identify::Info, name: &str) -> bool {
+    info.protocols.iter().any(|protocol| protocol.as_ref() == name)
 }

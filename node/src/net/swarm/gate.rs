@@ -9,7 +9,6 @@ use super::NetworkTask;
 use crate::net::{
     Guard, Route,
     address::{ip, tcp},
-    discovery::dial::Reason,
 };
 
 impl NetworkTask {
@@ -32,9 +31,10 @@ impl NetworkTask {
     /// Admits a peer to a team's rooms. Every room is told, even one that the peer does not wait for yet, because the peer's
     /// subscriptions may still be on their way.
     pub(super) fn let_in(&mut self, peer: PeerId, team: TeamId) {
-        let Some(gate) = self.supervised.gate().filter(|gate| gate.teams.is_inside(team, peer)).cloned() else {
+        let Some(gate) = self.supervised.gate().cloned() else { return };
+        if !gate.teams.is_inside(team, peer) {
             return;
-        };
+        }
         for topic in gate.rooms_of(team) {
             let was_waiting = gate.admit(&peer, topic);
             if was_waiting {
@@ -60,8 +60,10 @@ impl NetworkTask {
     /// Tells the gate who has answered at the addresses that the user gave.
     pub(super) fn note_given(&self) {
         let Some(gate) = self.supervised.gate() else { return };
-        for (address, peer, _) in self.dialer.working().filter(|(.., reason)| *reason != Reason::Remembered) {
-            gate.answered(&peer, address);
+        for (address, peer, reason) in self.dialer.working() {
+            if reason.is_given() {
+                gate.answered(&peer, address);
+            }
         }
     }
 

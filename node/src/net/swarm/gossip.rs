@@ -84,7 +84,7 @@ impl NetworkTask {
     }
 
     fn pass_to_room(&mut self, topic: &Topic, ticket: GossipTicket, frame: Vec<u8>) {
-        if let Some(handle) = self.rooms.of_topic(topic) {
+        if let Some(handle) = self.rooms.handle_of(topic) {
             let from = ticket.from;
             let input = NetInput::Gossip { from, ticket: ticket.clone(), frame };
             let is_queued = self.rooms.offer_gossip(handle, from, input);
@@ -100,10 +100,10 @@ impl NetworkTask {
         let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
         for judged in judged {
             match judged {
-                JudgedFrame::Read { ticket, verdict, new } => {
-                    let room = self.rooms.of_topic(&ticket.topic);
+                JudgedFrame::Read { ticket, verdict, new_bytes } => {
+                    let room = self.rooms.handle_of(&ticket.topic);
                     let crowd = room.and_then(|handle| self.supervised.members().crowd(handle));
-                    gossip.on_verdict(&ticket, verdict, new, crowd.as_deref());
+                    gossip.on_verdict(&ticket, verdict, new_bytes, crowd.as_deref());
                 }
                 JudgedFrame::Unread(ticket) => gossip.discard(&ticket),
             }
@@ -121,7 +121,7 @@ impl NetworkTask {
 
     /// Tells gossip who the members are.
     pub(super) fn review_members(&mut self) {
-        self.rooms.entered.keep(|peer| self.peers.contains(peer));
+        self.rooms.entered.retain_connected(|peer| self.peers.contains(peer));
         let members = self.rooms.entered.members();
         for peer in &members {
             self.swarm.behaviour_mut().chat.gossip.entered(*peer);

@@ -62,8 +62,10 @@ impl Listeners {
         self.active.iter().map(|(_, address)| address)
     }
 
-    /// Starts a listener for each address. Two kinds of failure are tolerated: a default address other than the first may
-    /// fail, and after a crash a port may not be free yet.
+    /// Starts a listener for each address. A failure is an error, with two exceptions:
+    ///
+    /// * After a crash, a QUIC port may not be free yet. It is tried again later.
+    /// * Of the default addresses, only the first must work.
     pub(super) fn start(
         &mut self,
         swarm: &mut Swarm<Behaviour>,
@@ -80,37 +82,43 @@ impl Listeners {
             let mut listener = None;
             let mut retry = None;
             let is_quic = address.iter().any(|part| matches!(part, Protocol::Udp(_)));
-            match listen_on(swarm, &address, has_configured_listeners) {
+            let must_work = has_configured_listeners || self.slots.is_empty();
+            // A default port was checked when it was reserved.
+            let check_port = has_configured_listeners;
+            match listen_on(swarm, &address, check_port) {
                 Ok(id) => listener = Some(id),
                 Err(error) if is_restart && is_quic => {
                     debug!(%error, "not yet");
                     retry = Some(Retry { since: Instant::now(), warned: false });
                 }
-                Err(error) if has_configured_listeners || self.slots.is_empty() => return Err(error),
+                Err(error) if must_work => return Err(error),
                 Err(error) if is_ipv6(&address) => debug!(%error, "no IPv6"),
                 Err(error) => self.supervised.out.warn("listen-failed", error.to_string()),
             }
             self.slots.push(ListenSlot { address, listener, retry });
+            // The first listener holds the port for TCP now. QUIC comes next, and needs the UDP port of the reservation.
             drop(reservation.take());
         }
         self.save();
         Ok(())
     }
 
-    /// Whether every listener has reported an address. A machine may have no IPv6 address at all.
+    /// Whether the listeners have reported an address each. The default one for IPv6 need not, since a machine may have
+    /// none.
     pub(super) fn have_reported(&self) -> bool {
         let expected =
             self.slots.iter().filter(|slot| self.supervised.has_configured_listeners() || !is_ipv6(&slot.address));
         expected.filter_map(|slot| slot.listener).all(|id| self.active.iter().any(|(active, _)| *active == id))
     }
 
-    /// Tries again to listen on the previous ports, and after [`PORT_WAIT`] on the addresses that were configured.
+    /// Tries again to listen on the previous ports, and after [`PORT_WAIT`] on the configured addresses, or on any free
+    /// ports.
     pub(super) fn retry(&mut self, swarm: &mut Swarm<Behaviour>, now: Instant) {
         for (nth, slot) in self.slots.iter_mut().enumerate() {
             let Some(retry) = &mut slot.retry else { continue };
             let is_wait_over = now.saturating_duration_since(retry.since) >= PORT_WAIT;
-            if is_wait_over && let Some(first) = self.supervised.initial_listen_addresses().into_iter().nth(nth) {
-                slot.address = first;
+            if is_wait_over && let Some(initial) = self.supervised.initial_listen_addresses().into_iter().nth(nth) {
+                slot.address = initial;
             }
             let check_port = true;
             match listen_on(swarm, &slot.address, check_port) {
@@ -128,9 +136,9 @@ impl Listeners {
         }
     }
 
-    /// Whether this listener has a port on this machine. The others are reservations at relays.
-    pub(super) fn has(&self, listener: ListenerId) -> bool {
-        self.slots.iter().any(|slot| slot.listener == Some(listener))
+    /// Whether this listener is a reservation at a relay, as opposed to a port on this machine.
+    pub(super) fn is_reservation(&self, listener: ListenerId) -> bool {
+        self.slots.iter().all(|slot| slot.listener != Some(listener))
     }
 
     pub(super) fn is_retrying(&self) -> bool {
@@ -142,7 +150,7 @@ impl Listeners {
         if let Some(slot) = slot
             && let Some(chosen) = port(&address)
         {
-            slot.address = set_port(&slot.address, chosen);
+            slot.address = with_chosen_port(&slot.address, chosen);
             self.save();
         }
         self.active.push((listener, address));
@@ -200,7 +208,8 @@ fn port(address: &Multiaddr) -> Option<u16> {
     })
 }
 
-fn set_port(address: &Multiaddr, port: u16) -> Multiaddr {
+/// Replaces the port 0, which leaves the choice to the system. Any other port stays.
+fn with_chosen_port(address: &Multiaddr, port: u16) -> Multiaddr {
     let with_port = |part| match part {
         Protocol::Tcp(0) => Protocol::Tcp(port),
         Protocol::Udp(0) => Protocol::Udp(port),
@@ -296,7 +305,7 @@ mod tests {
     #[test]
     fn only_an_open_port_is_set() {
         let check = |address: &str, expect: &str| {
-            assert_eq!(set_port(&address.parse().unwrap(), 4711).to_string(), expect);
+            assert_eq!(with_chosen_port(&address.parse().unwrap(), 4711).to_string(), expect);
         };
         check("/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/tcp/4711");
         check("/ip4/0.0.0.0/udp/0/quic-v1", "/ip4/0.0.0.0/udp/4711/quic-v1");

@@ -43,7 +43,8 @@ impl NetworkTask {
             }
             Event::OutboundFailure { peer, error, .. } => {
                 debug!(%peer, %error, "member records were not sent");
-                self.supervised.members().acknowledged(Instant::now(), &peer, &[]);
+                let none_accepted: &[bool] = &[];
+                self.supervised.members().acknowledged(Instant::now(), &peer, none_accepted);
             }
             Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "member records were not received"),
             Event::ResponseSent { .. } => {}
@@ -53,7 +54,7 @@ impl NetworkTask {
     /// Returns whether the update was accepted.
     fn apply_update(&mut self, peer: PeerId, update: Update) -> bool {
         let topic = update.topic;
-        let Some(handle) = self.rooms.of_topic(&topic) else { return false };
+        let Some(handle) = self.rooms.handle_of(&topic) else { return false };
         if !self.rooms.entered.has(&peer, handle) {
             return false;
         }
@@ -66,9 +67,9 @@ impl NetworkTask {
             }
         }
         if let Some(record) = applied.changed
-            && let Some(peer) = self.peers.get(&peer)
+            && let Some(connected) = self.peers.get_mut(&peer)
         {
-            peer.claimed.clone_from(&record.addresses);
+            connected.record_addresses.clone_from(&record.addresses);
         }
         self.dial_members(&applied.relayed);
         true
@@ -76,10 +77,10 @@ impl NetworkTask {
 
     /// Renews this node's records, and reminds the dialler of the members that it has not reached.
     pub(super) fn refresh_members(&mut self) {
-        let mut roster = self.supervised.members();
-        roster.renew_expiring(now_ms());
-        let unreached: Vec<_> = roster.relayed().filter(|record| !self.peers.contains(&record.peer)).cloned().collect();
-        drop(roster);
+        let mut table = self.supervised.members();
+        table.renew_expiring(now_ms());
+        let unreached: Vec<_> = table.relayed().filter(|record| !self.peers.contains(&record.peer)).cloned().collect();
+        drop(table);
         self.dial_members(&unreached);
     }
 

@@ -150,7 +150,7 @@ impl NetworkTask {
                 }
                 Some(answer) = self.sync.next_answer() => self.send_answer(answer),
                 Some(answer) = self.services.next_answer() => self.send_service_answer(answer),
-                _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
+                _ = retry.tick(), if self.rooms.has_waiting_inputs() => self.rooms.flush(),
                 () = sleep_until_some(page_at) => self.send_paced(),
                 () = sleep_until_some(hellos_at) => self.send_gathered(),
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
@@ -223,8 +223,9 @@ impl NetworkTask {
         }
         let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
         self.supervised.joined(handle, topic, key, inbox);
-        if self.swarm.behaviour().chat.gossip.is_shared(&topic) {
-            self.rooms.met(&topic);
+        // No event will come for the subscriptions that gossipsub knew before.
+        if self.swarm.behaviour().chat.gossip.has_mesh_peer(&topic) {
+            self.rooms.make_due(&topic);
         }
         handle
     }

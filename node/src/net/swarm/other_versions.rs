@@ -28,29 +28,29 @@ impl VersionWarnings {
         agent: &str,
         protocols: &[StreamProtocol],
     ) -> Option<String> {
-        let sync_protocols: Vec<&str> = protocols.iter().map(AsRef::as_ref).filter(|name| is_sync(name)).collect();
-        if sync_protocols.is_empty() && !agent.starts_with("distchat/") {
+        let sync_protocol = protocols.iter().map(AsRef::<str>::as_ref).find(|name| is_sync(name));
+        let is_this_program = sync_protocol.is_some() || agent.starts_with("distchat/");
+        if !is_this_program {
             return None;
         }
-        let agent: String = agent.chars().take(MAX_SHOWN_CHARS).collect();
-        let protocol: String = match sync_protocols.first() {
-            Some(name) => name.chars().take(MAX_SHOWN_CHARS).collect(),
-            None => String::new(),
-        };
+        let agent = shortened(agent);
         self.0.retain(|_, at| now.saturating_duration_since(*at) < WARNING_INTERVAL);
         if self.0.contains_key(&agent) || self.0.len() >= MAX_VERSIONS {
             return None;
         }
         self.0.insert(agent.clone(), now);
-        let speaks = if protocol.is_empty() {
-            "no version of the protocol".to_owned()
-        } else {
-            format!("\"{protocol}\", which this version does not")
+        let speaks = match sync_protocol {
+            Some(protocol) => format!("\"{}\", which this version does not", shortened(protocol)),
+            None => "no version of the protocol".to_owned(),
         };
         Some(format!(
             "\"{agent}\" at {place} speaks {speaks}; it is ignored for ten minutes. Update the older of the two"
         ))
     }
+}
+
+fn shortened(name: &str) -> String {
+    name.chars().take(MAX_SHOWN_CHARS).collect()
 }
 
 /// Whether this is the sync protocol, in any version.

@@ -16,7 +16,7 @@ use crate::{
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a prober may stay, which is a peer that only tests the network.
 const MAX_PROBER_STAY: Duration = Duration::from_secs(60);
-/// A connection that has lasted this long was not merely the loser of a race between two dials.
+/// A connection that has lasted this long is *settled*: it was not merely the loser of a race between two dials.
 const SETTLED_AFTER: Duration = Duration::from_secs(3);
 /// On a circuit of this age, libp2p's hole punching (DCUtR) has used up its tries.
 const PUNCHING_TIME: Duration = Duration::from_secs(18);
@@ -34,7 +34,7 @@ pub(super) struct Peer {
     /// The peer does not speak the protocol, and has connected only to test the network.
     prober: bool,
     /// The addresses of its member record, until one of them is remembered as that of a VPN.
-    pub(super) claimed: Vec<Multiaddr>,
+    pub(super) record_addresses: Vec<Multiaddr>,
     /// Whether the peer speaks the presence protocol. Earlier releases do not, and are sent no signs.
     pub(super) speaks_presence: bool,
     /// How many more signs of presence it may send, once it has sent any.
@@ -50,6 +50,12 @@ pub(super) struct Connection {
 }
 
 impl Connection {
+    /// The lowest is kept: the best path, then TCP before QUIC, then the oldest.
+    fn rank(&self) -> (Path, bool, Instant) {
+        let is_quic = tcp(&self.address).is_none();
+        (self.path, is_quic, self.since)
+    }
+
     fn is_settled(&self, now: Instant) -> bool {
         now.saturating_duration_since(self.since) >= SETTLED_AFTER
     }
@@ -60,7 +66,9 @@ impl Connection {
 pub(super) enum Path {
     /// By discovery or an address.
     Ordinary,
+    /// Direct, through holes in the routers that were punched over a circuit.
     Punched,
+    /// Through a relay.
     Circuit,
 }
 
@@ -69,9 +77,12 @@ pub(super) enum Path {
 pub(super) enum End {
     /// Other connections remain.
     Remains,
-    /// Younger connections remain, and must be closed too. gossipsub sends a peer its topics on the first connection only.
-    /// If the other side noticed the end of the old connection earlier and reconnected, this side still counted the old one,
-    /// and did not send its topics again.
+    /// Other connections remain, and must be closed too, so that both sides begin anew. There are two reasons:
+    ///
+    /// * The peer was near, and is far now. It must not keep its admissions.
+    /// * The oldest connection has ended. The peer may have noticed that earlier, forgotten this node's topics, and
+    ///   reconnected. gossipsub has not sent them again, because it does so only on what it takes for the first
+    ///   connection.
     Reset,
     /// It was the peer's last connection.
     Last {
@@ -83,7 +94,7 @@ pub(super) enum End {
 }
 
 impl Peers {
-    pub(super) fn get(&mut self, peer: &PeerId) -> Option<&mut Peer> {
+    pub(super) fn get_mut(&mut self, peer: &PeerId) -> Option<&mut Peer> {
         self.0.get_mut(peer)
     }
 
@@ -109,13 +120,14 @@ impl Peers {
         self.0.keys()
     }
 
-    /// Returns for each peer the first address that it claims and that is wanted, once for each record.
-    pub(super) fn take_claimed(&mut self, is_wanted: impl Fn(&Multiaddr) -> bool) -> Vec<(PeerId, Multiaddr)> {
+    /// Returns the first wanted address in each peer's member record. That peer is then left out until it sends a new
+    /// record.
+    pub(super) fn take_record_addresses(&mut self, is_wanted: impl Fn(&Multiaddr) -> bool) -> Vec<(PeerId, Multiaddr)> {
         let mut taken = Vec::new();
         for (id, peer) in &mut self.0 {
-            if let Some(address) = peer.claimed.iter().find(|address| is_wanted(address)) {
+            if let Some(address) = peer.record_addresses.iter().find(|address| is_wanted(address)) {
                 taken.push((*id, address.clone()));
-                peer.claimed.clear();
+                peer.record_addresses.clear();
             }
         }
         taken
@@ -131,7 +143,12 @@ impl Peers {
     /// Returns the addresses that a peer seems to have left, now that it has connected from `address`. Two peers settle on
     /// one connection at once. So if one opens another later, and from another host, the old connection leads nowhere any
     /// more.
-    pub(super) fn left(&self, now: Instant, id: &PeerId, address: &Multiaddr) -> impl Iterator<Item = Multiaddr> {
+    pub(super) fn abandoned_addresses(
+        &self,
+        now: Instant,
+        id: &PeerId,
+        address: &Multiaddr,
+    ) -> impl Iterator<Item = Multiaddr> {
         let settled = move |connection: &&Connection| connection.path == Path::Ordinary && connection.is_settled(now);
         let left =
             self.connections(id).filter(settled).filter(move |connection| ip(&connection.address) != ip(address));
@@ -156,7 +173,6 @@ impl Peers {
         };
         let is_far_now = || peer.connections.values().all(|other| other.path != Path::Ordinary);
         match gone.path {
-            // A far peer must not keep the admissions that it got while it was near.
             Path::Ordinary if is_far_now() => return End::Reset,
             Path::Punched | Path::Circuit if peer.connections.values().any(replaces) => return End::Remains,
             _ => {}
@@ -182,6 +198,7 @@ impl Peers {
         self.connections(id).any(|connection| connection.path != Path::Ordinary)
     }
 
+    /// When the peer's oldest circuit was opened. `None` if it has a direct connection.
     pub(super) fn relayed_since(&self, id: &PeerId) -> Option<Instant> {
         self.0.get(id)?.best().filter(|best| best.path == Path::Circuit).map(|best| best.since)
     }
@@ -200,8 +217,8 @@ impl Peers {
         })
     }
 
-    /// Takes the peer's word that an incoming connection was not punched. Returns its address, if that is new. The peer does
-    /// not say which it is, but closes the others.
+    /// Takes the peer's word that one of its incoming connections was not punched. The peer does not say which, so this
+    /// guesses. Returns the address of that connection, unless it counted as ordinary already.
     pub(super) fn make_ordinary(&mut self, id: &PeerId) -> Option<Multiaddr> {
         let connections = self.0.get_mut(id)?.connections.values_mut();
         let incoming = connections.filter(|connection| connection.is_inbound && connection.path != Path::Circuit);
@@ -218,21 +235,22 @@ impl Peers {
     /// otherwise each side might close the one that the other keeps.
     pub(super) fn replaced(&self, now: Instant, id: &PeerId, chooses: bool) -> Vec<ConnectionId> {
         let all = || self.0.get(id).into_iter().flat_map(|peer| &peer.connections);
-        let rank = |connection: &Connection| (connection.path, tcp(&connection.address).is_none(), connection.since);
-        let best = all().min_by_key(|(_, connection)| rank(connection)).filter(|(_, best)| best.is_settled(now));
+        let best = all().min_by_key(|(_, connection)| connection.rank()).filter(|(_, best)| best.is_settled(now));
         let Some((kept, best)) = best else { return Vec::new() };
         let is_replaced = |connection: &Connection| match (best.path, connection.path) {
             (_, Path::Ordinary) => false,
+            // Only the side that has dialled knows for sure which connection is the ordinary one.
             (Path::Ordinary, _) => all().any(|(_, other)| other.path == Path::Ordinary && !other.is_inbound),
             (Path::Punched, Path::Circuit) => true,
             (Path::Punched, Path::Punched) => chooses,
+            // A further circuit serves for punching, and stays until that is over.
             (Path::Circuit, _) => chooses && now.saturating_duration_since(connection.since) >= PUNCHING_TIME,
         };
         all().filter(|(id, connection)| *id != kept && is_replaced(connection)).map(|(id, _)| *id).collect()
     }
 
     /// Records that a peer only wants to test the network.
-    pub(super) fn welcome(&mut self, id: &PeerId) {
+    pub(super) fn note_prober(&mut self, id: &PeerId) {
         if let Some(peer) = self.0.get_mut(id) {
             peer.prober = true;
         }
@@ -249,7 +267,7 @@ impl Peers {
     }
 
     /// The peers that have not identified themselves in time, and the probers whose time is over.
-    pub(super) fn strangers(&self, now: Instant) -> Vec<PeerId> {
+    pub(super) fn overdue(&self, now: Instant) -> Vec<PeerId> {
         let late = |peer: &Peer| {
             let since = peer.connections.values().map(|connection| connection.since).min();
             let limit = if peer.prober { MAX_PROBER_STAY } else { IDENTIFY_TIMEOUT };
@@ -319,7 +337,7 @@ mod tests {
         let peer = PeerId::random();
         assert!(peers.opened(peer, connection(1), by(Path::Ordinary, now)));
         assert!(!peers.opened(peer, connection(2), by(Path::Ordinary, now)));
-        peers.get(&peer).unwrap().ready = true;
+        peers.get_mut(&peer).unwrap().ready = true;
         assert_eq!(peers.ready().count(), 1);
         assert_eq!(peers.closed(now, &peer, connection(1)), End::Remains, "it lost a race");
         assert_eq!(peers.closed(now, &peer, connection(1)), End::Remains, "it is not there");
@@ -351,10 +369,14 @@ mod tests {
         let peer = PeerId::random();
         let elsewhere: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
-        assert_eq!(peers.left(now, &peer, &elsewhere).count(), 0, "both are just coming");
-        assert_eq!(peers.left(now + SETTLED_AFTER, &peer, &elsewhere).collect::<Vec<_>>(), [address()]);
-        assert_eq!(peers.left(now + SETTLED_AFTER, &peer, &address()).count(), 0, "from the same host");
-        assert_eq!(peers.left(now + SETTLED_AFTER, &PeerId::random(), &elsewhere).count(), 0, "somebody else");
+        assert_eq!(peers.abandoned_addresses(now, &peer, &elsewhere).count(), 0, "both are just coming");
+        assert_eq!(peers.abandoned_addresses(now + SETTLED_AFTER, &peer, &elsewhere).collect::<Vec<_>>(), [address()]);
+        assert_eq!(peers.abandoned_addresses(now + SETTLED_AFTER, &peer, &address()).count(), 0, "from the same host");
+        assert_eq!(
+            peers.abandoned_addresses(now + SETTLED_AFTER, &PeerId::random(), &elsewhere).count(),
+            0,
+            "somebody else"
+        );
     }
 
     #[test]
@@ -363,12 +385,12 @@ mod tests {
         let now = Instant::now();
         let peer = PeerId::random();
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
-        assert_eq!(peers.strangers(now), []);
-        assert_eq!(peers.strangers(now + IDENTIFY_TIMEOUT), [peer]);
-        peers.welcome(&peer);
-        assert_eq!(peers.strangers(now + IDENTIFY_TIMEOUT), [], "a prober may stay for a while");
-        assert_eq!(peers.strangers(now + MAX_PROBER_STAY), [peer]);
-        peers.get(&peer).unwrap().ready = true;
-        assert_eq!(peers.strangers(now + MAX_PROBER_STAY), []);
+        assert_eq!(peers.overdue(now), []);
+        assert_eq!(peers.overdue(now + IDENTIFY_TIMEOUT), [peer]);
+        peers.note_prober(&peer);
+        assert_eq!(peers.overdue(now + IDENTIFY_TIMEOUT), [], "a prober may stay for a while");
+        assert_eq!(peers.overdue(now + MAX_PROBER_STAY), [peer]);
+        peers.get_mut(&peer).unwrap().ready = true;
+        assert_eq!(peers.overdue(now + MAX_PROBER_STAY), []);
     }
 }

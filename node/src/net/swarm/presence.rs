@@ -25,7 +25,7 @@ impl NetworkTask {
         let Some(topic) = self.rooms.topic_of(handle) else { return };
         for peer in peers.iter().filter(|peer| self.rooms.entered.has(peer, handle)) {
             let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(*peer, &topic));
-            if !is_stale && self.peers.get(peer).is_some_and(|peer| peer.speaks_presence) {
+            if !is_stale && self.peers.get_mut(peer).is_some_and(|peer| peer.speaks_presence) {
                 self.swarm.behaviour_mut().chat.presence.send_request(peer, (topic, signs.clone()));
             }
         }
@@ -34,7 +34,8 @@ impl NetworkTask {
     pub(super) fn on_presence(&mut self, event: Event<Frame, ()>) {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
-                if self.pass_on(peer, request).is_none() {
+                let is_passed_on = self.pass_on(peer, request);
+                if !is_passed_on {
                     self.out.counting.presence_dropped.add();
                 }
                 // The answer is always the same, so it does not tell which rooms are open. This fails if the peer has gone.
@@ -46,15 +47,21 @@ impl NetworkTask {
         }
     }
 
-    /// Passes a peer's signs to the presence task. Returns `None` if they are dropped.
-    fn pass_on(&mut self, peer: PeerId, (topic, signs): Frame) -> Option<()> {
-        let handle = self.rooms.of_topic(&topic).filter(|handle| self.rooms.entered.has(&peer, *handle))?;
-        let now = Instant::now();
-        let bucket = self.peers.get(&peer)?.signs.get_or_insert_with(|| TokenBucket::full(SIGN_RATE, now));
-        if bucket.left(now) <= 0 {
-            return None;
+    /// Passes a peer's signs to the presence task. Returns false if they are dropped.
+    fn pass_on(&mut self, peer: PeerId, (topic, signs): Frame) -> bool {
+        let Some(handle) = self.rooms.handle_of(&topic) else { return false };
+        if !self.rooms.entered.has(&peer, handle) {
+            return false;
         }
+        let Some(connected) = self.peers.get_mut(&peer) else { return false };
+        let now = Instant::now();
+        let bucket = connected.signs.get_or_insert_with(|| TokenBucket::full(SIGN_RATE, now));
+        if bucket.left(now) <= 0 {
+            return false;
+        }
+        // An empty frame is not free.
         bucket.spend(now, signs.len().max(1) as u64);
-        self.supervised.config.presence.as_ref()?.try_send(ReceivedSigns { handle, peer, signs }).ok()
+        let Some(presence) = &self.supervised.config.presence else { return false };
+        presence.try_send(ReceivedSigns { handle, peer, signs }).is_ok()
     }
 }

@@ -203,7 +203,7 @@ impl NetworkTask {
         };
         let max_bytes = max_bytes.min(self.sync.pacer.space(&peer, &request));
         // Gossip would otherwise read a new member at a stranger's rate until the next upkeep.
-        if self.rooms.entered.any(&peer) {
+        if self.rooms.entered.is_member(&peer) {
             self.swarm.behaviour_mut().chat.gossip.entered(peer);
         }
 

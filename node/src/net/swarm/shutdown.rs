@@ -1,7 +1,8 @@
 //! How the network task shuts down: it publishes the last messages, then closes all connections.
 //!
-//! Closing a connection discards the frames that still wait in it, and gossip has no acknowledgements. So the task publishes a
-//! few frames, and then sends each peer an empty sync request, a *question*. The answer shows that the frames have arrived.
+//! Closing a connection discards the frames that still wait in it, and gossip has no acknowledgements. So the task
+//! publishes a few frames, and then sends each peer an empty sync request, a *question*. The answer shows that the frames
+//! have arrived.
 
 use std::{collections::HashSet, time::Duration};
 

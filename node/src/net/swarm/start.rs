@@ -36,9 +36,11 @@ use crate::net::{
     transport::{self, teardown::Teardown},
 };
 
-/// How long to wait for the first addresses. Then, how long to wait for more of them: after the last event, and at most.
+/// How long to wait until each listener has reported an address.
 const FIRST_ADDRESSES_TIMEOUT: Duration = Duration::from_secs(5);
+/// A listener reports its interfaces one by one. They are taken to be complete after this long without an event.
 const NEXT_ADDRESS_WAIT: Duration = Duration::from_millis(30);
+/// How long to wait for such a pause.
 const MORE_ADDRESSES_TIMEOUT: Duration = Duration::from_secs(1);
 /// How many commands may wait. A request may carry up to a mebibyte.
 const COMMAND_QUEUE_LEN: usize = 256;
@@ -63,18 +65,19 @@ pub(crate) async fn start(
 ) -> Result<(Network, JoinHandle<()>), NetError> {
     let keypair = Keypair::generate_ed25519();
     let me = keypair.public().to_peer_id();
-    let (listeners_in, listeners) = watch::channel(Vec::new());
-    let (peers_in, peers) = watch::channel(Vec::new());
+    let (listeners_sender, listeners) = watch::channel(Vec::new());
+    let (peers_sender, peers) = watch::channel(Vec::new());
     let counting = Arc::new(LiveCounters::default());
-    let out = TaskOutputs { events, listeners: listeners_in, peers: peers_in, counting: Arc::clone(&counting) };
+    let out = TaskOutputs { events, listeners: listeners_sender, peers: peers_sender, counting: Arc::clone(&counting) };
     let run_dir = config.run_dir.clone();
     let gate = config.gate.clone();
     let entered = Entered::default();
     let members = Members::new(me);
 
     for address in &mut config.listen {
-        let unknown = |error: io::Error| NetError::Listen { address: address.clone(), cause: error.to_string() };
-        *address = resolve(address).await.map_err(unknown)?.swap_remove(0);
+        let unresolved = |error: io::Error| NetError::Listen { address: address.clone(), cause: error.to_string() };
+        // A host name has at least one address, and the node listens on the first.
+        *address = resolve(address).await.map_err(unresolved)?.swap_remove(0);
     }
     let reserved = if config.listen.is_empty() { port::reserve(config.ports.iter().copied()) } else { None };
     let supervised = Arc::new(Supervised::new(keypair, config, out, entered.clone(), members.clone()));
@@ -92,17 +95,18 @@ pub(crate) async fn start(
     let (commands, command_queue) = mpsc::channel(COMMAND_QUEUE_LEN);
     let (judged, verdicts) = mpsc::channel(VERDICT_QUEUE_LEN);
     let (publisher, publications) = publish_queue::queue();
-    let (run_dir_in, run_dir_events) = mpsc::channel(LISTING_QUEUE_LEN);
-    let (found_in, found) = mpsc::channel(MDNS_QUEUE_LEN);
+    let (run_dir_sender, run_dir_events) = mpsc::channel(LISTING_QUEUE_LEN);
+    let (found_sender, found) = mpsc::channel(MDNS_QUEUE_LEN);
     let poller = supervised.config.poller.clone();
-    let dir = run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_in, poller.clone(), shutdown.clone()));
+    let run_dir_watcher =
+        run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_sender, poller.clone(), shutdown.clone()));
     let mdns = supervised.config.mdns.then(|| {
         mdns::run(mdns::MdnsContext {
             me,
             poller,
             listeners: listeners.clone(),
             peers: peers.clone(),
-            found: found_in,
+            found: found_sender,
             subnets: supervised.subnets.clone(),
             events: supervised.out.events.clone(),
             counting: Arc::clone(&counting),
@@ -112,11 +116,11 @@ pub(crate) async fn start(
     let inputs =
         TaskInputs { commands: command_queue, judged: verdicts, publications, run_dir_events, found, shutdown };
     let links = Some(supervised.links.clone());
-    let running = supervision::keep(supervised, task, inputs);
+    let running = supervision::supervise(supervised, task, inputs);
 
     let mut discovery = Vec::new();
-    if let Some(dir) = dir {
-        discovery.push(tokio::spawn(dir));
+    if let Some(watcher) = run_dir_watcher {
+        discovery.push(tokio::spawn(watcher));
     }
     if let Some(mdns) = mdns {
         discovery.push(tokio::spawn(mdns));
@@ -142,12 +146,14 @@ pub(super) async fn task(
     let teardown = Teardown::default();
     let me = keypair.public().to_peer_id();
     let relays = RelayIds::default();
-    let (circuits, client) = libp2p::relay::client::new(me);
-    let transport = transport::for_node(keypair, teardown.clone(), out.counting.clone(), relays.clone(), circuits)
-        .map_err(NetError::Setup)?;
+    let (circuit_transport, circuit_behaviour) = libp2p::relay::client::new(me);
+    let transport =
+        transport::for_node(keypair, teardown.clone(), out.counting.clone(), relays.clone(), circuit_transport)
+            .map_err(NetError::Setup)?;
     let gate = supervised.gate().cloned();
-    let behaviour = Behaviour::new(keypair, entered.clone(), gate, out.counting.clone(), relays.clone(), client)
-        .map_err(NetError::Setup)?;
+    let behaviour =
+        Behaviour::new(keypair, entered.clone(), gate, out.counting.clone(), relays.clone(), circuit_behaviour)
+            .map_err(NetError::Setup)?;
     let settings = libp2p::swarm::Config::with_tokio_executor()
         .with_idle_connection_timeout(IDLE)
         // A request follows the name of its protocol at once, which saves a round trip.

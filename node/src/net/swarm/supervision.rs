@@ -21,7 +21,7 @@ use crate::{
             address_book::AddressBook,
             dial::{MAX_WANTED, Reason},
             mdns::Subnets,
-            members::{Members, Roster},
+            members::{MemberTable, Members},
             port,
         },
         entered::Entered,
@@ -96,8 +96,8 @@ impl Supervised {
         self.config.gate.as_ref()
     }
 
-    pub(super) fn members(&self) -> MutexGuard<'_, Roster> {
-        self.members.roster()
+    pub(super) fn members(&self) -> MutexGuard<'_, MemberTable> {
+        self.members.table()
     }
 
     pub(super) fn book(&self) -> &AddressBook {
@@ -141,12 +141,12 @@ impl Supervised {
         }
     }
 
-    /// Records that the user no longer wants an address, which has no peer id.
+    /// Records that the user no longer wants a bare address.
     pub(super) fn unwanted(&self, bare: &Multiaddr) {
         self.state().wanted.retain(|(address, _)| !is_at(address, bare));
     }
 
-    /// Whether the user has given this address, which has no peer id, in this run.
+    /// Whether the user has given this bare address in this run.
     pub(super) fn is_given(&self, bare: &Multiaddr) -> bool {
         self.state().wanted.iter().any(|(address, _)| is_at(address, bare))
     }
@@ -161,7 +161,8 @@ impl Supervised {
         self.state().listen.clone()
     }
 
-    /// Gives a new task the rooms and addresses of the previous one.
+    /// Gives a new task the addresses to dial. After a crash, it also gets the rooms, which are told that all peers are
+    /// gone.
     pub(super) fn restore(&self, task: &mut NetworkTask) -> Result<(), NetError> {
         let MutableState { rooms, wanted, .. } = self.state().clone();
         for (address, reason) in &wanted {
@@ -177,7 +178,7 @@ impl Supervised {
             if let Some(key) = key {
                 task.swarm.behaviour_mut().chat.gossip.subscribe(topic, key);
             }
-            task.rooms.rejoin(handle, topic, inbox);
+            task.rooms.join_as(handle, topic, inbox);
         }
         // The new task has no connections yet.
         if let Some(gate) = self.gate() {
@@ -194,15 +195,15 @@ impl Supervised {
 
 /// Runs the task, and restarts it whenever it crashes, as often as [`Intensity`] allows. Returns when the task has ended by
 /// itself, or has crashed too often.
-pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<NetworkTask>, inputs: TaskInputs) {
+pub(super) async fn supervise(supervised: Arc<Supervised>, first: Box<NetworkTask>, inputs: TaskInputs) {
     let shutdown = inputs.shutdown.clone();
     // The task holds this lock while it runs. After a crash, the next task takes the inputs that are left.
     let inputs = Arc::new(tokio::sync::Mutex::new(inputs));
     let mut intensity = Intensity::default();
-    let mut task = Some(first);
+    let mut next_task: Result<Box<NetworkTask>, NetError> = Ok(first);
     loop {
-        let failure = match task.take() {
-            Some(task) => {
+        let failure = match next_task {
+            Ok(task) => {
                 let inputs = inputs.clone();
                 let running = tokio::spawn(async move { Box::pin(task.run(&mut *inputs.lock().await)).await });
                 match running.await {
@@ -210,21 +211,8 @@ pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<NetworkTask>, i
                     Err(error) => error.to_string(),
                 }
             }
-            None => {
-                let mut made = Box::pin(start::task(&supervised, supervised.listened(), Start::Again)).await;
-                if made.is_err() {
-                    // Another program may have taken the port in the meantime.
-                    made =
-                        Box::pin(start::task(&supervised, supervised.initial_listen_addresses(), Start::Again)).await;
-                }
-                match made {
-                    Ok(made) => {
-                        task = Some(made);
-                        continue;
-                    }
-                    Err(error) => error.to_string(),
-                }
-            }
+            // A task that cannot be created counts as another crash.
+            Err(error) => error.to_string(),
         };
         if shutdown.is_cancelled() {
             return;
@@ -241,7 +229,17 @@ pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<NetworkTask>, i
                 return;
             }
         }
+        next_task = task_after_crash(&supervised).await;
     }
+}
+
+/// Creates a task that listens on the ports of the previous one, if possible.
+async fn task_after_crash(supervised: &Arc<Supervised>) -> Result<Box<NetworkTask>, NetError> {
+    if let Ok(task) = Box::pin(start::task(supervised, supervised.listened(), Start::Again)).await {
+        return Ok(task);
+    }
+    // Another program may have taken a port in the meantime.
+    Box::pin(start::task(supervised, supervised.initial_listen_addresses(), Start::Again)).await
 }
 
 fn is_at(address: &Multiaddr, bare: &Multiaddr) -> bool {

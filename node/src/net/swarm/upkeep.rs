@@ -76,7 +76,8 @@ impl Upkeep {
 
     /// Waits until the work is due. Cancel safe.
     ///
-    /// The task calls this anew after each event. If a [`TICK`] has passed by then, the work is due at once, whatever the pace.
+    /// The task calls this anew after each event. If a [`TICK`] has passed by then, the work is due at once, whatever the
+    /// pace.
     pub(super) async fn due(&mut self, pace: Pace) {
         if let Some(last_run) = self.last_run.filter(|last_run| last_run.elapsed() < TICK) {
             let at = (last_run + pace.pause()).into();
@@ -136,7 +137,7 @@ impl NetworkTask {
             // This fails if the peer has disconnected by itself.
             let _ = self.swarm.disconnect_peer_id(peer);
         }
-        self.dialer.forget(now);
+        self.dialer.forget_expired(now);
         self.out.counting.known_dropped.add_all(self.dialer.take_dropped());
     }
 }

@@ -40,11 +40,11 @@ const PIECE_LEN: usize = 16 * 1024;
 const FIRST_READ: usize = 1024;
 /// How long the length of a request may take to arrive.
 const GRACE: Duration = Duration::from_secs(3);
-/// How many times as long each further [`PIECE_LEN`], and the end, may take. Only progress counts, so any length can pass a
-/// slow link.
+/// Each piece of the request, and its end, may take this many times [`GRACE`]. The whole has no limit here, so a long
+/// request can pass a slow link.
 const PIECE_GRACES: u32 = 4;
 
-/// Why received bytes are not a valid frame.
+/// Why no frame was read. The sender is to blame, except for [`Self::Crowded`] and [`Self::TooSlow`].
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(crate) enum Malformed {
     /// The announced length is beyond the limit. The frame was not read.
@@ -58,7 +58,7 @@ pub(crate) enum Malformed {
     Trailing(u64),
     /// Bytes after a request.
     #[error("extra data after the request")]
-    Behind,
+    AfterRequest,
     /// Too many long requests are being read. This one may be well-formed.
     #[error("too many long requests")]
     Crowded,
@@ -130,9 +130,9 @@ pub(crate) async fn read_length<T: AsyncRead + Unpin>(io: &mut T, max: usize) ->
 }
 
 /// Waits until the asker has closed its direction. Any further data is an error.
-pub(crate) async fn end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<()> {
+pub(crate) async fn expect_end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<()> {
     let more = io.read(&mut [0]).await?;
-    if more == 0 { Ok(()) } else { Err(Malformed::Behind.into()) }
+    if more == 0 { Ok(()) } else { Err(Malformed::AfterRequest.into()) }
 }
 
 /// Reads the next piece of a frame. Memory is allocated for what arrives, not for what was announced.
@@ -156,7 +156,8 @@ impl Codec {
     }
 
     async fn read_frame<T: AsyncRead + Unpin>(&self, io: &mut T) -> io::Result<Request> {
-        let length = timeout(self.grace, read_length(io, MAX_FRAME)).await.map_err(|_| Malformed::TooSlow)??;
+        let announced = timeout(self.grace, read_length(io, MAX_FRAME)).await.map_err(|_| Malformed::TooSlow)?;
+        let length = announced?;
         let mut read = self.long_reads.begin();
         let put_off = read.put_off();
         tokio::select! {
@@ -172,6 +173,7 @@ impl Codec {
         read: &mut LongRead<'_>,
     ) -> io::Result<Request> {
         let mut pieces = Buffer::default();
+        // Only an offer may be this long, and its first bytes show whether it is one.
         if length > MAX_QUESTION {
             let start = self.in_time(read_piece(io, OFFER_PREFIX.len())).await?;
             if start != OFFER_PREFIX {
@@ -184,8 +186,9 @@ impl Codec {
             read.grow(pieces.arrived() + piece.len()).await?;
             pieces.push(piece);
         }
-        // The decoded value is not part of the shared limit. So it is created only when nothing is awaited any more.
-        self.in_time(end(io)).await?;
+        // The memory of the decoded request is not accounted for. So decoding comes last, when the peer cannot delay it
+        // any more.
+        self.in_time(expect_end(io)).await?;
         Ok(decode(pieces)?)
     }
 }
@@ -230,6 +233,7 @@ impl request_response::Codec for Codec {
     where
         T: AsyncWrite + Unpin + Send,
     {
+        // libp2p has one type for both directions. A request to be sent is always `Ok`.
         let request = request.map_err(io::Error::other)?;
         io.write_all(&encode(&request)?).await
     }

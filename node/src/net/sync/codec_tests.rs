@@ -15,7 +15,7 @@ use futures::{future::join_all, io::Cursor};
 use proptest::prelude::*;
 use request_response::Codec as _;
 
-use super::{super::long_reads::MEMORY, *};
+use super::{super::long_reads::MEMORY_KIB, *};
 
 fn key(n: u8) -> Key {
     Key { time: Timestamp(u64::from(n) << 40 | 1), id: MessageId([n; 32]) }
@@ -157,7 +157,7 @@ fn bytes_behind_a_request_are_refused() {
     for request in requests() {
         let mut bytes = encode(&request).unwrap();
         bytes.push(0);
-        assert_eq!(read_request(&bytes).unwrap(), Err(Malformed::Behind));
+        assert_eq!(read_request(&bytes).unwrap(), Err(Malformed::AfterRequest));
     }
     let response = Response::Offered(1);
     let mut bytes = encode(&response).unwrap();
@@ -277,7 +277,7 @@ fn stalled_requests_do_not_block_others() {
         for mut io in [begun, nothing, endless] {
             assert_eq!(codec.clone().read_request(&protocol(), &mut io).await.unwrap(), Err(Malformed::TooSlow));
         }
-        assert_eq!(codec.long_reads.free(), MEMORY);
+        assert_eq!(codec.long_reads.free(), MEMORY_KIB);
     });
 }
 

@@ -36,6 +36,7 @@ impl<K: Copy + Ord, T> FairQueue<K, T> {
         let mut lost = None;
         if self.waiting >= MAX_TOTAL {
             let longest = self.queues.values_mut().max_by_key(|queue| queue.len());
+            // The longest queue gives up an item only if it is then still as long as this source's.
             match longest {
                 Some(queue) if queue.len() > own_len + 1 => lost = queue.pop_back(),
                 _ => return Some(item),

@@ -1,4 +1,5 @@
-//! The hellos of a quiet round. The rooms hand them over one by one, and they leave together.
+//! Collects the hellos that quiet rooms send at the same moment. The rooms hand them over one by one, and they leave
+//! together, so that each peer gets one request for many rooms.
 
 use std::time::{Duration, Instant};
 

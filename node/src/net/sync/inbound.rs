@@ -17,7 +17,7 @@ use crate::{
     util::token_bucket::TokenBucket,
 };
 
-/// How many requests may wait for rooms, and how many of these may carry messages.
+/// How many requests may wait for rooms, and how many of these may be *offers*, which carry messages.
 const MAX_PEER_LOAD: Load = Load { requests: 64, offers: 8 };
 const MAX_TOTAL_LOAD: Load = Load { requests: 512, offers: 32 };
 
@@ -48,7 +48,8 @@ struct Load {
 
 impl Load {
     fn has_space(&self, is_offer: bool, limit: &Self) -> bool {
-        self.requests < limit.requests && (!is_offer || self.offers < limit.offers)
+        let has_too_many_offers = is_offer && self.offers >= limit.offers;
+        self.requests < limit.requests && !has_too_many_offers
     }
 
     fn add(&mut self, is_offer: bool) {
@@ -110,9 +111,10 @@ impl Inbound {
         let Grant { peer, offered, reserved } = grant;
         let fits = self.unsent.add(id, peer, cost(&response));
         let response = if fits { response } else { Response::Refused(Refusal::Busy) };
-        self.load.remove(offered.is_some());
+        let is_offer = offered.is_some();
+        self.load.remove(is_offer);
         if let Some(quota) = self.quotas.get_mut(&peer) {
-            quota.load.remove(offered.is_some());
+            quota.load.remove(is_offer);
             quota.allowance.answered(now, reserved, cost(&response));
             let offer_cost = match offered {
                 Some(bytes) => cost_of_offer(bytes as u64, &response),

@@ -1,4 +1,4 @@
-//! A room's inbox for inputs from the network, and the bell that wakes the room.
+//! A room's inbox for inputs from the network, and the means to wake the room.
 //!
 //! A room without activity is *asleep*: it has no task, but its inbox remains. Putting anything into the inbox wakes
 //! the room. Requests that would only get the same answer as before are answered without waking it.
@@ -92,16 +92,16 @@ impl Inputs {
     }
 }
 
-/// The sending end of a room's inbox, with the room's bell.
+/// The sending end of a room's inbox, with the room's waker.
 #[derive(Clone, Debug)]
 pub(crate) struct Inbox {
     sender: InputSender,
-    bell: Arc<dyn RoomWaker>,
+    waker: Arc<dyn RoomWaker>,
 }
 
 impl Inbox {
-    pub(crate) fn new(sender: InputSender, bell: Arc<dyn RoomWaker>) -> Self {
-        Self { sender, bell }
+    pub(crate) fn new(sender: InputSender, waker: Arc<dyn RoomWaker>) -> Self {
+        Self { sender, waker }
     }
 
     /// Whether the receiving end is gone.
@@ -109,8 +109,8 @@ impl Inbox {
         self.sender.sender.is_closed()
     }
 
-    pub(super) fn bell(&self) -> &dyn RoomWaker {
-        &*self.bell
+    pub(super) fn waker(&self) -> &dyn RoomWaker {
+        &*self.waker
     }
 
     /// Reserves a place, or fails if the inbox is full or closed.
@@ -119,7 +119,7 @@ impl Inbox {
         if self.sender.queued_bytes.load(Ordering::Relaxed) >= FULL_BYTES {
             return Err(TrySendError::Full(()));
         }
-        Ok(InboxPermit { permit, queued_bytes: &self.sender.queued_bytes, bell: &*self.bell })
+        Ok(InboxPermit { permit, queued_bytes: &self.sender.queued_bytes, waker: &*self.waker })
     }
 }
 
@@ -127,7 +127,7 @@ impl Inbox {
 pub(crate) struct InboxPermit<'a> {
     permit: mpsc::Permit<'a, Box<SizedInput>>,
     queued_bytes: &'a AtomicUsize,
-    bell: &'a dyn RoomWaker,
+    waker: &'a dyn RoomWaker,
 }
 
 impl InboxPermit<'_> {
@@ -136,10 +136,10 @@ impl InboxPermit<'_> {
         let bytes = input.message_bytes();
         // The bytes are added before the input can be taken out.
         self.queued_bytes.fetch_add(bytes, Ordering::Relaxed);
-        // The bell must ring after the input is in: a room that is just falling asleep then either sees the input or
-        // hears the bell.
+        // The room is woken only after the input is in. A room that is just falling asleep then either sees the input, or is
+        // woken again.
         self.permit.send(Box::new(SizedInput { input, bytes }));
-        self.bell.ring();
+        self.waker.ring();
     }
 }
 

@@ -3,6 +3,8 @@
 //! A peer may begin long requests and never finish them. If others had to wait for these, a stranger with a single connection
 //! could keep out everybody's long requests. So when no memory is left, the slowest request is put off in favour of a faster
 //! one. Only requests that have taken a second already can be put off: on a LAN, an honest one takes less.
+//!
+//! To *put off* a request is to stop reading it, and to answer "busy".
 
 use std::{
     collections::BTreeMap,
@@ -21,16 +23,16 @@ use tokio::{
 
 use super::codec::Malformed;
 
-/// How many bytes of a request are read before it takes a part of [`MEMORY`].
+/// How many bytes of a request are read before it takes a part of [`MEMORY_KIB`].
 const FREE_BYTES: usize = 16 * 1024;
 /// How many KiB of requests, beyond the first [`FREE_BYTES`] bytes of each, may be in memory while they are read. They are taken
 /// as bytes arrive, so a merely announced length blocks nobody.
-pub(super) const MEMORY: usize = 16 * 1024;
+pub(super) const MEMORY_KIB: usize = 16 * 1024;
 /// How many requests may wait for a part of that. Meanwhile their data stays in their connections, up to 256 KiB each, which
 /// is what any stream may hold unread (see [`crate::net::transport::muxer`]). Further requests are put off.
 const MAX_WAITING: usize = 32;
-/// How long they may wait. Each waiting request may itself hold a part that others wait for, and its unread data can hold up
-/// its connection (see [`crate::net::transport::unread`]); after 9 s the other side would take the connection for dead.
+/// How long they may wait. Two requests may each wait for the memory that the other holds. And unread data can hold up a
+/// whole connection (see [`crate::net::transport::unread`]), which the other side takes for dead after 9 s.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(4);
 /// For how long a request cannot be put off in favour of another.
 const UNDISTURBED: Duration = Duration::from_secs(1);
@@ -48,7 +50,7 @@ pub(super) struct LongReads {
 impl Default for LongReads {
     fn default() -> Self {
         Self {
-            memory: Semaphore::new(MEMORY),
+            memory: Semaphore::new(MEMORY_KIB),
             waiting: Semaphore::new(MAX_WAITING),
             holding: Mutex::default(),
             last: AtomicU64::new(0),
@@ -132,8 +134,8 @@ impl<'a> LongRead<'a> {
     /// [`Malformed::Crowded`] if too many requests wait already, or if it takes too long.
     pub(super) async fn grow(&mut self, bytes: usize) -> io::Result<()> {
         self.progress.bytes.store(bytes as u64, Ordering::Relaxed);
-        let held = self.held.as_ref().map_or(0, SemaphorePermit::num_permits);
-        let missing_kib = bytes.saturating_sub(FREE_BYTES).div_ceil(1024).saturating_sub(held);
+        let held_kib = self.held.as_ref().map_or(0, SemaphorePermit::num_permits);
+        let missing_kib = bytes.saturating_sub(FREE_BYTES).div_ceil(1024).saturating_sub(held_kib);
         if missing_kib == 0 {
             return Ok(());
         }
@@ -205,7 +207,7 @@ mod tests {
     /// Takes all memory with requests that began five seconds ago and go no further. Each ends once it is put off.
     async fn stall(all: &Arc<LongReads>) {
         let began = Instant::now() - 5 * UNDISTURBED;
-        for _ in 0..MEMORY / 512 {
+        for _ in 0..MEMORY_KIB / 512 {
             let all = Arc::clone(all);
             tokio::spawn(async move {
                 let mut read = all.begin_at(began);
@@ -229,7 +231,7 @@ mod tests {
             }
         });
         join_all(reads).await;
-        assert!(all.free() > 0 && all.free() < MEMORY, "{} KiB: no more than necessary", all.free());
+        assert!(all.free() > 0 && all.free() < MEMORY_KIB, "{} KiB: no more than necessary", all.free());
     }
 
     #[tokio::test]

@@ -9,7 +9,8 @@ use libp2p::PeerId;
 
 use super::routing::{Merged, RequestPart};
 
-/// How many requests to one peer may be open, and how many more may wait. A transfer over a long link needs 24.
+/// How many requests to one peer may be open, and how many more may wait. A transfer with long round trips needs 24 open
+/// ones.
 const MAX_OPEN: usize = 28;
 const MAX_WAITING: usize = 256;
 /// How many of the waiting requests may carry messages, up to a mebibyte each.
@@ -91,6 +92,7 @@ impl<Id: Ord> Outbound<Id> {
         let (peer, parts) = self.sent.remove(id)?;
         let Some(queue) = self.queues.get_mut(&peer) else { return Some(EndedRequest { peer, parts, next: None }) };
         let next = queue.waiting.pop_front();
+        // A waiting request takes over the place of this one.
         if next.is_none() {
             queue.open = queue.open.saturating_sub(1);
         }

@@ -1,12 +1,16 @@
 //! Paces the pages of peers that share a slow link.
 //!
-//! An asker's window cannot shrink below one page, nor TCP's below a few packets. Thus many askers overflow the queue of a
-//! link that they share, and a new message waits for TCP's retransmission timeouts. Only the answerer sees all of them. It
-//! sends their short pages in turn, with a *gap* between any two. The gap grows when a page is acknowledged late, and
-//! shrinks when one is early.
+//! A *page* is the batch of messages that answers a *fetch*. Each fetch also *acknowledges* the last page that has arrived.
 //!
-//! The right gap keeps a queue as long as it is. So while there is a *backlog*, turns are left out, and the queue drains. A
-//! crowd begins with one, since each peer's greeting has the newest messages.
+//! An asker cannot have less than one page under way, nor TCP less than a few packets. Thus many askers overflow the
+//! queue of a link that they share, and a new message waits for TCP's retransmission timeouts. Only the answerer sees all
+//! of them. It sends their short pages in turn, with a *gap* between any two. The gap grows when a page is acknowledged
+//! late, and shrinks when one is early.
+//!
+//! The right gap keeps the link's queue from growing, but does not shorten it. So while pages seem to be stuck in that
+//! queue (a
+//! *backlog*), turns are left out, and the queue drains. Peers that come together begin with a backlog, because the
+//! answer to each one's hello carries the newest messages.
 //!
 //! A peer whose pages are early time after time is not behind that queue. It earns *credit*: pages that need not wait.
 
@@ -18,20 +22,21 @@ use std::{
 use distchat_crdt::sync::{Request, Response};
 use libp2p::PeerId;
 
-/// The shortest page that askers ask for. The gap is that after a page of this length.
+/// The shortest page that askers ask for. The gap is meant for a page of this length, and is scaled for others.
 const PAGE: usize = 8 * 1024;
 /// The longest page that is paced. An asker that wants more has room to shrink its own window.
 const MAX_PACED: usize = 2 * PAGE;
 /// The shortest page whose time can be compared with that of others.
 const MIN_TIMED: usize = PAGE * 3 / 4;
 /// Pages are held only while at least this many peers are fetching.
-const MIN_CROWD: usize = 3;
+const MIN_FETCHING: usize = 3;
 /// A peer that has acknowledged a page this quickly is not behind a slow link.
 const FAST_ACK: Duration = Duration::from_millis(20);
 /// How much longer than its peer's quickest a page should take. Beyond that it is late.
 const QUEUE_DELAY: Duration = Duration::from_millis(80);
-/// By what part of the gap one page changes the gap, and moves the next turn. Without the latter the queue would swing.
+/// By what fraction one acknowledgement changes the gap at most.
 const GAP_STEP: f64 = 0.015;
+/// By what fraction of the gap it also moves the next turn at most. Without this, the queue's length would swing.
 const TURN_STEP: f64 = 0.15;
 /// The gap at first, which is about 1 Mbit/s, and at least and at most.
 const FIRST_GAP: Duration = Duration::from_millis(70);
@@ -41,9 +46,11 @@ const MAX_GAP: Duration = Duration::from_secs(2);
 const MAX_SKIPPED: usize = 3;
 /// How much of a delay, such as a late timer, is made up for by the next page.
 const CATCH_UP: Duration = Duration::from_millis(20);
-/// The credit of a new peer, after a late page, and the most: as many short pages as an asker requests at a time.
+/// The credit of a new peer.
 const NEW_CREDIT: i8 = -2;
+/// The credit after a late page.
 const LATE_CREDIT: i8 = -8;
+/// As many short pages as an asker requests at a time.
 const MAX_CREDIT: i8 = 4;
 /// How long a page is held at most. Askers wait 15 s.
 const MAX_HOLD: Duration = Duration::from_secs(4);
@@ -66,7 +73,7 @@ pub(crate) struct PacedPage {
     id: PageId,
     bytes: usize,
     /// Whether the page calls for another fetch, which will acknowledge it.
-    has_cuts: bool,
+    has_more: bool,
 }
 
 /// Holds a `T` for each page. Their number is limited by [`super::send_buffer`].
@@ -124,7 +131,7 @@ impl<T> Pacer<T> {
     pub(crate) fn space(&self, peer: &PeerId, request: &Request) -> usize {
         let is_short = matches!(request, Request::Fetch(fetch) if fetch.page_limit() <= MAX_PACED);
         let waits = self.flows.get(peer).is_some_and(|flow| !flow.is_exempt && flow.credit <= 0);
-        if is_short && waits && self.is_crowded() { PAGE } else { usize::MAX }
+        if is_short && waits && self.is_contended() { PAGE } else { usize::MAX }
     }
 
     fn acknowledged(&mut self, now: Instant, id: PageId) {
@@ -134,7 +141,7 @@ impl<T> Pacer<T> {
         let Some((sent, page)) = flow.sent.drain(..=at).next_back() else { return };
         let took = now - sent;
         // The time behind the peer's own previous page says nothing about the others.
-        let alone = now - sent.max(flow.acknowledged);
+        let took_alone = now - sent.max(flow.acknowledged);
         flow.acknowledged = now;
         if page.bytes < MIN_TIMED {
             return;
@@ -145,21 +152,24 @@ impl<T> Pacer<T> {
             None => took,
         };
         // If this page is far quicker than all earlier ones, those waited in a queue, and the timing starts afresh.
-        let is_first = flow.quickest.is_none_or(|before| before > took + QUEUE_DELAY);
+        let is_first_timing = flow.quickest.is_none_or(|before| before > took + QUEUE_DELAY);
         flow.quickest = Some(quickest);
 
-        let is_late = alone > quickest + QUEUE_DELAY;
+        let is_late = took_alone > quickest + QUEUE_DELAY;
+        let is_early = took < quickest + QUEUE_DELAY / 2;
         if is_late {
             flow.credit = LATE_CREDIT;
-        } else if took < quickest + QUEUE_DELAY / 2 {
+        } else if is_early {
             flow.credit = (flow.credit + 1).min(MAX_CREDIT);
         }
         // If pages are late although they are too far apart to meet, a longer gap would not help.
-        flow.is_exempt = took < FAST_ACK || (is_late && self.gap > alone * 3 / 2);
-        if is_holding && !is_first {
+        let is_late_by_itself = is_late && self.gap > took_alone * 3 / 2;
+        flow.is_exempt = took < FAST_ACK || is_late_by_itself;
+        // While no page is held, the gap is not what determines the times.
+        if is_holding && !is_first_timing {
             // The limit keeps one retransmission from counting as a long queue.
             let queued =
-                if is_late { (alone - quickest).min(2 * QUEUE_DELAY) } else { (took - quickest).min(QUEUE_DELAY) };
+                if is_late { (took_alone - quickest).min(2 * QUEUE_DELAY) } else { (took - quickest).min(QUEUE_DELAY) };
             self.adjust(queued.div_duration_f64(QUEUE_DELAY) - 1.);
         }
     }
@@ -171,23 +181,26 @@ impl<T> Pacer<T> {
         self.turn = if lateness > 0. { self.turn + shift } else { self.turn.checked_sub(shift).unwrap_or(self.turn) };
     }
 
-    /// Returns the page in a response, if it is to be paced. In each room, pacing begins with a page that has cuts: those call
-    /// for another fetch, which will acknowledge it. Nothing acknowledges the page of a room that needs only one.
+    /// Returns the page in a response, if it is to be paced.
+    ///
+    /// Pacing begins with the first page of a room that leaves more to fetch. If a room needs only one page, no further
+    /// fetch would acknowledge it.
     pub(crate) fn page(&self, id: PageId, response: &Response) -> Option<PacedPage> {
         let Response::Page(page) = response else { return None };
         let bytes = page.messages.len();
-        let has_cuts = !page.cuts.is_empty();
-        let is_fetching = has_cuts || self.flows.get(&id.peer).is_some_and(|flow| flow.handle == id.handle);
-        if is_fetching && bytes <= MAX_PACED { Some(PacedPage { id, bytes, has_cuts }) } else { None }
+        let has_more = !page.cuts.is_empty();
+        let is_fetching = has_more || self.flows.get(&id.peer).is_some_and(|flow| flow.handle == id.handle);
+        if is_fetching && bytes <= MAX_PACED { Some(PacedPage { id, bytes, has_more }) } else { None }
     }
 
     /// Adds a page, which [`Self::next`] returns when it may be sent.
     pub(crate) fn add(&mut self, now: Instant, page: PacedPage, item: T) {
         self.flows.retain(|_, flow| !flow.held.is_empty() || flow.served.is_some_and(|at| now < at + FETCHING_WINDOW));
+        // The next peers may be behind another link, so the gap is found anew.
         if self.flows.is_empty() {
             *self = Self::new(now);
         }
-        let flow = self.flows.entry(page.id.peer).or_insert_with(|| Flow::new(now));
+        let flow = self.flows.entry(page.id.peer).or_insert_with(|| Flow::new(now, page.id.handle));
         flow.handle = page.id.handle;
         flow.held.push_back(HeldPage { since: now, page, item });
     }
@@ -200,8 +213,8 @@ impl<T> Pacer<T> {
 
     /// Returns a page that may be sent now.
     pub(crate) fn next(&mut self, now: Instant) -> Option<T> {
-        let is_crowded = self.is_crowded();
-        if let Some(flow) = self.flows.values_mut().find(|flow| flow.passes(now, is_crowded)) {
+        let is_contended = self.is_contended();
+        if let Some(flow) = self.flows.values_mut().find(|flow| flow.passes(now, is_contended)) {
             return flow.send(now).map(|(_, item)| item);
         }
         let turn = self.next_turn();
@@ -226,12 +239,13 @@ impl<T> Pacer<T> {
         self.turn + self.gap * self.backlog(self.turn).min(MAX_SKIPPED) as u32
     }
 
-    /// How many peers have a page under way that is their first, or is late already.
+    /// How many turns to leave out: one for each peer whose first page is under way, and one for each late peer but the
+    /// first.
     fn backlog(&self, at: Instant) -> usize {
         let mut untimed = 0;
         let mut late: usize = 0;
         for flow in self.flows.values() {
-            let Some(sent) = flow.awaited() else { continue };
+            let Some(sent) = flow.unacknowledged_since() else { continue };
             match flow.quickest {
                 // A peer has to be timed on an empty queue, or all its pages seem early.
                 None => untimed += 1,
@@ -243,15 +257,15 @@ impl<T> Pacer<T> {
         untimed + late.saturating_sub(1)
     }
 
-    fn is_crowded(&self) -> bool {
-        self.flows.values().filter(|flow| !flow.is_exempt).count() >= MIN_CROWD
+    fn is_contended(&self) -> bool {
+        self.flows.values().filter(|flow| !flow.is_exempt).count() >= MIN_FETCHING
     }
 }
 
 impl<T> Flow<T> {
-    fn new(now: Instant) -> Self {
+    fn new(now: Instant, handle: u32) -> Self {
         Self {
-            handle: 0,
+            handle,
             held: VecDeque::new(),
             sent: VecDeque::new(),
             served: None,
@@ -263,18 +277,18 @@ impl<T> Flow<T> {
     }
 
     /// When the oldest page was sent whose acknowledgement is still to come.
-    fn awaited(&self) -> Option<Instant> {
+    fn unacknowledged_since(&self) -> Option<Instant> {
         if self.is_exempt {
             return None;
         }
-        let (sent, _) = self.sent.iter().find(|(_, page)| page.has_cuts)?;
+        let (sent, _) = self.sent.iter().find(|(_, page)| page.has_more)?;
         Some(*sent)
     }
 
     /// Whether a page is held that need not wait for its turn.
-    fn passes(&self, now: Instant, is_crowded: bool) -> bool {
+    fn passes(&self, now: Instant, is_contended: bool) -> bool {
         let has_credit = usize::try_from(self.credit).is_ok_and(|credit| self.sent.len() < credit);
-        let is_free = !is_crowded || self.is_exempt || has_credit;
+        let is_free = !is_contended || self.is_exempt || has_credit;
         self.held.front().is_some_and(|held| is_free || now >= held.since + MAX_HOLD)
     }
 

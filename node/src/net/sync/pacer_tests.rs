@@ -29,7 +29,7 @@ struct Traffic {
 }
 
 fn page(peer: PeerId, number: u32) -> PacedPage {
-    PacedPage { id: PageId { peer, handle: 1, number }, bytes: PAGE, has_cuts: true }
+    PacedPage { id: PageId { peer, handle: 1, number }, bytes: PAGE, has_more: true }
 }
 
 impl Fetching {

@@ -45,15 +45,16 @@ pub(crate) struct Rooms {
     pub(crate) entered: Entered,
     rooms: BTreeMap<u32, RoomQueues>,
     topics: BTreeMap<Topic, u32>,
-    last: u32,
+    last_handle: u32,
     /// The rooms for which inputs may be waiting.
     waiting: BTreeSet<u32>,
-    /// The rooms that are due, and those that are due first, because gossip has shown that they lack something.
     due: BTreeSet<u32>,
+    /// The rooms that are woken before the due ones, because gossip has shown that they lack something.
     urgent: BTreeSet<u32>,
     /// How many gossip frames were displaced by others since this was last read.
     displaced: u64,
-    /// Whether the reception has yet to join. A peer introduces itself only once, unless it is told to try again.
+    /// Whether the reception has yet to join. Until then its requests are answered with "busy", so that peers repeat
+    /// them. After "unknown" they would not, and the reception would never learn their authors.
     awaits_reception: bool,
 }
 
@@ -75,10 +76,10 @@ impl Rooms {
     pub(crate) fn join(&mut self, topic: Topic, inbox: Inbox, peers: impl Iterator<Item = PeerId>) -> u32 {
         if let Some(before) = self.topics.get(&topic) {
             self.rooms.remove(before);
-            self.entered.left(*before);
+            self.entered.remove_room(*before);
         }
         let handle = self.next_handle();
-        self.rejoin(handle, topic, inbox);
+        self.join_as(handle, topic, inbox);
         for peer in peers {
             self.deliver(handle, NetInput::PeerUp { peer });
         }
@@ -88,16 +89,16 @@ impl Rooms {
     /// Returns a handle that is neither [`NO_ROOM`] nor in use.
     fn next_handle(&mut self) -> u32 {
         loop {
-            self.last = self.last.wrapping_add(1);
-            if self.last != NO_ROOM && !self.rooms.contains_key(&self.last) {
-                return self.last;
+            self.last_handle = self.last_handle.wrapping_add(1);
+            if self.last_handle != NO_ROOM && !self.rooms.contains_key(&self.last_handle) {
+                return self.last_handle;
             }
         }
     }
 
-    /// Adds a room again under its previous handle, after a crash of the network task.
-    pub(crate) fn rejoin(&mut self, handle: u32, topic: Topic, inbox: Inbox) {
-        self.last = self.last.max(handle);
+    /// Adds a room under a given handle. After a crash of the network task, each room keeps its previous one.
+    pub(crate) fn join_as(&mut self, handle: u32, topic: Topic, inbox: Inbox) {
+        self.last_handle = self.last_handle.max(handle);
         if topic == RECEPTION {
             self.awaits_reception = false;
         }
@@ -112,7 +113,7 @@ impl Rooms {
         for noted in [&mut self.waiting, &mut self.due, &mut self.urgent] {
             noted.remove(&handle);
         }
-        self.entered.left(handle);
+        self.entered.remove_room(handle);
         if self.topics.get(&room.topic) != Some(&handle) {
             return None;
         }
@@ -125,7 +126,7 @@ impl Rooms {
         self.rooms.iter().filter(|(_, room)| room.inbox.is_closed()).map(|(handle, _)| *handle).collect()
     }
 
-    pub(crate) fn of_topic(&self, topic: &Topic) -> Option<u32> {
+    pub(crate) fn handle_of(&self, topic: &Topic) -> Option<u32> {
         self.topics.get(topic).copied()
     }
 
@@ -135,7 +136,7 @@ impl Rooms {
 
     /// Tells a room that the gate has admitted a peer. A sleeping room becomes due, and finds the peer when it wakes.
     pub(crate) fn admitted(&mut self, topic: &Topic, peer: PeerId) {
-        let Some(handle) = self.of_topic(topic) else { return };
+        let Some(handle) = self.handle_of(topic) else { return };
         if self.rooms.get(&handle).is_some_and(|room| room.is_awake()) {
             self.deliver(handle, NetInput::PeerAdmitted { peer });
         } else {
@@ -162,7 +163,8 @@ impl Rooms {
             room.droppable.retain(peer, |waiting| !matches!(waiting, NetInput::Request { .. }));
         }
         room.backlog.push_back(input);
-        if !room.flush() {
+        let is_flushed = room.flush();
+        if !is_flushed {
             self.waiting.insert(handle);
         }
     }
@@ -176,22 +178,28 @@ impl Rooms {
     }
 
     /// Gives a room an input from a peer that may be lost. Returns false if there is no space for it, or no such room.
-    pub(crate) fn offer(&mut self, handle: u32, peer: PeerId, input: NetInput) -> bool {
+    pub(crate) fn try_deliver(&mut self, handle: u32, peer: PeerId, input: NetInput) -> bool {
         let Some(room) = self.rooms.get_mut(&handle) else { return false };
         if room.inbox.is_closed() {
             return false;
         }
-        let mut taken = true;
-        match room.droppable.push(peer, input) {
-            Some(NetInput::Gossip { from, .. }) if from != peer => self.displaced += 1,
+        let lost = room.droppable.push(peer, input);
+        let is_queued = match lost {
+            None => true,
+            Some(NetInput::Gossip { from, .. }) if from != peer => {
+                self.displaced += 1;
+                true
+            }
             // Dropping the other peer's request answers it with "busy".
-            Some(NetInput::Request { peer: asker, .. }) if asker != peer => {}
-            lost => taken = lost.is_none(),
-        }
-        if !room.flush() {
+            Some(NetInput::Request { peer: asker, .. }) if asker != peer => true,
+            // The lost input is the new one itself.
+            Some(_) => false,
+        };
+        let is_flushed = room.flush();
+        if !is_flushed {
             self.waiting.insert(handle);
         }
-        taken
+        is_queued
     }
 
     /// Returns how many gossip frames were displaced by others since the last call.
@@ -208,7 +216,7 @@ impl Rooms {
             self.urgent.insert(handle);
             return false;
         }
-        self.offer(handle, from, input)
+        self.try_deliver(handle, from, input)
     }
 
     /// Tries again to deliver what the rooms had no space for.
@@ -221,13 +229,13 @@ impl Rooms {
     }
 
     /// Whether any input waits for space in an inbox.
-    pub(crate) fn waiting(&self) -> bool {
+    pub(crate) fn has_waiting_inputs(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Notes that a peer has subscribed to a topic.
-    pub(crate) fn met(&mut self, topic: &Topic) {
-        if let Some(handle) = self.of_topic(topic) {
+    /// Makes a room due, because a peer has subscribed to its topic.
+    pub(crate) fn make_due(&mut self, topic: &Topic) {
+        if let Some(handle) = self.handle_of(topic) {
             self.due.insert(handle);
         }
     }
@@ -247,10 +255,12 @@ impl Rooms {
         {
             let Some(room) = self.rooms.get(&handle).filter(|room| !room.is_awake()) else { continue };
             left -= 1;
-            if !room.inbox.bell().ring() {
+            let is_woken = room.inbox.waker().ring();
+            if !is_woken {
                 opening.push(handle);
             }
         }
+        // Rooms that are still being opened get another turn.
         self.due.extend(opening);
     }
 
@@ -259,15 +269,15 @@ impl Rooms {
         let handle = match request {
             Request::Hello(Hello { clock, rooms }) => {
                 let max_bytes = max_bytes / rooms.len().max(1);
-                let mut slots = Vec::with_capacity(rooms.len());
+                let mut answers = Vec::with_capacity(rooms.len());
                 for room in rooms.into_inner() {
                     let handle = room.handle;
                     let request = Request::Hello(Hello { clock, rooms: List::cut(vec![room]) });
-                    slots.push(self.ask_one(handle, peer, request, max_bytes));
+                    answers.push(self.ask_one(handle, peer, request, max_bytes));
                 }
-                return PendingAnswer::Several(slots);
+                return PendingAnswer::Several(answers);
             }
-            Request::Enter(ref enter) => match self.of_topic(&enter.topic) {
+            Request::Enter(ref enter) => match self.handle_of(&enter.topic) {
                 Some(handle) => handle,
                 None => return self.ask_reception(peer, request, max_bytes),
             },
@@ -281,12 +291,12 @@ impl Rooms {
 
     /// Answers an enter as if its room were not open.
     pub(crate) fn ask_reception(&mut self, peer: PeerId, request: Request, max_bytes: usize) -> PendingAnswer {
-        let slot = match self.of_topic(&RECEPTION) {
+        let pending = match self.handle_of(&RECEPTION) {
             Some(reception) => self.ask_one(reception, peer, request, max_bytes),
             None if self.awaits_reception => RoomAnswer::Refused(Refusal::Busy),
             None => RoomAnswer::Refused(Refusal::Unknown),
         };
-        PendingAnswer::One(slot)
+        PendingAnswer::One(pending)
     }
 
     fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, max_bytes: usize) -> RoomAnswer {
@@ -296,11 +306,11 @@ impl Rooms {
             return RoomAnswer::Refused(Refusal::Unknown);
         }
         let Some(room) = self.rooms.get(&handle) else { return RoomAnswer::Refused(Refusal::Unknown) };
-        if let Some(response) = room.inbox.bell().answer(&peer, &request) {
+        if let Some(response) = room.inbox.waker().answer(&peer, &request) {
             return RoomAnswer::Answered(response);
         }
         let (reply, answer) = oneshot::channel();
-        if self.offer(handle, peer, NetInput::Request { peer, request, max_bytes, reply }) {
+        if self.try_deliver(handle, peer, NetInput::Request { peer, request, max_bytes, reply }) {
             RoomAnswer::Waiting(answer)
         } else {
             RoomAnswer::Refused(Refusal::Busy)
@@ -310,7 +320,7 @@ impl Rooms {
 
 impl RoomQueues {
     fn is_awake(&self) -> bool {
-        self.inbox.bell().is_awake()
+        self.inbox.waker().is_awake()
     }
 
     /// Moves waiting inputs into the inbox while there is space, the backlog first. Returns false if any are left.
@@ -344,7 +354,7 @@ impl NetInput {
 pub(crate) enum PendingAnswer {
     /// A request to one room.
     One(RoomAnswer),
-    /// A hello, with one slot for each room that it names.
+    /// A hello, with one answer for each room that it names.
     Several(Vec<RoomAnswer>),
 }
 
@@ -374,14 +384,14 @@ impl PendingAnswer {
     /// Waits for the rooms, for about `patience`, and combines their answers.
     pub(crate) async fn answer(self, patience: Duration) -> Response {
         let until = tokio::time::Instant::now() + patience;
-        let slots = match self {
-            Self::One(slot) => return slot.answer(until).await,
-            Self::Several(slots) => slots,
+        let answers = match self {
+            Self::One(pending) => return pending.answer(until).await,
+            Self::Several(answers) => answers,
         };
         let mut clock = None;
-        let mut rooms = Vec::with_capacity(slots.len());
-        let mut answers: FuturesOrdered<_> = slots.into_iter().map(|slot| slot.answer(until)).collect();
-        while let Some(response) = answers.next().await {
+        let mut rooms = Vec::with_capacity(answers.len());
+        let mut responses: FuturesOrdered<_> = answers.into_iter().map(|pending| pending.answer(until)).collect();
+        while let Some(response) = responses.next().await {
             rooms.push(match response {
                 Response::Hello(greeting) if greeting.rooms.len() == 1 => {
                     clock.get_or_insert(greeting.clock);
@@ -413,6 +423,12 @@ pub(crate) struct RequestPart {
     rooms: usize,
 }
 
+impl RequestPart {
+    fn is_hello(&self) -> bool {
+        self.rooms > 0
+    }
+}
+
 /// A request as it is sent, and the rooms' requests that it contains.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Merged {
@@ -424,6 +440,7 @@ pub(crate) struct Merged {
 /// Merges hellos to the same peer. All other requests stay as they are.
 pub(crate) fn merge(requests: Vec<OutgoingRequest>) -> Vec<Merged> {
     let mut merged: Vec<Merged> = Vec::with_capacity(requests.len());
+    // Where in `merged` the newest hello to each peer is.
     let mut last_hello: BTreeMap<PeerId, usize> = BTreeMap::new();
     for OutgoingRequest { handle, peer, id, request } in requests {
         let Request::Hello(hello) = request else {
@@ -473,7 +490,7 @@ pub(crate) fn split(parts: Vec<RequestPart>, response: Response) -> Result<Vec<S
             Ok(shares)
         }
         response => match parts[..] {
-            [part] if part.rooms == 0 => Ok(vec![(part, Ok(response))]),
+            [part] if !part.is_hello() => Ok(vec![(part, Ok(response))]),
             _ => Err(parts),
         },
     }

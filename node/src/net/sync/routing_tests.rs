@@ -56,7 +56,7 @@ fn handles_are_small_and_never_reused_while_in_use() {
     let (first, _a) = joined(&mut rooms, 1, 1);
     let (second, _b) = joined(&mut rooms, 2, 1);
     assert_eq!((first, second), (1, 2));
-    rooms.last = u32::MAX;
+    rooms.last_handle = u32::MAX;
     assert_eq!(joined(&mut rooms, 3, 1).0, 3);
     assert_eq!(rooms.leave(first), Some(Topic([1; 32])));
     assert_eq!(rooms.leave(first), None);
@@ -67,7 +67,7 @@ fn a_second_room_of_a_topic_takes_the_place_of_the_first() {
     let mut rooms = Rooms::default();
     let (first, mut before) = joined(&mut rooms, 1, 1);
     let (second, _inputs) = joined(&mut rooms, 1, 1);
-    assert_eq!(rooms.of_topic(&Topic([1; 32])), Some(second));
+    assert_eq!(rooms.handle_of(&Topic([1; 32])), Some(second));
     assert!(matches!(before.try_recv(), Err(mpsc::error::TryRecvError::Disconnected)));
     assert_eq!(rooms.leave(first), None, "the topic is not free");
     assert_eq!(rooms.leave(second), Some(Topic([1; 32])));
@@ -85,7 +85,7 @@ fn reliable_inputs_wait_and_come_first() {
     rooms.entered.note(a, handle, AUTHOR);
     rooms.deliver(handle, NetInput::PeerUp { peer: c });
     rooms.deliver(handle, NetInput::PeerDown { peer: c });
-    assert!(rooms.waiting());
+    assert!(rooms.has_waiting_inputs());
     assert!(matches!(rooms.ask(a, have(handle), PAGE), PendingAnswer::One(RoomAnswer::Waiting(_))));
     let mut seen = Vec::new();
     let last = loop {
@@ -97,7 +97,7 @@ fn reliable_inputs_wait_and_come_first() {
     };
     assert_eq!(seen, [a, b], "c came and went unnoticed");
     assert!(matches!(last, Ok(NetInput::Request { peer, .. }) if peer == a), "{last:?}");
-    assert!(!rooms.waiting());
+    assert!(!rooms.has_waiting_inputs());
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn the_backlog_of_a_room_that_is_gone_is_dropped() {
     let (handle, inputs) = joined(&mut rooms, 1, 1);
     drop(inputs);
     rooms.deliver(handle, NetInput::PeerUp { peer: PeerId::random() });
-    assert!(!rooms.waiting());
+    assert!(!rooms.has_waiting_inputs());
     assert_eq!(rooms.abandoned(), [handle]);
 }
 
@@ -258,6 +258,6 @@ fn peer_that_has_not_entered_takes_no_inbox_place() {
     rooms.entered.note(peer, handle, AUTHOR);
     assert!(!refused(rooms.ask(peer, have(handle), PAGE)));
     assert!(inputs.try_recv().is_ok());
-    assert!(rooms.entered.gone(&peer), "it had entered");
+    assert!(rooms.entered.remove_peer(&peer), "it had entered");
     assert!(refused(rooms.ask(peer, have(handle), PAGE)));
 }

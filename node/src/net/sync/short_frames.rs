@@ -7,7 +7,7 @@ use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use libp2p::{StreamProtocol, request_response};
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::codec::{decode, encode, end, read_length};
+use super::codec::{decode, encode, expect_end, read_length};
 
 /// Reads and writes requests `Q` and responses `A` of at most `MAX` bytes.
 #[derive(Debug)]
@@ -45,7 +45,7 @@ where
         T: AsyncRead + Unpin + Send,
     {
         let request = read(io, MAX).await?;
-        end(io).await?;
+        expect_end(io).await?;
         Ok(request)
     }
 

@@ -1,8 +1,12 @@
 //! Which peers are inside a team's rooms, and whether they still may be.
 //!
-//! A peer comes *inside* by confirming the team's epoch as a member, and stays until it disconnects. When the policy changes, it
-//! is *stale* until it confirms again. The invariant: while a team has a stale peer, its rooms take nothing in. So nothing that
-//! was written after a removal is here for the removed to get, or for a member who would pass it on.
+//! A team's *policy* says which authors are admitted, and at which epoch. A peer comes *inside* by confirming that epoch
+//! as a member, and stays until it disconnects. When a new policy no longer admits it, it is *stale* until it confirms
+//! again.
+//!
+//! The invariant: while a team has a stale peer, its rooms take nothing in. A stale peer may have been removed, or may
+//! not know of a removal and pass messages on. Either way, this node has nothing for it that was written after the
+//! removal.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,18 +40,24 @@ struct ClearanceTable {
     /// When each peer connected. What it confirmed on an earlier connection does not count.
     sessions: BTreeMap<PeerId, Instant>,
     inside: BTreeMap<(TeamId, PeerId), (AuthorId, Epoch)>,
-    /// When each stale peer is disconnected. `None` once that is under way.
-    stale: BTreeMap<(TeamId, PeerId), Option<Instant>>,
+    stale: BTreeMap<(TeamId, PeerId), Expulsion>,
+}
+
+/// When a stale peer is disconnected.
+#[derive(Clone, Copy, Debug)]
+enum Expulsion {
+    DueAt(Instant),
+    UnderWay,
 }
 
 impl ClearanceTable {
     fn expel_overdue(&mut self, expel: &impl Fn(PeerId) -> bool) {
-        for ((_, peer), deadline) in &mut self.stale {
-            let is_overdue = deadline.is_some_and(|deadline| deadline <= Instant::now());
+        for ((_, peer), expulsion) in &mut self.stale {
+            let is_overdue = matches!(*expulsion, Expulsion::DueAt(deadline) if deadline <= Instant::now());
             if is_overdue {
                 let was_expelled = expel(*peer);
                 if was_expelled {
-                    *deadline = None;
+                    *expulsion = Expulsion::UnderWay;
                 }
             }
         }
@@ -55,7 +65,8 @@ impl ClearanceTable {
 }
 
 impl Clearances {
-    /// This must precede anything else that follows from a new roster.
+    /// Marks the peers as stale that the new policies do not admit. Call this before anything else that follows from a
+    /// new roster.
     pub(crate) fn set_policies(&self, new: BTreeMap<TeamId, AdmissionPolicy>) {
         self.0.send_if_modified(|ClearanceTable { policies, inside, stale, .. }| {
             for (key @ (team, _), (author, epoch)) in &*inside {
@@ -66,7 +77,7 @@ impl Clearances {
                 }
                 let is_excluded = policy.is_some_and(|policy| policy.excluded.contains(author));
                 let grace_period = if is_excluded { REMOVAL_NOTICE_TIME } else { CONFIRM_TIMEOUT };
-                stale.entry(*key).or_insert(Some(Instant::now() + grace_period));
+                stale.entry(*key).or_insert(Expulsion::DueAt(Instant::now() + grace_period));
             }
             let has_changed = *policies != new;
             *policies = new;
@@ -90,6 +101,7 @@ impl Clearances {
         is_new
     }
 
+    /// The connected peers, and when each has connected.
     pub(crate) fn sessions(&self) -> BTreeMap<PeerId, Instant> {
         self.0.borrow().sessions.clone()
     }
@@ -108,7 +120,7 @@ impl Clearances {
         self.0.borrow().stale.contains_key(&(team, peer))
     }
 
-    /// Whether no peer is stale, in one team or in any.
+    /// Whether this team has no stale peer. `None` stands for all teams.
     pub(crate) fn is_settled(&self, team: Option<TeamId>) -> bool {
         let table = self.0.borrow();
         match team {
@@ -123,6 +135,7 @@ impl Clearances {
         while !self.is_settled(team) {
             self.0.send_if_modified(|table| {
                 table.expel_overdue(&expel);
+                // Nobody needs waking: an expelled peer stays stale until it has disconnected.
                 false
             });
             // Either way it is time to look again.

@@ -12,8 +12,9 @@ use crate::model::team::greeting::Greeting;
 
 pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/team/1");
 
-/// The answer is `None` from a node that does not have the team.
-pub(super) type TeamCodec = ShortFrames<Box<Frame>, Option<Box<Frame>>, { 256 * 1024 }>;
+/// The greeting in return. `None` from a node that does not have the team.
+pub(crate) type GreetingResponse = Option<Box<Frame>>;
+pub(super) type TeamCodec = ShortFrames<Box<Frame>, GreetingResponse, { 256 * 1024 }>;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Frame {
@@ -25,7 +26,7 @@ pub(crate) struct Frame {
 }
 
 /// Dropping this fails the request, which is then repeated.
-pub(crate) type GreetingReply = oneshot::Sender<Option<Box<Frame>>>;
+pub(crate) type GreetingReply = oneshot::Sender<GreetingResponse>;
 
 #[derive(Debug)]
 pub(crate) struct GreetingRequest {

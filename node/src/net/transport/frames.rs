@@ -14,8 +14,8 @@
 //! limits what all streams of a connection may carry together.
 //!
 //! yamux pings whenever a connection is used after 10 s of silence, which costs as much as a chat message. It needs the
-//! round-trip time only to enlarge windows, which are fixed here. It sends no ping while one is unanswered, so the second one is
-//! left out.
+//! round-trip time only to enlarge windows, which happens only on a link to a relay, and there the first measurement has
+//! to do. So the second ping is swallowed. yamux waits for its answer for ever, and sends no further ones.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -34,12 +34,14 @@ use crate::net::counters::LiveCounters;
 
 /// The length of a frame's header in bytes: version, type, flags, stream and length.
 const HEADER_LEN: usize = 12;
-/// Frame types. `GO_AWAY` announces the end of the connection. Its length field is a reason, which is not 0 if rules were
-/// broken.
+/// Frame types.
 const DATA: u8 = 0;
 const WINDOW_UPDATE: u8 = 1;
 const PING: u8 = 2;
+/// Announces the end of the connection. Its length field is the reason.
 const GO_AWAY: u8 = 3;
+/// The reason if no rules were broken.
+const NORMAL_END: u32 = 0;
 /// Flags of a stream's frames. The `ACK` flag makes no difference here.
 const SYN: u16 = 1;
 const FIN: u16 = 4;
@@ -59,15 +61,15 @@ const MAX_DATA_FRAMES: u32 = 16 * 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 enum Fault {
     #[error("data after the end of a stream")]
-    Behind,
+    DataAfterEnd,
     #[error("a frame longer than a stream's window")]
     TooLong,
     #[error("too many tiny frames")]
-    Crumbs,
+    TinyFrames,
     #[error("too many open streams")]
-    TooMany,
+    TooManyStreams,
     #[error("yamux reported a protocol error")]
-    Unruly,
+    ReportedByYamux,
 }
 
 /// The connection as yamux sees it.
@@ -115,14 +117,14 @@ impl<S: AsyncRead + Unpin> AsyncRead for Frames<S> {
         this.check_fault()?;
         // A frame that has begun to arrive is always read to its end, because it is already counted.
         if this.read.is_between_frames() {
-            ready!(this.unread.poll_room(cx));
+            ready!(this.unread.poll_space(cx));
         }
         let count = ready!(Pin::new(&mut this.io).poll_read(cx, buf))?;
         let result = this.read.scan(buf.get(..count).unwrap_or_default(), |frame| {
             this.streams.on_received(frame)?;
-            // Other frames do not create a stream in yamux, and it does not keep their data.
+            // yamux keeps no data of a reset, nor of a frame that belongs to no stream.
             if frame.is_of_a_stream() && !frame.has(RST) {
-                this.unread.received(frame.stream, frame.has(SYN), frame.body());
+                this.unread.received(frame.stream, frame.has(SYN), frame.body_len());
             }
             Ok(())
         });
@@ -138,6 +140,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
         this.check_fault()?;
         let is_ping = this.written.is_between_frames() && is_ping_request(buf);
         if is_ping && this.has_pinged {
+            // yamux is told that the ping was written.
             return Poll::Ready(Ok(HEADER_LEN));
         }
         let count = ready!(Pin::new(&mut this.io).poll_write(cx, buf))?;
@@ -192,7 +195,7 @@ impl FrameHeader {
     }
 
     /// How many bytes follow the header. Only in data frames does the length field mean that.
-    fn body(&self) -> u32 {
+    fn body_len(&self) -> u32 {
         if self.kind == DATA { self.length } else { 0 }
     }
 }
@@ -204,13 +207,13 @@ struct HeaderScanner {
     /// How many bytes of the header have arrived.
     header_filled: usize,
     /// How many bytes of the current body are still to come.
-    body: usize,
+    body_left: usize,
 }
 
 impl HeaderScanner {
     /// Whether the next byte begins a frame.
     fn is_between_frames(&self) -> bool {
-        self.header_filled == 0 && self.body == 0
+        self.header_filled == 0 && self.body_left == 0
     }
 
     fn scan(
@@ -219,8 +222,8 @@ impl HeaderScanner {
         mut on_frame: impl FnMut(FrameHeader) -> Result<(), Fault>,
     ) -> Result<(), Fault> {
         while !bytes.is_empty() {
-            let skipped = self.body.min(bytes.len());
-            self.body -= skipped;
+            let skipped = self.body_left.min(bytes.len());
+            self.body_left -= skipped;
             let (_, after_body) = bytes.split_at(skipped);
             let missing = self.header.get_mut(self.header_filled..).unwrap_or_default();
             let (part, rest) = after_body.split_at(missing.len().min(after_body.len()));
@@ -231,7 +234,7 @@ impl HeaderScanner {
             if self.header_filled == HEADER_LEN {
                 let frame = FrameHeader::of(self.header);
                 self.header_filled = 0;
-                self.body = usize::try_from(frame.body()).unwrap_or(usize::MAX);
+                self.body_left = usize::try_from(frame.body_len()).unwrap_or(usize::MAX);
                 on_frame(frame)?;
             }
             bytes = rest;
@@ -256,7 +259,7 @@ struct OpenStream {
     peer_may_send: bool,
     may_send: bool,
     /// How many data frames have arrived since this side's last window update.
-    pieces: u32,
+    data_frames: u32,
 }
 
 impl Streams {
@@ -265,8 +268,8 @@ impl Streams {
         if !frame.is_of_a_stream() {
             return Ok(());
         }
-        let body = frame.body();
-        if body > WINDOW {
+        let body_len = frame.body_len();
+        if body_len > WINDOW {
             return Err(Fault::TooLong);
         }
         if frame.has(RST) {
@@ -278,13 +281,13 @@ impl Streams {
         }
         let Some(stream) = self.open.get_mut(&frame.stream).filter(|stream| stream.peer_may_send) else {
             // Data may still arrive on streams that this side has reset. yamux has forgotten those, and discards the data.
-            return if body == 0 || self.reset.contains(&frame.stream) { Ok(()) } else { Err(Fault::Behind) };
+            return if body_len == 0 || self.reset.contains(&frame.stream) { Ok(()) } else { Err(Fault::DataAfterEnd) };
         };
-        if body > 0 {
-            stream.pieces += 1;
+        if body_len > 0 {
+            stream.data_frames += 1;
         }
-        if stream.pieces > MAX_DATA_FRAMES * (1 + self.extra_windows) {
-            return Err(Fault::Crumbs);
+        if stream.data_frames > MAX_DATA_FRAMES * (1 + self.extra_windows) {
+            return Err(Fault::TinyFrames);
         }
         stream.peer_may_send = !frame.has(FIN);
         self.forget_ended(frame.stream);
@@ -295,7 +298,7 @@ impl Streams {
     fn on_sent(&mut self, frame: FrameHeader) -> Result<(), Fault> {
         match frame.kind {
             DATA | WINDOW_UPDATE => {}
-            GO_AWAY if frame.length != 0 => return Err(Fault::Unruly),
+            GO_AWAY if frame.length != NORMAL_END => return Err(Fault::ReportedByYamux),
             _ => return Ok(()),
         }
         if frame.has(RST) {
@@ -313,7 +316,7 @@ impl Streams {
         }
         if let Some(stream) = self.open.get_mut(&frame.stream) {
             if frame.kind == WINDOW_UPDATE {
-                stream.pieces = 0;
+                stream.data_frames = 0;
             }
             if frame.has(FIN) {
                 stream.may_send = false;
@@ -326,8 +329,8 @@ impl Streams {
     /// Starts tracking a stream, replacing one with the same id: yamux has then either dropped its end of the old one, or
     /// rejects the new one itself.
     fn begin(&mut self, id: u32) -> Result<(), Fault> {
-        self.open.insert(id, OpenStream { peer_may_send: true, may_send: true, pieces: 0 });
-        if self.open.len() > MAX_OPEN { Err(Fault::TooMany) } else { Ok(()) }
+        self.open.insert(id, OpenStream { peer_may_send: true, may_send: true, data_frames: 0 });
+        if self.open.len() > MAX_OPEN { Err(Fault::TooManyStreams) } else { Ok(()) }
     }
 
     fn forget_ended(&mut self, id: u32) {

@@ -87,8 +87,8 @@ fn data_after_stream_end_is_refused_at_any_split() {
             wire.receive(&[data(FIN, 1, 3), frame(WINDOW_UPDATE, 0, 1, 1000), data(0, 3, 10), data(FIN, 1, 0)]),
             Ok(())
         );
-        assert_eq!(wire.receive(&[data(0, 1, 1)]), Err(Fault::Behind));
-        assert_eq!(wire.receive(&[]), Err(Fault::Behind), "it stays ended");
+        assert_eq!(wire.receive(&[data(0, 1, 1)]), Err(Fault::DataAfterEnd));
+        assert_eq!(wire.receive(&[]), Err(Fault::DataAfterEnd), "it stays ended");
         assert!(block_on(wire.frames.write_all(&[0])).is_err());
         assert_eq!(wire.counted(), 1);
     }
@@ -115,11 +115,15 @@ fn fin_and_rst_from_either_side_end_a_stream() {
                 wire.send(&[data(FIN, 1, 0)]);
             }
             assert!(wire.frames.streams.open.is_empty());
-            assert_eq!(wire.receive(&[data(0, 1, 1)]), Err(Fault::Behind));
+            assert_eq!(wire.receive(&[data(0, 1, 1)]), Err(Fault::DataAfterEnd));
         }
     }
     let mut wire = ChunkedIo::whole();
-    assert_eq!(wire.receive(&[data(SYN | FIN, 1, 20), data(0, 1, 1)]), Err(Fault::Behind), "it may be the first frame");
+    assert_eq!(
+        wire.receive(&[data(SYN | FIN, 1, 20), data(0, 1, 1)]),
+        Err(Fault::DataAfterEnd),
+        "it may be the first frame"
+    );
 }
 
 #[test]
@@ -128,8 +132,8 @@ fn own_streams_are_checked_like_the_peers() {
     wire.send(&[data(SYN | FIN, 2, 50), frame(WINDOW_UPDATE, SYN, 4, 10)]);
     assert_eq!(wire.receive(&[data(2, 2, 9), data(FIN, 2, 9), data(0, 4, 9)]), Ok(()));
     assert_eq!(wire.frames.streams.open.keys().collect::<Vec<_>>(), [&4]);
-    assert_eq!(wire.receive(&[data(0, 2, 1)]), Err(Fault::Behind));
-    assert_eq!(ChunkedIo::whole().receive(&[data(0, 2, 1)]), Err(Fault::Behind), "nobody has opened it");
+    assert_eq!(wire.receive(&[data(0, 2, 1)]), Err(Fault::DataAfterEnd));
+    assert_eq!(ChunkedIo::whole().receive(&[data(0, 2, 1)]), Err(Fault::DataAfterEnd), "nobody has opened it");
 }
 
 #[test]
@@ -154,8 +158,8 @@ fn open_streams_are_bounded_on_both_sides() {
     let mut wire = ChunkedIo::whole();
     assert_eq!(wire.receive(&opened(MAX_OPEN as u32)), Ok(()));
     wire.send(&[data(SYN, 2, 1)]);
-    assert_eq!(wire.receive(&[]), Err(Fault::TooMany));
-    assert_eq!(ChunkedIo::whole().receive(&opened(MAX_OPEN as u32 + 1)), Err(Fault::TooMany));
+    assert_eq!(wire.receive(&[]), Err(Fault::TooManyStreams));
+    assert_eq!(ChunkedIo::whole().receive(&opened(MAX_OPEN as u32 + 1)), Err(Fault::TooManyStreams));
     let mut wire = ChunkedIo::whole();
     for n in 0..10 * MAX_OPEN as u32 {
         wire.receive(&[data(SYN, 2 * n + 1, 1)]).unwrap();
@@ -175,7 +179,7 @@ fn tiny_frames_of_a_stream_are_bounded() {
     wire.frames.unread = Unread::default();
     wire.send(&[frame(WINDOW_UPDATE, 0, 1, 100)]);
     assert_eq!(wire.receive(&tiny_frames(MAX_DATA_FRAMES)), Ok(()), "what was read counts no more");
-    assert_eq!(wire.receive(&tiny_frames(1)), Err(Fault::Crumbs));
+    assert_eq!(wire.receive(&tiny_frames(1)), Err(Fault::TinyFrames));
 }
 
 #[test]
@@ -193,7 +197,7 @@ fn yamux_protocol_error_ends_the_connection() {
     wire.send(&[frame(GO_AWAY, 0, 0, 0)]);
     assert_eq!(wire.receive(&[data(SYN, 1, 1)]), Ok(()), "this side goes in good order");
     wire.send(&[frame(GO_AWAY, 0, 0, 1)]);
-    assert_eq!((wire.receive(&[data(0, 1, 1)]), wire.counted()), (Err(Fault::Unruly), 1));
+    assert_eq!((wire.receive(&[data(0, 1, 1)]), wire.counted()), (Err(Fault::ReportedByYamux), 1));
 }
 
 #[test]

@@ -55,6 +55,7 @@ impl Transport for LinkLocal {
 async fn connect(to: SocketAddrV6) -> io::Result<TcpStream> {
     let mut interfaces = spawn_blocking(if_addrs::get_if_addrs).await??;
     interfaces.retain(|interface| interface.ip().is_ipv6() && interface.is_link_local());
+    // An address's scope id is the index of its interface.
     let scopes = interfaces.iter().filter_map(|interface| interface.index).take(MAX_INTERFACES);
     let attempt = |scope| tokio::net::TcpStream::connect(SocketAddrV6::new(*to.ip(), to.port(), 0, scope)).boxed();
     let attempts: Vec<_> = scopes.map(attempt).collect();

@@ -44,8 +44,8 @@ const PATIENCE: Duration = Duration::from_secs(9);
 const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 90 } else { 3 });
 /// How long a ping may take. It only provokes a sign of life.
 const PING_TIMEOUT: Duration = Duration::from_secs(6);
-/// How long nothing may be read from a connection. Both sides send pings. It is a multiple of their interval,
-/// so that its timer needs no wake-up of its own.
+/// For how long a connection may be silent, although both sides send pings. This is a multiple of their interval, so that
+/// its timer needs no wake-up of its own.
 const SILENCE_LIMIT: Duration = Duration::from_secs(SILENT_PING_INTERVALS * PING_INTERVAL.as_secs());
 const SILENT_PING_INTERVALS: u64 = if cfg!(target_os = "linux") { 2 } else { 3 };
 /// How many unread bytes a stream and a connection may hold over QUIC. Over TCP, a stream may hold 256 KiB (see
@@ -64,7 +64,8 @@ pub(crate) fn pings() -> ping::Behaviour {
 
 /// Returns the transports of a swarm that has nothing to do with relays.
 pub(super) fn build(keypair: &Keypair, teardown: Teardown, counting: Arc<LiveCounters>) -> Result<Transports, String> {
-    direct(keypair, teardown, counting, |_| false, None)
+    let is_relay_link = |_: &PeerId| false;
+    direct(keypair, teardown, counting, is_relay_link, None)
 }
 
 pub(super) fn for_node(
@@ -86,11 +87,13 @@ pub(super) fn for_node(
 }
 
 pub(crate) fn for_relay(keypair: &Keypair, teardown: Teardown, bandwidth: Bandwidth) -> Result<Transports, String> {
-    let direct = direct(keypair, teardown, Arc::default(), |_| true, Some(bandwidth))?;
+    let is_relay_link = |_: &PeerId| true;
+    let direct = direct(keypair, teardown, Arc::default(), is_relay_link, Some(bandwidth))?;
     Ok(Handshakes::new(direct, Arc::default()).boxed())
 }
 
-/// `is_relay_link` says whether a connection with this peer is between a node and a relay.
+/// Returns TCP and QUIC. `is_relay_link` says whether a connection with this peer is between a node and a relay. Without a
+/// `bandwidth`, reading is not throttled.
 fn direct(
     keypair: &Keypair,
     teardown: Teardown,
@@ -111,16 +114,16 @@ fn direct(
         })
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise)
-        .multiplex_ext(move |peer, _| muxing.of_link(has_growing_windows(peer)))
+        .multiplex_ext(move |peer, _| muxing.with_relay_link(has_growing_windows(peer)))
         .timeout(SETUP_TIMEOUT);
     let quic = quic::tokio::Transport::new(quic_config(keypair)?);
-    let either = OrTransport::new(quic, tcp).map(move |output, _| match output {
-        Either::Left((peer, muxer)) => (peer, StreamMuxerBox::new(Watched::new(muxer, Arc::clone(&counting)))),
-        // One stalled circuit must not end the others.
-        Either::Right((peer, muxer)) if is_relay_link(&peer) => (peer, StreamMuxerBox::new(muxer)),
-        Either::Right((peer, muxer)) => (peer, StreamMuxerBox::new(Watched::new(muxer, Arc::clone(&counting)))),
+    let both = OrTransport::new(quic, tcp).map(move |output, _| match output {
+        Either::Left((peer, quic)) => (peer, StreamMuxerBox::new(Watched::new(quic, Arc::clone(&counting)))),
+        // Each stream of a relay link is a circuit. It is not watched, because one stalled circuit must not end the others.
+        Either::Right((peer, yamux)) if is_relay_link(&peer) => (peer, StreamMuxerBox::new(yamux)),
+        Either::Right((peer, yamux)) => (peer, StreamMuxerBox::new(Watched::new(yamux, Arc::clone(&counting)))),
     });
-    Ok(either.boxed())
+    Ok(both.boxed())
 }
 
 fn quic_config(keypair: &Keypair) -> Result<quic::Config, String> {

@@ -39,30 +39,30 @@ const GROWTH: usize = 4 * 1024 * 1024;
 #[derive(Clone)]
 pub(super) struct Muxing {
     counting: Arc<LiveCounters>,
-    is_link: bool,
+    is_relay_link: bool,
 }
 
 impl Muxing {
     pub(super) fn new(counting: Arc<LiveCounters>) -> Self {
-        Self { counting, is_link: false }
+        Self { counting, is_relay_link: false }
     }
 
     /// Says whether the connection is between a node and a relay.
-    pub(super) fn of_link(self, is_link: bool) -> Self {
-        Self { is_link, ..self }
+    pub(super) fn with_relay_link(self, is_relay_link: bool) -> Self {
+        Self { is_relay_link, ..self }
     }
 
     fn mux<S: AsyncRead + AsyncWrite + Unpin>(self, io: S, mode: Mode) -> Ready<io::Result<Muxer<S>>> {
-        let settings = if self.is_link { link_settings() } else { settings() };
-        let unread = if self.is_link { Unread::with_growth(GROWTH) } else { Unread::default() };
+        let settings = if self.is_relay_link { link_settings() } else { settings() };
+        let unread = if self.is_relay_link { Unread::with_growth(GROWTH) } else { Unread::default() };
         let checked = Frames::new(io, unread.clone(), self.counting);
         let connection = Connection::new(Packing::new(checked), settings, mode);
         ready(Ok(Muxer { connection, unread, arrived: VecDeque::new(), waiting: None }))
     }
 }
 
-/// The settings with which windows do not grow. yamux (0.14, `connection/stream/flow_control.rs`) lets them grow into the
-/// part of the connection's limit that exceeds one initial window for each possible stream. Here that part is empty.
+/// The settings with which windows do not grow. yamux (0.14, `connection/stream/flow_control.rs`) reserves one initial
+/// window for each possible stream, and lets windows grow into the rest of the connection's limit. Here there is no rest.
 fn settings() -> yamux::Config {
     let mut settings = yamux::Config::default();
     settings.set_max_num_streams(MAX_STREAMS);

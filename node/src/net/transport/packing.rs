@@ -1,7 +1,8 @@
 //! Sends yamux's short frames in few packets.
 //!
 //! yamux (0.14) flushes after every frame, so a short request leaves in four packets, each with 84 bytes of headers and a
-//! system call on both sides. But it always reads when it has nothing more to write. So the flush waits until then.
+//! system call on both sides. But yamux always tries to read when it has nothing more to write. So flushing waits for
+//! that read.
 //!
 //! On a fast link, long frames wait for each other too: there the system calls limit a transfer.
 
@@ -19,7 +20,8 @@ use futures::{AsyncRead, AsyncWrite};
 const PACKET: usize = 1200;
 /// How many bytes are gathered on a fast link: three of yamux's longest frames, which fit into one Noise message.
 const BURST: usize = 48 * 1024;
-/// A link that takes this many bytes within one [`FAST_PERIOD`] counts as fast for the next period. No socket buffers that much.
+/// A link that takes this many bytes within one [`FAST_PERIOD`] counts as fast for the next period. No socket buffers
+/// that much, so most of them have really left.
 const FAST_BYTES: usize = 8 * 1024 * 1024;
 const FAST_PERIOD: Duration = Duration::from_millis(500);
 
@@ -52,6 +54,7 @@ impl<S> Packing<S> {
         }
     }
 
+    /// Whether a flush is put off. `now` is a function, so that the clock is read only if it matters.
     fn waits_for_more(&self, now: impl FnOnce() -> Instant) -> bool {
         match self.unflushed {
             1..PACKET => true,

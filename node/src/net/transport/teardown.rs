@@ -13,7 +13,7 @@ use std::{
 
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
-/// All TCP connections. Admission limits their number.
+/// All TCP connections. The limits on connections bound their number.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Teardown(Arc<Mutex<Vec<TcpConnection>>>);
 
@@ -35,6 +35,7 @@ impl TcpConnection {
 /// Makes a stream fail when its connection is cut.
 #[derive(Debug)]
 pub(super) struct Lifeline {
+    /// Keeps the connection in the list for as long as its stream exists.
     _token: Arc<CancellationToken>,
     cut: Pin<Box<WaitForCancellationFutureOwned>>,
 }

@@ -2,7 +2,7 @@
 //!
 //! QUIC has a flow-control window for a whole connection besides those of its streams; yamux has only the latter. 128 unread
 //! streams would hold 32 MiB for each connection, and 6 GiB for all connections that strangers can have. So while a
-//! connection holds [`MOST`] or more, the next frame is not read from it, and the sender must wait.
+//! connection holds [`MAX_UNREAD`] or more, the next frame is not read from it, and the sender must wait.
 //!
 //! This also delays the other side's window updates. That is acceptable because honest peers hardly ever reach the limit:
 //! what they send is read as it arrives. The exceptions are gossip, of which one window is read slowly on purpose, and
@@ -19,7 +19,7 @@ use std::{
 use futures::{AsyncRead, AsyncWrite};
 
 /// How many unread bytes all streams of a connection may hold, not counting the last frame. It is the same as over QUIC.
-pub(super) const MOST: usize = 2 * 1024 * 1024;
+pub(super) const MAX_UNREAD: usize = 2 * 1024 * 1024;
 /// The overhead of a frame in bytes, which lasts as long as any byte of the frame is unread.
 const FRAME_OVERHEAD: usize = 64;
 
@@ -61,7 +61,7 @@ impl StreamBytes {
 impl UnreadBytes {
     fn release(&mut self, by: usize) {
         self.memory = self.memory.saturating_sub(by);
-        if self.memory < MOST + self.growth
+        if self.memory < MAX_UNREAD + self.growth
             && let Some(waiting) = self.waiting.take()
         {
             waiting.wake();
@@ -84,8 +84,8 @@ impl Unread {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Accounts for data that arrives on a stream, which it opens if `begins`. Data for a stream dropped here is not
-    /// kept.
+    /// Accounts for data that arrives on a stream. `begins` says that its frame opens the stream. Data for a stream that
+    /// this side has dropped does not count, because yamux discards it.
     pub(crate) fn received(&self, stream: u32, begins: bool, bytes: u32) {
         let mut lock = self.lock();
         let bytes = bytes as usize;
@@ -117,9 +117,9 @@ impl Unread {
     }
 
     /// Waits until another frame may be read.
-    pub(super) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
+    pub(super) fn poll_space(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut lock = self.lock();
-        if lock.memory < MOST + lock.growth {
+        if lock.memory < MAX_UNREAD + lock.growth {
             return Poll::Ready(());
         }
         lock.waiting = Some(cx.waker().clone());

@@ -18,7 +18,7 @@ const RST: u8 = 8;
 /// How many bytes arrive on each stream.
 const OF_EACH: usize = 100_000;
 /// How many such streams arrive before any data must be read.
-const AT_ONCE: usize = MOST.div_ceil(OF_EACH + FRAME_OVERHEAD);
+const AT_ONCE: usize = MAX_UNREAD.div_ceil(OF_EACH + FRAME_OVERHEAD);
 
 /// Yields the prepared bytes as fast as they are read, and accepts all data.
 struct PreparedIo(Cursor<Vec<u8>>);
@@ -136,7 +136,7 @@ fn tiny_frames_count_with_their_overhead() {
     let stream = |n: u32| (0..CRUMBS).map(move |crumb| frame(DATA, if crumb == 0 { SYN } else { 0 }, 2 * n + 1, 1));
     assert_eq!(
         FloodedConnection::of((0..50).flat_map(stream)).accept_all(),
-        MOST.div_ceil(CRUMBS * (1 + FRAME_OVERHEAD))
+        MAX_UNREAD.div_ceil(CRUMBS * (1 + FRAME_OVERHEAD))
     );
 }
 

@@ -10,7 +10,10 @@ use std::{
 use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, rngs::StdRng};
 
-use super::{AnnouncedBy, Dial, Failure, Target, jittered, penalty::Penalties};
+use super::{
+    AnnouncedBy, Dial, Failure, Target, jittered,
+    penalty::{HostRank, Penalties},
+};
 use crate::net::address::{ip, tcp};
 
 /// How many found peers are remembered, and how many unconnected ones on one host.
@@ -18,7 +21,7 @@ pub(super) const MAX_KNOWN: usize = 256;
 pub(super) const MAX_ON_HOST: usize = 16;
 /// How many addresses of a found peer are remembered.
 pub(super) const MAX_ADDRESSES: usize = 8;
-/// How many dials may be in progress to peers that this node has never reached.
+/// How many dials may be in progress to unsure addresses: see [`FoundPeer::is_sure`].
 pub(super) const MAX_UNSURE: usize = 16;
 /// The same once [`WELL_CONNECTED`] peers are connected. The rest is not urgent, and in a crowd that starts together,
 /// more handshakes at once would only time out.
@@ -95,6 +98,18 @@ struct DialOption<'a> {
     is_sure: bool,
 }
 
+/// The peer with the highest rank is forgotten first. The fields are compared in this order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct EvictionRank {
+    was_never_connected: bool,
+    peers_on_host: usize,
+    failed_dials: u32,
+    /// Highest for the host that would be dialled last, so that a flood cannot push out a peer that waits for its turn.
+    host_rank: HostRank,
+    /// Highest for the peer that was heard of longest ago.
+    age: Reverse<Instant>,
+}
+
 impl FoundPeers {
     pub(super) fn new(me: PeerId) -> Self {
         Self {
@@ -112,7 +127,7 @@ impl FoundPeers {
     }
 
     /// Whether the peer was announced nearby, and not only named by a member.
-    pub(super) fn has(&self, peer: &PeerId) -> bool {
+    pub(super) fn is_announced_nearby(&self, peer: &PeerId) -> bool {
         self.peers
             .get(peer)
             .is_some_and(|found| found.addresses.iter().any(|known| known.source != AnnouncedBy::Member))
@@ -138,8 +153,8 @@ impl FoundPeers {
         random: &mut StdRng,
     ) {
         if !self.peers.contains_key(&peer) {
-            let has_room = self.make_room(source, &address, connected);
-            if !has_room {
+            let has_space = self.make_space(source, &address, connected);
+            if !has_space {
                 return;
             }
         }
@@ -168,12 +183,14 @@ impl FoundPeers {
         found.seen = now;
 
         if let Some(known) = found.addresses.iter_mut().find(|known| known.address == address) {
+            // The most trusted source is kept: this machine, then the network, then a member.
             if source == AnnouncedBy::Machine || known.source == AnnouncedBy::Member {
                 known.source = source;
             }
             return;
         }
-        if !found.make_room() {
+        let has_space = found.make_space();
+        if !has_space {
             return;
         }
         found.insert(KnownAddress { address, source, reached: false });
@@ -238,9 +255,9 @@ impl FoundPeers {
         failure: Failure,
         random: &mut StdRng,
     ) {
-        let was_sure = !self.unsure.values().any(|dialled| dialled == peer);
+        let was_unsure = self.unsure.values().any(|dialled| dialled == peer);
         self.unsure.retain(|_, dialled| dialled != peer);
-        if !was_sure && failure != Failure::Unneeded {
+        if was_unsure && failure != Failure::Unneeded {
             self.penalties.failed(now, address, random);
         }
 
@@ -256,6 +273,7 @@ impl FoundPeers {
                     found.addresses.push_back(address);
                 }
             }
+            // No other address is needed either, so the pause begins.
             Failure::Unneeded => found.tried = found.addresses.len(),
         }
         if found.addresses.is_empty() {
@@ -346,11 +364,11 @@ impl FoundPeers {
         if self.me < *peer { Duration::ZERO } else { WAIT }
     }
 
-    /// Makes room for another peer at this address. Returns false if that is impossible. Connected peers stay, and so do
-    /// those announced by this machine. Of the others, the first to be forgotten are those that were never connected; among
-    /// these, those on the host with the most peers; then those with the most failed dials; then those whose host would be
-    /// dialled last, so that a flood cannot push out a peer that waits for its turn; then those announced longest ago.
-    fn make_room(&mut self, source: AnnouncedBy, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
+    /// Makes space for another peer at this address. Returns false if that is impossible.
+    ///
+    /// Peers that are connected or being dialled stay, and so do those announced by this machine. Of the others, the one
+    /// with the highest [`EvictionRank`] is forgotten. If the new peer's host has too many, that must be one of them.
+    fn make_space(&mut self, source: AnnouncedBy, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
         let mut on_host: BTreeMap<IpAddr, usize> = BTreeMap::new();
         let idle = || self.peers.iter().filter(|(peer, found)| found.is_idle(peer, connected));
         for host in idle().filter_map(|(_, found)| found.announced_host()) {
@@ -365,16 +383,15 @@ impl FoundPeers {
         let evictable = idle().filter_map(|(peer, found)| Some((peer, found, found.announced_host()?)));
         let evictable = evictable.filter(|(.., host)| full_host.is_none_or(|full_host| full_host == *host));
         let peers_on = |host: &IpAddr| on_host.get(host).copied().unwrap_or_default();
-        let evicted = evictable.max_by_key(|(_, found, host)| {
-            (
-                found.last_connected.is_none(),
-                peers_on(host),
-                found.failed_dials,
-                self.penalties.rank(Some(*host)),
-                Reverse(found.seen),
-            )
+        let worst = evictable.max_by_key(|(_, found, host)| EvictionRank {
+            was_never_connected: found.last_connected.is_none(),
+            peers_on_host: peers_on(host),
+            failed_dials: found.failed_dials,
+            host_rank: self.penalties.rank(Some(*host)),
+            age: Reverse(found.seen),
         });
-        let evicted = evicted.map(|(peer, ..)| *peer);
+        let evicted = worst.map(|(peer, ..)| *peer);
+        // Either that peer is dropped, or the new one.
         self.dropped += 1;
         let Some(evicted) = evicted else { return false };
         self.peers.remove(&evicted);
@@ -397,7 +414,8 @@ impl FoundPeer {
     fn is_sure(&self, now: Instant, address: &KnownAddress) -> bool {
         let was_connected_lately =
             self.last_connected.is_some_and(|last_connected| now.saturating_duration_since(last_connected) < FORGET);
-        // Otherwise dials to a program that has ended would hold up those to the next one on its host.
+        // Any address on the host of the last connection counts. Otherwise the failed dials to a node that has ended
+        // would penalise its host, and hold up the dials to the node that has started there since.
         let was_there = address.reached || self.last_host.is_some_and(|host| ip(&address.address) == Some(host));
         address.source == AnnouncedBy::Machine || (was_there && was_connected_lately)
     }
@@ -407,8 +425,8 @@ impl FoundPeer {
         self.addresses.remove(at)
     }
 
-    /// Makes room for another address. Returns false if all known ones are better.
-    fn make_room(&mut self) -> bool {
+    /// Makes space for another address. Returns false if all known ones are better.
+    fn make_space(&mut self) -> bool {
         if self.addresses.len() < MAX_ADDRESSES {
             return true;
         }
@@ -421,8 +439,8 @@ impl FoundPeer {
     /// Inserts an address behind those that were reached. TCP comes before QUIC, because the kernel does more of the work
     /// for it.
     fn insert(&mut self, new: KnownAddress) {
-        let is_before =
-            |known: &&KnownAddress| known.reached || tcp(&known.address).is_some() || tcp(&new.address).is_none();
+        let is_new_quic = tcp(&new.address).is_none();
+        let is_before = |known: &&KnownAddress| is_new_quic || known.reached || tcp(&known.address).is_some();
         let at = self.addresses.iter().take_while(is_before).count();
         self.addresses.insert(at, new);
     }

@@ -4,10 +4,10 @@
 //! * [`found`] peers were announced by the network, the run directory or a room's member. Of two that see each other,
 //!   the one with the lower peer id dials at once and the other after a while, so that they do not end up with two
 //!   connections. A lost peer is dialled again, and forgotten when nothing has been heard of it for long.
-//! * [`wanted`] addresses were given by the user, or are remembered. They are dialled for ever.
+//! * [`wanted`] addresses were given by the user, or are remembered. They are dialled however often that fails.
 //!
 //! An attacker can forge announcements to make this node dial a third party. So three limits apply to an address at which
-//! this node has never reached the peer:
+//! this node has not reached the peer lately, an *unsure* one:
 //! * Few dials go to that address, whichever peer is announced there ([`penalty`]).
 //! * Only one dial at a time goes to that host.
 //! * Few such dials are in progress at once, so that they do not delay the dials to other peers.
@@ -102,8 +102,14 @@ pub(crate) struct Dialer {
     /// Whether the run directory has been read before.
     has_listing: bool,
     random: StdRng,
-    /// The cached result of [`Dialer::deadline`], which the network task needs in every iteration. Any event clears it.
-    due: Option<Option<Instant>>,
+    cached_deadline: CachedDeadline,
+}
+
+/// The result of [`Dialer::deadline`], which the network task needs in every iteration. Any event outdates it.
+#[derive(Clone, Copy, Debug)]
+enum CachedDeadline {
+    Outdated,
+    Known(Option<Instant>),
 }
 
 impl Dialer {
@@ -119,7 +125,7 @@ impl Dialer {
             in_flight: 0,
             has_listing: false,
             random: StdRng::seed_from_u64(seed),
-            due: None,
+            cached_deadline: CachedDeadline::Outdated,
         }
     }
 
@@ -135,13 +141,13 @@ impl Dialer {
         if peer == Some(self.me) {
             return Err(ConnectError::Own(address.clone()));
         }
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         self.wanted.want(now, bare, peer, reason)
     }
 
-    /// Stops dialling an address without a peer id. Returns whether it was wanted.
+    /// Stops dialling a bare address. Returns whether it was wanted.
     pub(crate) fn unwant(&mut self, bare: &Multiaddr) -> bool {
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         self.wanted.remove(bare)
     }
 
@@ -177,11 +183,12 @@ impl Dialer {
         if peer == self.me || self.refused.get(&peer).is_some_and(|until| *until > now) {
             return;
         }
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         self.found.seen(now, source, peer, address, &self.connected, &mut self.random);
     }
 
-    /// Notes that the run directory has been read. Returns true for the first listing, whose nodes have started before this one.
+    /// Notes that the run directory has been read. Returns true for the first listing, whose nodes have started before
+    /// this one.
     pub(crate) fn begin_listing(&mut self) -> bool {
         let is_first = !self.has_listing;
         self.has_listing = true;
@@ -191,13 +198,13 @@ impl Dialer {
     /// Notes whether a peer that was [seen](Self::seen) in the run directory was there before this node. The younger of two
     /// nodes dials, because it reads the directory as it starts, and the older one only once a second.
     pub(crate) fn listed(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         self.found.listed(now, peer, is_older);
     }
 
-    /// Whether the peer was announced by the network or this machine.
+    /// Whether the peer was announced by the network or this machine. A member record alone does not count.
     pub(crate) fn has_found(&self, peer: &PeerId) -> bool {
-        self.found.has(peer)
+        self.found.is_announced_nearby(peer)
     }
 
     /// Stops dialling a peer until the given time, because it speaks another protocol or has misbehaved.
@@ -211,7 +218,7 @@ impl Dialer {
             }
         }
         self.refused.insert(peer, until);
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         self.found.remove(&peer);
         self.wanted.refuse(&peer, until);
     }
@@ -219,7 +226,7 @@ impl Dialer {
     /// Notes a new connection to this peer, whichever side dialled. `address` is its remote address.
     pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, address: &Multiaddr) {
         self.connected.insert(peer);
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         self.found.connected(now, &peer, address);
         self.wanted.connected(&peer);
     }
@@ -228,7 +235,7 @@ impl Dialer {
     pub(crate) fn disconnected(&mut self, now: Instant, peer: PeerId) {
         self.connected.remove(&peer);
         self.dialled.remove(&peer);
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         self.found.disconnected(now, &peer, &mut self.random);
         self.wanted.disconnected(now, &peer, &mut self.random);
     }
@@ -236,7 +243,7 @@ impl Dialer {
     /// Notes that a dial has led to this peer. [`Dialer::connected`] is called as well.
     pub(crate) fn reached(&mut self, target: &Target, peer: PeerId, address: &Multiaddr) {
         self.in_flight = self.in_flight.saturating_sub(1);
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         let bare = match dialable(address) {
             Some(dialable) => dialable.address,
             None => address.clone(),
@@ -254,7 +261,7 @@ impl Dialer {
     /// loss.
     pub(crate) fn failed(&mut self, now: Instant, target: &Target, address: &Multiaddr, failure: Failure) -> bool {
         self.in_flight = self.in_flight.saturating_sub(1);
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         match target {
             Target::Found(peer) => {
                 self.found.failed(now, peer, address, failure, &mut self.random);
@@ -269,7 +276,7 @@ impl Dialer {
         if self.deadline(now).is_none_or(|due| due > now) {
             return None;
         }
-        self.due = None;
+        self.cached_deadline = CachedDeadline::Outdated;
         let dial = match self.wanted.next(now, &self.connected) {
             Some(dial) => dial,
             None if self.may_dial_found() => self.found.next(now, &self.connected)?,
@@ -284,19 +291,19 @@ impl Dialer {
         if self.in_flight >= MAX_IN_FLIGHT {
             return None;
         }
-        if let Some(cached) = self.due {
+        if let CachedDeadline::Known(cached) = self.cached_deadline {
             return cached;
         }
         let found_at = if self.may_dial_found() { self.found.deadline(now, &self.connected) } else { None };
         let wanted_at = self.wanted.deadline(&self.connected);
         let due = [found_at, wanted_at].into_iter().flatten().min();
-        self.due = Some(due);
+        self.cached_deadline = CachedDeadline::Known(due);
         due
     }
 
     /// Forgets found peers of which nothing was heard for long, and old failures.
-    pub(crate) fn forget(&mut self, now: Instant) {
-        self.due = None;
+    pub(crate) fn forget_expired(&mut self, now: Instant) {
+        self.cached_deadline = CachedDeadline::Outdated;
         self.found.forget(now, &self.connected);
     }
 }

@@ -23,8 +23,10 @@ use crate::net::address::ip;
 /// The first and the longest pause. Each failure doubles it.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(5 * 60);
-/// How many dials to a host may fail before there is a pause: enough for two peers, each with TCP and QUIC.
-const FREE_FAILURES: u32 = 4;
+/// After which failure on a host the first pause comes. This allows for two peers, each with TCP and QUIC.
+const HOST_FAILURES_TO_PAUSE: u32 = 4;
+/// The same for one port.
+const PORT_FAILURES_TO_PAUSE: u32 = 1;
 /// How long after the end of its pause a failure is forgotten.
 const FORGET_AFTER: Duration = Duration::from_secs(10 * 60);
 /// How many ports and how many hosts are remembered.
@@ -59,7 +61,7 @@ impl Penalties {
         [host, port].into_iter().flatten().map(|penalty| penalty.until).max()
     }
 
-    /// Notes that a peer is announced on this host.
+    /// Notes when a peer is first announced on this host, which decides the host's rank.
     pub(super) fn announced(&mut self, now: Instant, host: IpAddr) {
         entry(&mut self.hosts, now, host);
     }
@@ -74,9 +76,9 @@ impl Penalties {
 
     /// Notes a failed dial: nobody answered, or another peer.
     pub(super) fn failed(&mut self, now: Instant, address: &Multiaddr, random: &mut StdRng) {
-        note_failure(&mut self.ports, now, address.clone(), 0, random);
+        note_failure(&mut self.ports, now, address.clone(), PORT_FAILURES_TO_PAUSE, random);
         if let Some(ip) = ip(address) {
-            note_failure(&mut self.hosts, now, ip, FREE_FAILURES, random);
+            note_failure(&mut self.hosts, now, ip, HOST_FAILURES_TO_PAUSE, random);
         }
     }
 
@@ -116,12 +118,12 @@ fn note_failure<K: Ord + Clone>(
     penalties: &mut BTreeMap<K, Penalty>,
     now: Instant,
     key: K,
-    free_failures: u32,
+    failures_to_pause: u32,
     random: &mut StdRng,
 ) {
     let penalty = entry(penalties, now, key);
     penalty.failures = penalty.failures.saturating_add(1);
-    if let Some(doublings) = penalty.failures.checked_sub(free_failures.max(1)) {
+    if let Some(doublings) = penalty.failures.checked_sub(failures_to_pause) {
         let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(doublings)).min(MAX_PAUSE);
         penalty.until = now + jittered(random, pause);
     }

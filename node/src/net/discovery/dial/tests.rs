@@ -288,11 +288,11 @@ fn unreachable_peer_is_forgotten_unless_announced_again() {
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.seen(now, AnnouncedBy::Network, peer, &address);
     fail_all(&mut dialer, now);
-    dialer.forget(now + FORGET - SECOND);
+    dialer.forget_expired(now + FORGET - SECOND);
     dialer.seen(now + FORGET - SECOND, AnnouncedBy::Network, peer, &address);
-    dialer.forget(now + FORGET);
+    dialer.forget_expired(now + FORGET);
     assert!(dialer.deadline(now).is_some());
-    dialer.forget(now + 2 * FORGET);
+    dialer.forget_expired(now + 2 * FORGET);
     assert_eq!(dialer.deadline(now), None);
 }
 
@@ -359,7 +359,7 @@ fn a_wanted_address_is_dialled_for_ever() {
         let next = dialer.deadline(now).unwrap();
         assert!(next - now < 20 * SECOND);
         now = next;
-        dialer.forget(now);
+        dialer.forget_expired(now);
     }
     assert_eq!(told, 1);
     let dial = dialer.next(now).unwrap();

@@ -33,6 +33,17 @@ pub(crate) enum Reason {
     GivenToRemember,
 }
 
+impl Reason {
+    /// Whether the user has given the address in this run.
+    pub(crate) fn is_given(self) -> bool {
+        matches!(self, Self::Given | Self::GivenToRemember)
+    }
+
+    pub(crate) fn belongs_in_book(self) -> bool {
+        matches!(self, Self::Remembered | Self::GivenToRemember)
+    }
+}
+
 /// All wanted addresses.
 #[derive(Debug, Default)]
 pub(super) struct WantedPeers(BTreeMap<Multiaddr, WantedAddress>);
@@ -62,6 +73,7 @@ impl WantedPeers {
         }
         let fresh = WantedAddress { peer, next: now, pause: FIRST_PAUSE, dialing: false, warned: false, reason };
         let wanted = self.0.entry(bare).or_insert(fresh);
+        // Of any two different reasons, one says "given" and one says "remember".
         if wanted.reason != reason {
             wanted.reason = Reason::GivenToRemember;
         }
@@ -124,14 +136,14 @@ impl WantedPeers {
             return false;
         }
         if failure == Failure::Myself {
-            // In another network, the address may be that of a peer again.
+            // The address is tried rarely, but not given up: in another network, it may be that of a peer again.
             wanted.pause = MAX_PAUSE;
         }
         wanted.next = now + jittered(random, wanted.pause);
         if failure == Failure::Unneeded {
             return false;
         }
-        let is_given = wanted.reason != Reason::Remembered;
+        let is_given = wanted.reason.is_given();
         wanted.pause = (wanted.pause * 2).min(if is_given { MAX_PAUSE } else { MAX_REMEMBERED_PAUSE });
         if !is_given || wanted.warned {
             return false;
@@ -155,6 +167,7 @@ impl WantedPeers {
 
 impl WantedAddress {
     fn is_idle(&self, connected: &BTreeSet<PeerId>) -> bool {
-        !self.dialing && !self.peer.is_some_and(|peer| connected.contains(&peer))
+        let is_connected = self.peer.is_some_and(|peer| connected.contains(&peer));
+        !self.dialing && !is_connected
     }
 }

@@ -36,7 +36,7 @@ pub(super) struct AnnouncementCache {
     /// The hosts with results to report, in the order of their turns.
     turns: VecDeque<IpAddr>,
     packets: TokenBucket,
-    passed_on: TokenBucket,
+    reports: TokenBucket,
 }
 
 #[derive(Debug)]
@@ -52,7 +52,7 @@ struct CachedRecord {
     /// An address that ends in the peer's id, which takes half the memory of the two apart.
     record: Multiaddr,
     /// `None` while it waits to be reported.
-    passed_on: Option<Instant>,
+    reported_at: Option<Instant>,
 }
 
 impl AnnouncementCache {
@@ -61,15 +61,15 @@ impl AnnouncementCache {
             hosts: BTreeMap::new(),
             turns: VecDeque::new(),
             packets: TokenBucket::full(TOTAL_PACKET_RATE, now),
-            passed_on: TokenBucket::full(REPORT_RATE, now),
+            reports: TokenBucket::full(REPORT_RATE, now),
         }
     }
 
     /// Whether another packet from this host may be parsed.
     pub(super) fn admits(&mut self, now: Instant, from: IpAddr) -> bool {
         if !self.hosts.contains_key(&from) {
-            let has_room = self.make_room();
-            if !has_room {
+            let has_space = self.make_space();
+            if !has_space {
                 return false;
             }
         }
@@ -89,6 +89,7 @@ impl AnnouncementCache {
     /// Records that a host, which was [admitted](Self::admits), announces this peer at this address.
     pub(super) fn insert(&mut self, now: Instant, from: IpAddr, peer: PeerId, address: Multiaddr) {
         let Some(host) = self.hosts.get_mut(&from) else { return };
+        // A host is in `turns` exactly while it has news.
         let has_turn = host.has_news();
         let record = address.with(Protocol::P2p(peer));
         let at = host.known.iter().position(|known| known.record == record);
@@ -96,9 +97,9 @@ impl AnnouncementCache {
             Some(at) => host.known.remove(at),
             None => None,
         };
-        let mut known = previous.unwrap_or(CachedRecord { record, passed_on: None });
-        if known.passed_on.is_some_and(|at| now.saturating_duration_since(at) >= REPORT_AGAIN) {
-            known.passed_on = None;
+        let mut known = previous.unwrap_or(CachedRecord { record, reported_at: None });
+        if known.reported_at.is_some_and(|at| now.saturating_duration_since(at) >= REPORT_AGAIN) {
+            known.reported_at = None;
         }
         if host.known.len() >= MAX_ADDRESSES {
             host.known.pop_front();
@@ -112,13 +113,13 @@ impl AnnouncementCache {
     /// Returns the next result to report, if one is due.
     pub(super) fn next(&mut self, now: Instant) -> Option<(PeerId, Multiaddr)> {
         let turn = *self.turns.front()?;
-        if !self.passed_on.take(now) {
+        if !self.reports.take(now) {
             return None;
         }
         self.turns.pop_front();
         let host = self.hosts.get_mut(&turn)?;
-        let known = host.known.iter_mut().find(|known| known.passed_on.is_none())?;
-        known.passed_on = Some(now);
+        let known = host.known.iter_mut().find(|known| known.is_unreported())?;
+        known.reported_at = Some(now);
         let mut address = known.record.clone();
         if host.has_news() {
             self.turns.push_back(turn);
@@ -132,7 +133,7 @@ impl AnnouncementCache {
         if self.turns.is_empty() {
             return None;
         }
-        let is_spent = self.passed_on.clone().wait(now).is_some();
+        let is_spent = self.reports.clone().wait(now).is_some();
         let wait =
             if is_spent { Duration::from_secs(1).div_f64(REPORT_RATE.per_second as f64) } else { Duration::ZERO };
         Some(now + wait)
@@ -140,9 +141,9 @@ impl AnnouncementCache {
 
     /// Makes sure that known peers are reported again when they are next announced. The earlier report was lost, or its
     /// receiver has forgotten it.
-    pub(super) fn forget_passed_on(&mut self) {
+    pub(super) fn forget_reported(&mut self) {
         for host in self.hosts.values_mut() {
-            host.known.retain(|known| known.passed_on.is_none());
+            host.known.retain(CachedRecord::is_unreported);
         }
     }
 
@@ -151,8 +152,8 @@ impl AnnouncementCache {
         self.hosts.retain(|_, host| host.has_news() || now.saturating_duration_since(host.last_seen) < FORGET_AFTER);
     }
 
-    /// Makes room for another host. Returns false if all known hosts still have results to report.
-    fn make_room(&mut self) -> bool {
+    /// Makes space for another host. Returns false if all known hosts still have results to report.
+    fn make_space(&mut self) -> bool {
         if self.hosts.len() < MAX_HOSTS {
             return true;
         }
@@ -163,9 +164,15 @@ impl AnnouncementCache {
     }
 }
 
+impl CachedRecord {
+    fn is_unreported(&self) -> bool {
+        self.reported_at.is_none()
+    }
+}
+
 impl Host {
     fn has_news(&self) -> bool {
-        self.known.iter().any(|known| known.passed_on.is_none())
+        self.known.iter().any(CachedRecord::is_unreported)
     }
 }
 
@@ -215,9 +222,9 @@ mod tests {
         let (honest, address) = record(200, 1);
         assert!(cache.admits(now, ip(200)));
         cache.insert(now, ip(200), honest, address.clone());
-        let passed_on = all(&mut cache, now);
-        assert_eq!(passed_on.len(), REPORT_RATE.burst as usize);
-        assert!(passed_on[..101].contains(&(honest, address)));
+        let reported = all(&mut cache, now);
+        assert_eq!(reported.len(), REPORT_RATE.burst as usize);
+        assert!(reported[..101].contains(&(honest, address)));
         assert_eq!(all(&mut cache, now + Duration::from_secs(1)).len(), REPORT_RATE.per_second as usize);
     }
 

@@ -56,8 +56,8 @@ struct LinkState {
     own: Vec<Multiaddr>,
     /// The id of the last question, by which the node recognises its own questions.
     question_id: u16,
-    /// Whether a browser waits for the name of the service.
-    enumerated: bool,
+    /// Whether the next answer names the service, because somebody has asked which services there are.
+    names_service: bool,
 }
 
 impl Core {
@@ -85,7 +85,8 @@ impl Core {
                 let mut delays = StdRng::seed_from_u64(seed);
                 let own = own_addresses(&self.listening, link);
                 let schedule = SendSchedule::new(now, &mut delays);
-                self.links.insert(link.clone(), LinkState { schedule, delays, own, question_id: 0, enumerated: false });
+                self.links
+                    .insert(link.clone(), LinkState { schedule, delays, own, question_id: 0, names_service: false });
             }
         }
     }
@@ -112,7 +113,7 @@ impl Core {
 
     /// Begins discovery anew on all links, and reports known peers again when they are heard again.
     pub(super) fn begin(&mut self, now: Instant) {
-        self.cache.forget_passed_on();
+        self.cache.forget_reported();
         let seed = self.random.random();
         for link in self.links.values_mut() {
             link.delays = StdRng::seed_from_u64(seed);
@@ -121,8 +122,8 @@ impl Core {
     }
 
     /// Handles a packet from a host on a link. Returns false if the packet was ignored because there were too many.
-    pub(super) fn on_packet(&mut self, now: Instant, on: &Link, from: IpAddr, packet: &[u8]) -> bool {
-        let Some(state) = self.links.get_mut(on) else { return true };
+    pub(super) fn on_packet(&mut self, now: Instant, link: &Link, from: IpAddr, packet: &[u8]) -> bool {
+        let Some(state) = self.links.get_mut(link) else { return true };
         if !wire::is_about_nodes(packet, &self.name) {
             return true;
         }
@@ -131,16 +132,18 @@ impl Core {
         }
         let peers = self.connected.len();
         match wire::parse(packet, &self.name) {
-            Some(Packet::Asks(id)) if from == on.address && id == state.question_id => {}
+            // This node hears its own question, too.
+            Some(Packet::Asks(id)) if from == link.address && id == state.question_id => {}
             Some(Packet::Asks(_)) => state.schedule.on_question(now, peers, &mut state.delays),
             Some(parsed @ (Packet::Browses | Packet::Enumerates)) => {
-                state.enumerated |= parsed == Packet::Enumerates;
+                state.names_service |= parsed == Packet::Enumerates;
                 state.schedule.answer(now, peers, &mut state.delays);
             }
             Some(Packet::Resolves) => state.schedule.announce(now, &mut state.delays),
             Some(Packet::Announces(announced)) => {
-                state.schedule.on_answer(announced.iter().any(|(peer, _)| self.connected.contains(peer)));
-                self.on_announcement(now, on, from, announced);
+                let is_from_peer = announced.iter().any(|(peer, _)| self.connected.contains(peer));
+                state.schedule.on_answer(is_from_peer);
+                self.on_announcement(now, link, from, announced);
             }
             None => {}
         }
@@ -148,17 +151,18 @@ impl Core {
     }
 
     /// Caches those of the announced addresses about which the sender is believed.
-    fn on_announcement(&mut self, now: Instant, on: &Link, from: IpAddr, announced: Vec<(PeerId, Multiaddr)>) {
+    fn on_announcement(&mut self, now: Instant, link: &Link, from: IpAddr, announced: Vec<(PeerId, Multiaddr)>) {
         // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
         let has_ipv4 = announced.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
-        let prefers_ipv4 = from.is_ipv6() && has_ipv4 && on.announced.iter().any(IpAddr::is_ipv4);
+        let prefers_ipv4 = from.is_ipv6() && has_ipv4 && link.announced.iter().any(IpAddr::is_ipv4);
         if prefers_ipv4 || from.is_loopback() {
             return;
         }
 
+        // A peer that is announced at the sender's own address runs there. Its other addresses are not reflected ones.
         let senders: BTreeSet<PeerId> =
             announced.iter().filter(|(_, address)| ip(address) == Some(from)).map(|(peer, _)| *peer).collect();
-        let may_reflect = from.is_ipv4() && on.holds(from);
+        let may_reflect = from.is_ipv4() && link.holds(from);
         for (peer, address) in announced {
             let Some(host) = ip(&address) else { continue };
             let is_reflected = || may_reflect && !senders.contains(&peer) && self.is_behind_router(host);
@@ -184,7 +188,7 @@ impl Core {
                         Some(wire::question(state.question_id))
                     }
                     DuePacket::Answer => {
-                        wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.enumerated))
+                        wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.names_service))
                     }
                 };
                 if let Some(packet) = packet {

@@ -63,7 +63,8 @@ pub(crate) struct MdnsContext {
 
 /// Runs mDNS until cancelled. After a panic, it is restarted.
 pub(crate) async fn run(context: MdnsContext) {
-    if !restart::supervise("mDNS", || Driver::new(context.clone()).run()).await {
+    let has_ended_normally = restart::supervise("mDNS", || Driver::new(context.clone()).run()).await;
+    if !has_ended_normally {
         context.warn("mDNS crashed too often");
     }
 }
@@ -102,7 +103,7 @@ struct Driver {
     warned: bool,
 }
 
-/// A socket, with the links that use it.
+/// A socket, with the links that use it. Several such ports share one UDP port number.
 struct Port {
     links: Vec<Link>,
     socket: UdpSocket,
@@ -133,8 +134,8 @@ impl Driver {
             let deadline = self.core.deadline(Instant::now());
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                (renewal, due) = &mut change => {
-                    self.refresh_links(due).await;
+                (renewal, repair) = &mut change => {
+                    self.refresh_links(repair).await;
                     change.set(self.next_change(renewal));
                 }
                 changed = self.context.listeners.changed() => match changed {
@@ -157,7 +158,7 @@ impl Driver {
         self.core.connected(Instant::now(), peers);
     }
 
-    /// Waits until the interfaces differ from the known ones, or something is due.
+    /// Waits until the interfaces differ from the known ones, or a repair is due.
     fn next_change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, SocketRepair)> + use<> {
         let MdnsContext { poller, peers, subnets, .. } = self.context.clone();
         let has_failed_links = self.has_failed_links.clone();
@@ -165,17 +166,17 @@ impl Driver {
         let check = move || {
             let is_alone = peers.borrow().is_empty();
             let has_failed_links = has_failed_links.load(Ordering::Relaxed);
-            let due = renewal.due(Instant::now(), SystemTime::now(), is_alone, has_failed_links);
+            let repair = renewal.due(Instant::now(), SystemTime::now(), is_alone, has_failed_links);
             // Listing the interfaces is costly where there are many, so only every other check does it.
             is_skipped = !is_skipped;
             let has_changed = !is_skipped && current_links().is_ok_and(|links| links != subnets.borrow().0);
-            if has_changed || due != SocketRepair::Nothing { Some((renewal, due)) } else { None }
+            if has_changed || repair != SocketRepair::Nothing { Some((renewal, repair)) } else { None }
         };
         async move { poller.until(check).await }
     }
 
     /// Checks the interfaces, and serves those that there are.
-    async fn refresh_links(&mut self, due: SocketRepair) {
+    async fn refresh_links(&mut self, repair: SocketRepair) {
         match spawn_blocking(current_links).await.map_err(io::Error::other).flatten() {
             Ok(links) => {
                 self.send_failures.watch(links.iter().filter(|link| link.essential).map(|link| &link.interface));
@@ -184,14 +185,14 @@ impl Driver {
             }
             Err(error) => debug!(%error, "the system does not tell its interfaces"),
         }
-        if due != SocketRepair::Nothing {
+        if repair != SocketRepair::Nothing {
             self.context.counting.mdns_renewed.add();
         }
-        if due == SocketRepair::Renew {
+        if repair == SocketRepair::Renew {
             self.ports.clear();
             self.core.begin(Instant::now());
         }
-        self.serve(due);
+        self.serve(repair);
     }
 
     /// The links that have no socket.
@@ -203,11 +204,12 @@ impl Driver {
     /// only tried again if a repair is due.
     fn serve(&mut self, repair: SocketRepair) {
         let Self { ports, links, .. } = self;
-        ports.retain(|port| port.links.first().is_some_and(|link| sharing_socket(links, link) == port.links));
+        ports.retain(|port| port.is_up_to_date(links));
         let mut failure = None;
         for link in self.links.clone() {
-            let served = self.ports.iter().any(|port| port.links.contains(&link));
-            if served || (repair == SocketRepair::Nothing && self.failed.contains(&link)) {
+            let is_served = self.ports.iter().any(|port| port.links.contains(&link));
+            let awaits_repair = repair == SocketRepair::Nothing && self.failed.contains(&link);
+            if is_served || awaits_repair {
                 continue;
             }
             match Port::open(sharing_socket(&self.links, &link)) {
@@ -318,6 +320,11 @@ impl Port {
         let link = links.first().ok_or(io::ErrorKind::AddrNotAvailable)?;
         let socket = socket::open(link)?;
         Ok(Self { links, socket })
+    }
+
+    /// Whether the socket would get the same links if it were opened now.
+    fn is_up_to_date(&self, all_links: &[Link]) -> bool {
+        self.links.first().is_some_and(|link| sharing_socket(all_links, link) == self.links)
     }
 
     fn name(&self) -> &str {

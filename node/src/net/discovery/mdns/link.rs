@@ -6,6 +6,13 @@ use if_addrs::{IfAddr, Interface};
 
 /// The start of 100.64.0.0/10, from which Tailscale and others take their addresses.
 const SHARED_RANGE: Ipv4Addr = Ipv4Addr::new(100, 64, 0, 0);
+const SHARED_RANGE_PREFIX: u32 = 10;
+/// The prefix of an IPv4 address without a subnet.
+const SINGLE_HOST_PREFIX: u8 = 32;
+/// The prefix of the smallest subnet with a broadcast address. It has space for two hosts.
+const TWO_HOSTS_PREFIX: u8 = 30;
+/// The prefix that a VPN is guessed to have if its interface does not show it.
+const GUESSED_VPN_PREFIX: u32 = 16;
 
 /// How packets reach the other hosts of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,7 +32,8 @@ pub(super) struct Link {
     pub(super) prefix: u8,
     /// The addresses to announce here: this one for IPv4, and all of the interface for IPv6.
     pub(super) announced: Vec<IpAddr>,
-    /// Whether the user is warned if sends keep failing. Most VPNs carry no multicast, and fallbacks may fail.
+    /// Whether discovery relies on this link, so that the user is warned if sends keep failing. It does not rely on a
+    /// point-to-point interface, since most VPNs carry no multicast, nor on the fallbacks: broadcast, and IPv6 beside IPv4.
     pub(super) essential: bool,
 }
 
@@ -42,30 +50,43 @@ impl Link {
 
     /// Whether this is the IPv4 address of a VPN: on a point-to-point interface, or without a subnet.
     fn is_tunnel(&self) -> bool {
-        self.medium == Medium::Multicast && self.address.is_ipv4() && (!self.essential || self.prefix == 32)
+        let is_ipv4_multicast = self.medium == Medium::Multicast && self.address.is_ipv4();
+        // Such a link is no fallback, so there is only one reason why it may not be essential.
+        let is_point_to_point = !self.essential;
+        is_ipv4_multicast && (is_point_to_point || self.prefix == SINGLE_HOST_PREFIX)
     }
 
     /// Whether an address seems to be of the same VPN as this one. Where each host has a single address, the VPN's
     /// range is a guess: the shared range of RFC 6598, or else the /16 of a private address.
     fn shares_vpn(&self, other: Ipv4Addr) -> bool {
         let IpAddr::V4(own) = self.address else { return false };
-        let is_shared = |ip: Ipv4Addr| share_prefix(ip, SHARED_RANGE, 10);
-        let is_near = self.prefix >= 30 && own.is_private() && share_prefix(own, other, 16);
-        self.is_tunnel() && (self.holds(other.into()) || is_near || (is_shared(own) && is_shared(other)))
+        let is_shared = |ip: Ipv4Addr| share_prefix(ip, SHARED_RANGE, SHARED_RANGE_PREFIX);
+        let are_both_shared = is_shared(own) && is_shared(other);
+        let is_in_guessed_range =
+            self.prefix >= TWO_HOSTS_PREFIX && own.is_private() && share_prefix(own, other, GUESSED_VPN_PREFIX);
+        self.is_tunnel() && (self.holds(other.into()) || is_in_guessed_range || are_both_shared)
     }
 
     /// The subnet's broadcast address.
     pub(super) fn broadcast(&self) -> Option<Ipv4Addr> {
         let IpAddr::V4(address) = self.address else { return None };
-        (self.prefix <= 30).then(|| Ipv4Addr::from_bits(address.to_bits() | u32::MAX >> self.prefix))
+        if self.prefix > TWO_HOSTS_PREFIX {
+            return None;
+        }
+        let host_bits = u32::MAX >> self.prefix;
+        Some(Ipv4Addr::from_bits(address.to_bits() | host_bits))
     }
 
     /// Whether two links use the same socket. There is one for each interface and IP version, and one for broadcasts.
     pub(super) fn shares_socket(&self, other: &Self) -> bool {
-        let index_and_family = |link: &Self| (link.index, link.address.is_ipv4());
-        self.medium == other.medium
-            && (self.medium == Medium::Broadcast
-                || (self.interface == other.interface && index_and_family(self) == index_and_family(other)))
+        match (self.medium, other.medium) {
+            (Medium::Broadcast, Medium::Broadcast) => true,
+            (Medium::Multicast, Medium::Multicast) => {
+                let is_same_interface = self.interface == other.interface && self.index == other.index;
+                is_same_interface && self.address.is_ipv4() == other.address.is_ipv4()
+            }
+            _ => false,
+        }
     }
 }
 
@@ -76,7 +97,8 @@ fn share_prefix(one: Ipv4Addr, other: Ipv4Addr, bits: u32) -> bool {
 /// Returns the links of the interfaces on which packets can pass, IPv4 multicast first.
 pub(super) fn links(mut interfaces: Vec<Interface>) -> Vec<Link> {
     interfaces.retain(|interface| interface.is_oper_up() && !interface.is_loopback());
-    // IPv6 multicasts are sent from the link-local address, so that one stands for its interface.
+    // The order is IPv4, link-local IPv6, other IPv6. An interface gets one IPv6 link, from its first such address, and that
+    // should be the link-local one, from which multicasts are sent.
     interfaces
         .sort_by_key(|interface| (interface.ip().is_ipv6(), interface.ip().is_ipv6() && !interface.is_link_local()));
     let mut links: Vec<Link> = Vec::new();
@@ -87,7 +109,7 @@ pub(super) fn links(mut interfaces: Vec<Interface>) -> Vec<Link> {
             IfAddr::V4(v4) => (v4.prefixlen, vec![interface.ip()]),
             IfAddr::V6(v6) => (v6.prefixlen, all),
         };
-        let is_main = interface.ip().is_ipv4() || announced.iter().all(IpAddr::is_ipv6);
+        let is_fallback = interface.ip().is_ipv6() && announced.iter().any(IpAddr::is_ipv4);
         let link = Link {
             medium: Medium::Multicast,
             interface: interface.name.clone(),
@@ -95,9 +117,10 @@ pub(super) fn links(mut interfaces: Vec<Interface>) -> Vec<Link> {
             address: interface.ip(),
             prefix,
             announced,
-            essential: is_main && !interface.is_p2p(),
+            essential: !is_fallback && !interface.is_p2p(),
         };
-        if link.address.is_ipv4() || !links.iter().any(|other| other.shares_socket(&link)) {
+        let is_further_ipv6 = link.address.is_ipv6() && links.iter().any(|other| other.shares_socket(&link));
+        if !is_further_ipv6 {
             links.push(link);
         }
     }
@@ -120,8 +143,8 @@ impl Subnets {
 
     /// Whether this is another host's address in one of this machine's VPNs.
     pub(crate) fn is_in_vpn(&self, address: Ipv4Addr) -> bool {
-        let is_local = |link: &Link| link.address == address || (link.essential && link.holds(address.into()));
-        self.0.iter().any(|link| link.shares_vpn(address)) && !self.0.iter().any(is_local)
+        let is_own_or_on_lan = |link: &Link| link.address == address || (link.essential && link.holds(address.into()));
+        self.0.iter().any(|link| link.shares_vpn(address)) && !self.0.iter().any(is_own_or_on_lan)
     }
 }
 

@@ -11,6 +11,9 @@
 //!   victim.
 //! * Nothing waits for mDNS: its results go to the network task through a queue, and are dropped if it is full.
 //!
+//! Here a *link* is one address of a network interface, with one way to send from it. It has nothing to do with relays. A
+//! *reflector* is a router that repeats the mDNS packets of one network in another, as their sender.
+//!
 //! [`core`] combines the parts and does no I/O. [`wire`] encodes and decodes the packets, [`driver`] is the task with a
 //! [`socket`] for each [`link`], and [`renewal`] tells it when to reopen them.
 

@@ -33,6 +33,8 @@ const CROWD_PAUSE_PER_ANSWER: Duration = Duration::from_millis(200);
 const MAX_CROWD_PAUSE: Duration = Duration::from_secs(20);
 /// How many answers of its peers make a node's own answer unnecessary.
 const ENOUGH_ANSWERS: usize = 8;
+/// How often a new node announces itself, however many peers it has by then.
+const MIN_ANNOUNCEMENTS: usize = 2;
 /// The pause between announcements: at least, and for each peer.
 const MIN_ANNOUNCE_PAUSE: Duration = Duration::from_secs(60);
 const ANNOUNCE_PAUSE_PER_PEER: Duration = Duration::from_secs(4);
@@ -78,7 +80,7 @@ impl SendSchedule {
         self.announce(now, random);
     }
 
-    /// Schedules an answer for which no other node's can stand in.
+    /// Schedules an announcement: an answer that is sent however many other nodes have answered.
     pub(super) fn announce(&mut self, now: Instant, random: &mut StdRng) {
         self.announce_at = self.announce_at.min(now + send_delay(random));
     }
@@ -96,7 +98,9 @@ impl SendSchedule {
     /// Handles another node's question, which is the same as this node's own.
     pub(super) fn on_question(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
         self.answer(now, peers, random);
-        if self.asked > FIRST_PAUSES.len() && peers > 0 {
+        // Everybody hears the answers, so the own question can wait.
+        let is_past_first_questions = self.asked > FIRST_PAUSES.len();
+        if is_past_first_questions && peers > 0 {
             self.ask_at = now + question_pause(peers, random);
         }
     }
@@ -114,15 +118,10 @@ impl SendSchedule {
 
     pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<DuePacket> {
         if self.ask_at <= now {
-            let pause = FIRST_PAUSES.get(self.asked).map(|seconds| Duration::from_secs(*seconds));
-            self.ask_at = now + pause.unwrap_or_else(|| question_pause(peers, random));
-            // Repeat the announcement for nodes that missed it. In a crowd, others introduce this node to them.
-            if pause.is_some() && (self.asked < 2 || peers < ENOUGH_ANSWERS) {
-                self.announce(now, random);
-            }
-            let is_early_repeat = (1..=FIRST_PAUSES.len()).contains(&self.asked);
-            self.asked = self.asked.saturating_add(1);
-            if !is_early_repeat || peers == 0 {
+            // The quick repeats of the first question are only for a node that is still alone.
+            let is_quick_repeat = (1..=FIRST_PAUSES.len()).contains(&self.asked);
+            self.schedule_next_question(now, peers, random);
+            if !is_quick_repeat || peers == 0 {
                 return Some(DuePacket::Question);
             }
         }
@@ -135,6 +134,20 @@ impl SendSchedule {
             return Some(DuePacket::Answer);
         }
         None
+    }
+
+    /// The first questions also repeat the announcement, for nodes that have missed it.
+    fn schedule_next_question(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
+        if let Some(seconds) = FIRST_PAUSES.get(self.asked) {
+            self.ask_at = now + Duration::from_secs(*seconds);
+            // With many peers, these introduce this node to the rest.
+            if self.asked < MIN_ANNOUNCEMENTS || peers < ENOUGH_ANSWERS {
+                self.announce(now, random);
+            }
+        } else {
+            self.ask_at = now + question_pause(peers, random);
+        }
+        self.asked = self.asked.saturating_add(1);
     }
 
     pub(super) fn deadline(&self) -> Instant {

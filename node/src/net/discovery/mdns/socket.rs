@@ -76,14 +76,15 @@ pub(super) fn send(socket: &UdpSocket, link: &Link, packet: &[u8]) -> io::Result
 /// through a router.
 pub(super) fn link_of(links: &[Link], from: SocketAddr) -> Option<&Link> {
     let first = links.first()?;
+    // A link-local sender's scope id is the index of the interface on which the packet came in. Other senders have 0.
     if let SocketAddr::V6(from) = from
         && from.scope_id() != 0
         && Some(from.scope_id()) != first.index
     {
         return None;
     }
-    // What is sent to the group is from this link, whatever its subnet (RFC 6762, section 11). But only on Linux does
-    // the socket receive nothing else.
+    // What is sent to the group is from this link, whatever the sender's subnet (RFC 6762, section 11). On Linux the socket
+    // receives nothing else. Elsewhere it also gets unicast packets, so only a sender with a private address is believed.
     let is_private = matches!(from.ip(), IpAddr::V4(ip) if ip.is_private() || ip.is_link_local());
     let is_local = first.medium == Medium::Multicast && (cfg!(target_os = "linux") || is_private);
     match links.iter().find(|link| link.holds(from.ip())) {

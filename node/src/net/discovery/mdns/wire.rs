@@ -28,6 +28,11 @@ const MIN_QUESTION_LEN: usize = 5;
 const MIN_RECORD_LEN: usize = 11;
 /// The length of a DNS header, in bytes.
 const HEADER_LEN: usize = 12;
+/// The header of a query after its id: no flags, one question, and no records.
+const ONE_QUESTION: [u8; 10] = [0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
+/// The type of a record that points to a name, and the class of all records, "Internet".
+const TYPE_PTR: u16 = 12;
+const CLASS_IN: u16 = 1;
 
 /// What a packet says about nodes.
 #[derive(Debug, PartialEq, Eq)]
@@ -72,8 +77,9 @@ pub(super) fn parse(packet: &[u8], name: &str) -> Option<Packet> {
 fn parse_query(message: &Message, name: &str) -> Option<Packet> {
     let is_own = |full: &Name| full.iter().next().is_some_and(|label| label.eq_ignore_ascii_case(name.as_bytes()));
     let asks = |wanted: &str| message.queries.iter().any(|query| query.name().to_utf8() == wanted);
-    // A known answer counts while it has half of its time to live.
-    let knows = |is_wanted: &dyn Fn(&Name) -> bool| {
+    // A query lists the answers that the asker knows already. These are repeated only once half of their time to live is
+    // over.
+    let asker_knows = |is_wanted: &dyn Fn(&Name) -> bool| {
         let mut fresh = message.answers.iter().filter(|record| record.ttl >= TTL / 2);
         fresh.any(|record| matches!(&record.data, RData::PTR(pointer) if is_wanted(&pointer.0)))
     };
@@ -81,9 +87,9 @@ fn parse_query(message: &Message, name: &str) -> Option<Packet> {
         Some(Packet::Resolves)
     } else if asks(SERVICE) && message.answers.is_empty() {
         Some(Packet::Asks(message.metadata.id))
-    } else if asks(SERVICE) && !knows(&is_own) {
+    } else if asks(SERVICE) && !asker_knows(&is_own) {
         Some(Packet::Browses)
-    } else if asks(SERVICE_ENUMERATION) && !knows(&|service| service.to_utf8() == SERVICE) {
+    } else if asks(SERVICE_ENUMERATION) && !asker_knows(&|service| service.to_utf8() == SERVICE) {
         Some(Packet::Enumerates)
     } else {
         None
@@ -115,10 +121,11 @@ fn announcements(message: &Message) -> Vec<(PeerId, Multiaddr)> {
         .take(MAX_ADDRESSES)
         .collect();
     let records = message.answers.iter().chain(&message.additionals);
-    // A reflector may pass on a text without its pointer.
+    // An instance is a node's name within the service. A reflector may pass on its TXT record without the PTR record that
+    // names it.
     let is_instance = |name: &Name| instances.contains(name) || name.base_name().to_utf8() == SERVICE;
-    let texts = records.filter(|record| record.ttl > 0 && is_instance(&record.name));
-    let texts = texts.filter_map(|record| match &record.data {
+    let of_instances = records.filter(|record| record.ttl > 0 && is_instance(&record.name));
+    let texts = of_instances.filter_map(|record| match &record.data {
         RData::TXT(text) => Some(&text.txt_data),
         _ => None,
     });
@@ -137,16 +144,16 @@ fn address(text: &[u8]) -> Option<(PeerId, Multiaddr)> {
 /// Encodes the question which nodes there are.
 pub(super) fn question(id: u16) -> Vec<u8> {
     let mut packet = id.to_be_bytes().to_vec();
-    // The header of a query with one question. The question is for a PTR record of the Internet class.
-    packet.extend_from_slice(&[0, 0, 0, 1, 0, 0, 0, 0, 0, 0]);
+    packet.extend_from_slice(&ONE_QUESTION);
     packet.extend_from_slice(SERVICE_LABELS);
-    packet.extend_from_slice(&[0, 12, 0, 1]);
+    packet.extend_from_slice(&TYPE_PTR.to_be_bytes());
+    packet.extend_from_slice(&CLASS_IN.to_be_bytes());
     packet
 }
 
-/// Encodes the answer of a node that calls itself `name`, which is a single label. With `enumerated`, it also names the
-/// service. Returns `None` if there is nothing to announce.
-pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], enumerated: bool) -> Option<Vec<u8>> {
+/// Encodes the answer of a node that calls itself `name`, which is a single label. With `names_service`, it also answers
+/// [`Packet::Enumerates`]. Returns `None` if there is nothing to announce.
+pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], names_service: bool) -> Option<Vec<u8>> {
     let addresses = addresses.get(..MAX_ANNOUNCED).unwrap_or(addresses);
     let endpoints: Vec<(IpAddr, u16)> = addresses.iter().filter_map(host_and_port).collect();
     let (_, port) = *endpoints.first()?;
@@ -156,7 +163,7 @@ pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], enumerated
     let mut message = Message::new(0, MessageType::Response, OpCode::Query);
     message.metadata.authoritative = true;
     message.add_answer(Record::from_rdata(service.clone(), TTL, RData::PTR(rdata::PTR(instance.clone()))));
-    if enumerated {
+    if names_service {
         message.add_answer(Record::from_rdata(
             Name::from_ascii(SERVICE_ENUMERATION).ok()?,
             TTL,

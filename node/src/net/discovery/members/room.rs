@@ -83,7 +83,7 @@ struct Neighbour {
     /// The neighbour's network, once it has sent an update.
     network: Option<IpAddr>,
     /// Whether the neighbour wants all records from this node.
-    watches: bool,
+    is_watcher: bool,
     /// Whether this node wants all records from the neighbour.
     watched: bool,
     /// The records that the neighbour has from this node.
@@ -115,6 +115,7 @@ impl RoomRecords {
 
     /// Drops this node's record if it is due for renewal, and returns whether it was.
     pub(super) fn drop_own_if_expiring(&mut self, now_ms: u64) -> bool {
+        // A record has more than its lifetime left if the clock was set back.
         let is_fresh = |own: &Record| (LIFETIME_MS / 2..=LIFETIME_MS).contains(&own.expires_ms.saturating_sub(now_ms));
         self.own.take_if(|own| !is_fresh(own)).is_some()
     }
@@ -127,15 +128,15 @@ impl RoomRecords {
     pub(super) fn concerned(&self, audience: Audience) -> impl Iterator<Item = PeerId> {
         let concerned = move |other: &&Neighbour| {
             // One of the sent records is this node's own.
-            let gets_relayed = other.watches || other.sent.len() > 1;
-            audience == Audience::Everybody || gets_relayed || other.watched != other.sent_watch
+            let gets_relayed = other.is_watcher || other.sent.len() > 1;
+            audience == Audience::Everybody || gets_relayed || other.is_untold()
         };
         self.peers.iter().filter(concerned).map(|other| other.peer)
     }
 
     /// The peers that have not been told yet whether they are watched.
     pub(super) fn untold(&self) -> Vec<PeerId> {
-        self.peers.iter().filter(|other| other.watched != other.sent_watch).map(|other| other.peer).collect()
+        self.peers.iter().filter(|other| other.is_untold()).map(|other| other.peer).collect()
     }
 
     pub(super) fn enter(&mut self, peer: PeerId) {
@@ -162,40 +163,42 @@ impl RoomRecords {
         let Some(neighbour) = self.neighbour_mut(peer) else { return false };
         neighbour.refusals = if accepted { 0 } else { neighbour.refusals + 1 };
         if !accepted {
+            // What the peer has now is unknown, so the next update replaces everything.
             neighbour.sent.clear();
         }
         neighbour.refusals < MAX_REFUSALS
     }
 
     /// The records that a peer should have: this node's own, which is signed if necessary, and those relayed to the peer.
-    fn records_for(&mut self, peer: &PeerId, watches: bool, own: LocalNode<'_>) -> Vec<Arc<Record>> {
+    fn records_for(&mut self, peer: &PeerId, is_watcher: bool, local: LocalNode<'_>) -> Vec<Arc<Record>> {
         if self.own.is_none() {
-            let expires_ms = own.now_ms.saturating_add(LIFETIME_MS);
+            let expires_ms = local.now_ms.saturating_add(LIFETIME_MS);
             let signed =
-                Record::sign(&self.id, &*self.signer, own.peer, expires_ms, self.nick.as_bytes(), own.addresses);
+                Record::sign(&self.id, &*self.signer, local.peer, expires_ms, self.nick.as_bytes(), local.addresses);
             self.own = signed.map(Arc::new);
         }
         let others = self.peers.iter().filter(|other| other.peer != *peer);
-        let others = others.filter(|other| watches || own.introduced.contains(&other.peer));
-        let limit = if watches { MAX_RELAYED } else { MAX_INTRODUCED };
+        let others = others.filter(|other| is_watcher || local.introduced.contains(&other.peer));
+        let limit = if is_watcher { MAX_RELAYED } else { MAX_INTRODUCED };
         let relayed = others.filter_map(|other| other.record.as_ref()).take(limit);
         self.own.iter().chain(relayed).cloned().collect()
     }
 
     /// Returns the next update for a peer, with at most `space` records and departures, if anything has changed.
-    pub(super) fn update_for(&mut self, peer: &PeerId, own: LocalNode<'_>, space: usize) -> Option<Update> {
+    pub(super) fn update_for(&mut self, peer: &PeerId, local: LocalNode<'_>, space: usize) -> Option<Update> {
         let at = self.peers.iter().position(|neighbour| neighbour.peer == *peer)?;
-        let watches = self.peers[at].watches;
-        let due = self.records_for(peer, watches, own);
+        let is_watcher = self.peers[at].is_watcher;
+        let due = self.records_for(peer, is_watcher, local);
 
         let neighbour = &mut self.peers[at];
         let reset = neighbour.sent.is_empty();
         let staying: BTreeSet<&PeerId> = due.iter().map(|record| &record.peer).collect();
         let gone: Vec<_> = neighbour.sent.extract_if(.., |sent| !staying.contains(&sent.peer)).take(space).collect();
+        // A record never changes, so comparing pointers finds those that were sent.
         let sent: BTreeSet<*const Record> = neighbour.sent.iter().map(Arc::as_ptr).collect();
         let new = due.iter().filter(|record| !sent.contains(&Arc::as_ptr(record))).take(space - gone.len());
         let new: Vec<Arc<Record>> = new.cloned().collect();
-        if new.is_empty() && gone.is_empty() && neighbour.sent_watch == neighbour.watched {
+        if new.is_empty() && gone.is_empty() && !neighbour.is_untold() {
             return None;
         }
         for record in &new {
@@ -223,6 +226,7 @@ impl RoomRecords {
     ) -> Applied {
         let mut applied = Applied::default();
         let signed_records = update.records.into_inner().into_iter();
+        // An invalid record becomes `None`, and is counted as dropped below.
         let records: Vec<Option<Arc<Record>>> = signed_records.map(|signed| self.verify(verifier, signed)).collect();
 
         if self.neighbour_mut(&peer).is_none() {
@@ -230,16 +234,17 @@ impl RoomRecords {
         }
         let Some(neighbour) = self.neighbour_mut(&peer) else { return applied };
         neighbour.network = Some(network);
-        neighbour.watches = update.watch;
+        neighbour.is_watcher = update.watch;
         neighbour.refusals = 0;
         if update.resend {
             neighbour.sent.clear();
         }
         let gone: BTreeSet<PeerId> = update.gone.iter().filter_map(|peer| PeerId::from_bytes(peer).ok()).collect();
-        neighbour.relayed.retain(|record| !update.reset && !gone.contains(&record.peer));
+        if update.reset {
+            neighbour.relayed.clear();
+        }
+        neighbour.relayed.retain(|record| !gone.contains(&record.peer));
 
-        // A neighbour keeps relaying until it is told that it is not watched any more.
-        let relay_limit = if neighbour.watched || neighbour.sent_watch { MAX_RELAYED } else { MAX_INTRODUCED };
         for record in records {
             match record {
                 Some(record) if record.peer == peer => {
@@ -248,9 +253,7 @@ impl RoomRecords {
                     }
                     neighbour.record = Some(record);
                 }
-                Some(record)
-                    if space > 0 && (neighbour.relayed.len() < relay_limit || neighbour.relays(&record.peer)) =>
-                {
+                Some(record) if space > 0 && neighbour.may_relay(&record.peer) => {
                     space -= 1;
                     replace(&mut neighbour.relayed, &record);
                     applied.relayed.push(record);
@@ -279,20 +282,21 @@ impl RoomRecords {
         self.peers.iter().map(|neighbour| neighbour.relayed.len()).sum()
     }
 
-    /// The members whose records are here, those that are connected last.
+    /// The members whose records are here. The relayed records come first, and then the peers' own.
     pub(super) fn present(&self, now_ms: u64) -> Vec<Present> {
+        let mut present = Vec::new();
+        for record in self.relayed().filter(|record| record.expires_ms > now_ms) {
+            present.push(Present { author: record.author, nick: record.nick.clone(), relayed: true });
+        }
         // The connection shows that a peer's own record is current, whatever the clocks say.
-        let direct = self.peers.iter().filter_map(|neighbour| Some((neighbour.record.as_ref()?, false)));
-        let relayed = self.relayed().filter(|record| record.expires_ms > now_ms).map(|record| (record, true));
-        let present = |(record, relayed): (&Arc<Record>, bool)| Present {
-            author: record.author,
-            nick: record.nick.clone(),
-            relayed,
-        };
-        relayed.chain(direct).map(present).collect()
+        for record in self.peers.iter().filter_map(|neighbour| neighbour.record.as_ref()) {
+            present.push(Present { author: record.author, nick: record.nick.clone(), relayed: false });
+        }
+        present
     }
 
-    /// The peers to which all watched peers are connected, too, if they are many. They are taken to be connected to everybody.
+    /// The peers to which all watched peers are connected, too. They are taken to be connected to everybody. `None` if
+    /// they are fewer than [`MIN_CROWD`].
     pub(super) fn crowd(&mut self) -> Option<Arc<BTreeSet<PeerId>>> {
         if self.peers.len() < MIN_CROWD {
             return None;
@@ -309,8 +313,10 @@ impl RoomRecords {
         (crowd.len() >= MIN_CROWD).then(|| Arc::clone(crowd))
     }
 
-    /// Watches the peer with the next id in place of another on its network. Otherwise the watched peers would be those that
-    /// came first. If these are wired servers, they reach clients that cannot reach each other, and those would seem a crowd.
+    /// Watches the peer whose id follows this node's, in place of another on its network. That amounts to a random choice.
+    ///
+    /// Otherwise only the peers that came first would be watched, which may all be wired servers. These reach even
+    /// clients that cannot reach each other, and such clients would be mistaken for a crowd.
     fn watch_next(&mut self) {
         if self.peers.len() < MIN_CROWD {
             return;
@@ -319,7 +325,7 @@ impl RoomRecords {
         let me = own.peer;
         // Peer ids form a ring, which begins after this node's id.
         let distance = |other: &Neighbour| (other.peer < me, other.peer);
-        let known = self.peers.iter().enumerate().filter(|(_, other)| other.network.is_some());
+        let known = self.peers.iter().enumerate().filter(|(_, other)| other.has_sent_update());
         let Some((new, next)) = known.clone().min_by_key(|(_, other)| distance(other)) else { return };
         if next.watched {
             return;
@@ -336,9 +342,10 @@ impl RoomRecords {
         self.crowd = None;
         let watched = self.peers.iter().filter(|neighbour| neighbour.watched);
         let mut networks: Vec<Option<IpAddr>> = watched.map(|neighbour| neighbour.network).collect();
-        for neighbour in self.peers.iter_mut().filter(|neighbour| !neighbour.watched && neighbour.network.is_some()) {
-            if networks.len() < MIN_WATCHED || (networks.len() < MAX_WATCHED && !networks.contains(&neighbour.network))
-            {
+        for neighbour in self.peers.iter_mut().filter(|neighbour| !neighbour.watched && neighbour.has_sent_update()) {
+            let watched_count = networks.len();
+            let adds_network = watched_count < MAX_WATCHED && !networks.contains(&neighbour.network);
+            if watched_count < MIN_WATCHED || adds_network {
                 neighbour.watched = true;
                 networks.push(neighbour.network);
             }
@@ -358,7 +365,7 @@ impl Neighbour {
             record: None,
             relayed: Vec::new(),
             network: None,
-            watches: false,
+            is_watcher: false,
             watched: false,
             sent: Vec::new(),
             sent_watch: false,
@@ -366,9 +373,25 @@ impl Neighbour {
         }
     }
 
+    /// Whether the neighbour has yet to be told that it is watched now, or no longer.
+    fn is_untold(&self) -> bool {
+        self.watched != self.sent_watch
+    }
+
+    /// Whether the neighbour may relay a record of this peer. One that replaces an earlier record always fits.
+    fn may_relay(&self, peer: &PeerId) -> bool {
+        // A neighbour keeps relaying until it is told that it is not watched any more.
+        let limit = if self.watched || self.sent_watch { MAX_RELAYED } else { MAX_INTRODUCED };
+        self.relayed.len() < limit || self.relays(peer)
+    }
+
     fn begin_anew(&mut self) {
         self.sent.clear();
         self.refusals = 0;
+    }
+
+    fn has_sent_update(&self) -> bool {
+        self.network.is_some()
     }
 
     fn relays(&self, peer: &PeerId) -> bool {

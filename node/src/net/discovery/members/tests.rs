@@ -15,7 +15,7 @@ const NOW_MS: u64 = 1_790_000_000_000;
 
 struct TestMember {
     peer: PeerId,
-    roster: Roster,
+    table: MemberTable,
 }
 
 /// Nodes in one room. Node n has the nick `n`.
@@ -29,9 +29,9 @@ impl Group {
     fn new(count: u8) -> Self {
         let node = |n| {
             let peer = PeerId::random();
-            let mut roster = Roster::new(peer);
-            roster.introduce(1, ROOM, Arc::new(Keypair::from_seed([n; 32])), &n.to_string());
-            TestMember { peer, roster }
+            let mut table = MemberTable::new(peer);
+            table.introduce(1, ROOM, Arc::new(Keypair::from_seed([n; 32])), &n.to_string());
+            TestMember { peer, table }
         };
         Self { nodes: (0..count).map(node).collect(), now: Instant::now(), requests: 0 }
     }
@@ -39,8 +39,8 @@ impl Group {
     fn connect(&mut self, a: usize, b: usize) {
         for (at, other) in [(a, b), (b, a)] {
             let peer = self.nodes[other].peer;
-            self.nodes[at].roster.connected(self.now, peer, IpAddr::from([10, 0, 0, other as u8]));
-            self.nodes[at].roster.entered(1, peer);
+            self.nodes[at].table.connected(self.now, peer, IpAddr::from([10, 0, 0, other as u8]));
+            self.nodes[at].table.entered(1, peer);
         }
     }
 
@@ -49,25 +49,25 @@ impl Group {
             self.now += Duration::from_secs(1);
             for n in 0..self.nodes.len() {
                 let from = self.nodes[n].peer;
-                for (to, updates) in self.nodes[n].roster.due(self.now, NOW_MS) {
+                for (to, updates) in self.nodes[n].table.due(self.now, NOW_MS) {
                     let frame = encode(&updates).unwrap();
                     assert!(frame.len() <= MAX_FRAME);
                     let updates: Updates = decode(&frame[4..]).unwrap();
                     let receiver = self.nodes.iter_mut().find(|node| node.peer == to).unwrap();
                     let mut accepted = Vec::new();
                     for update in updates.into_inner() {
-                        accepted.push(receiver.roster.apply(1, from, update).is_some());
+                        accepted.push(receiver.table.apply(1, from, update).is_some());
                     }
-                    self.nodes[n].roster.acknowledged(self.now, &to, &accepted);
+                    self.nodes[n].table.acknowledged(self.now, &to, &accepted);
                     self.requests += 1;
                 }
             }
         }
-        assert!(self.nodes.iter().all(|node| !node.roster.is_busy()), "updates never end");
+        assert!(self.nodes.iter().all(|node| !node.table.is_busy()), "updates never end");
     }
 
     fn nicks(&self, at: usize, now_ms: u64) -> Vec<String> {
-        let present = self.nodes[at].roster.present(1, now_ms).into_iter();
+        let present = self.nodes[at].table.present(1, now_ms).into_iter();
         let mut nicks: Vec<_> = present.map(|member| String::from_utf8(member.nick).unwrap()).collect();
         nicks.sort();
         nicks.dedup();
@@ -85,12 +85,12 @@ fn hub_relays_arrivals_changes_and_departures() {
     assert_eq!(group.nicks(1, NOW_MS), ["0", "2"]);
     assert_eq!(group.nicks(1, NOW_MS + 25 * 3_600_000), ["0"], "the relayed record has expired");
 
-    group.nodes[2].roster.introduce(1, ROOM, Arc::new(Keypair::from_seed([2; 32])), "two");
+    group.nodes[2].table.introduce(1, ROOM, Arc::new(Keypair::from_seed([2; 32])), "two");
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0", "two"]);
 
     let gone = group.nodes[2].peer;
-    group.nodes[0].roster.disconnected(&gone);
+    group.nodes[0].table.disconnected(&gone);
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0"]);
 }
@@ -105,9 +105,9 @@ fn crowd_has_the_peers_that_everybody_is_connected_to() {
     }
     group.connect(0, 12);
     group.settle();
-    assert_eq!(group.nodes[1].roster.crowd(1).unwrap().len(), 11);
+    assert_eq!(group.nodes[1].table.crowd(1).unwrap().len(), 11);
     let leaf = group.nodes[12].peer;
-    assert!(group.nodes[0].roster.crowd(1).is_none_or(|crowd| !crowd.contains(&leaf)));
+    assert!(group.nodes[0].table.crowd(1).is_none_or(|crowd| !crowd.contains(&leaf)));
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn isolated_clients_of_several_servers_are_no_crowd() {
         }
     }
     group.settle();
-    assert!(group.nodes.iter_mut().all(|node| node.roster.crowd(1).is_none()));
+    assert!(group.nodes.iter_mut().all(|node| node.table.crowd(1).is_none()));
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn peer_connected_by_address_is_introduced_to_members_that_do_not_watch() {
     group.settle();
     assert!(!group.nicks(0, NOW_MS).contains(&"7".to_owned()), "node 0 watches others");
     let far = group.nodes[7].peer;
-    group.nodes[6].roster.tick([far].into());
+    group.nodes[6].table.tick([far].into());
     group.settle();
     assert!(group.nicks(0, NOW_MS).contains(&"7".to_owned()));
 }
@@ -183,9 +183,9 @@ fn member_that_rejoins_gets_the_records_again() {
     }
     group.settle();
     let hub = group.nodes[0].peer;
-    group.nodes[1].roster.close(1);
-    group.nodes[1].roster.introduce(1, ROOM, Arc::new(Keypair::from_seed([1; 32])), "1");
-    group.nodes[1].roster.entered(1, hub);
+    group.nodes[1].table.close(1);
+    group.nodes[1].table.introduce(1, ROOM, Arc::new(Keypair::from_seed([1; 32])), "1");
+    group.nodes[1].table.entered(1, hub);
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0", "2"]);
 }

@@ -17,9 +17,10 @@ use crate::{
 
 /// libp2p's relay drops what is beyond ten requests on a connection.
 const MAX_DIALLING: usize = 8;
-/// The destination's connection has that limit, too. So dials are spread over this time for each further peer.
+/// That limit also holds on the connection of a peer whom everybody dials. So each dial waits for a random time: up to this
+/// long for each other listed peer.
 const SPREAD_PER_PEER: Duration = Duration::from_millis(60);
-/// How long the side that is not the first to dial waits, and either side for a peer that the LAN may bring.
+/// How long a node waits for a connection to come about otherwise: by the peer's own dial, or over the LAN.
 const YIELD_DELAY: Duration = Duration::from_secs(2);
 /// The first and the longest pause after a failed or lost circuit.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
@@ -108,7 +109,8 @@ impl Circuits {
         self.peers.values().filter_map(|schedule| schedule.due).min()
     }
 
-    /// Returns a peer that is due, and one of its relays. It is not due again until something happens to it.
+    /// Returns a peer that is due, and one of its relays. The peer is due again only after a circuit has opened, failed
+    /// or was lost.
     pub(super) fn next(&mut self, now: Instant) -> Option<(PeerId, PeerId)> {
         let first = self.deadline().filter(|due| *due <= now)?;
         let (peer, schedule) = self.peers.iter_mut().find(|(_, schedule)| schedule.due == Some(first))?;
@@ -128,7 +130,9 @@ impl Circuits {
     }
 
     pub(super) fn failed(&mut self, now: Instant, peer: &PeerId) {
-        if let Some(schedule) = self.peers.get_mut(peer).filter(|schedule| schedule.due.is_none()) {
+        let Some(schedule) = self.peers.get_mut(peer) else { return };
+        let is_scheduled = schedule.due.is_some();
+        if !is_scheduled {
             schedule.back_off(now, Duration::ZERO);
         }
     }
@@ -142,7 +146,7 @@ impl Circuits {
         }
     }
 
-    /// Notes that the last connection has ended. A peer that never got ready may have too many connections,
+    /// Notes that the last connection has ended. A peer that never identified itself may have too many connections,
     /// and is left alone for longer.
     pub(super) fn lost(&mut self, now: Instant, peer: &PeerId, was_ready: bool, is_nearby: bool) {
         let peers = self.peers.len();
@@ -159,8 +163,11 @@ impl Circuits {
     /// Returns what would explain a failed punch. `own` is what a relay sees of this node.
     pub(super) fn obstacle(&self, peer: &PeerId, own: impl Fn(&PeerId) -> Option<Nat>) -> Option<PunchFailure> {
         let (relay, listed) = self.peers.get(peer)?.listed.first_key_value()?;
-        Some(match (own(relay)?, Nat::of(listed.keeps_port)) {
-            _ if listed.same_address => PunchFailure::SameRouter,
+        let own_nat = own(relay)?;
+        if listed.same_address {
+            return Some(PunchFailure::SameRouter);
+        }
+        Some(match (own_nat, Nat::of(listed.keeps_port)) {
             (Nat::NoUdp, _) => PunchFailure::OwnUdp,
             (_, Nat::NoUdp) => PunchFailure::PeerUdp,
             (Nat::ChangesPort, Nat::ChangesPort) => PunchFailure::BothNats,

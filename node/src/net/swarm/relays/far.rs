@@ -1,8 +1,10 @@
 //! Tells *far* peers, which were met through a relay, from *near* ones, which discovery or an address has brought.
 //!
-//! A far peer is held back from public rooms, and gets no member records: their addresses would make it near. Nothing in an
-//! incoming connection says whether it was punched. So it counts as punched if the peer was far lately, until the peer says that
-//! it has dialled in the ordinary way.
+//! A far peer is held back from public rooms. It gets no member records either: it would dial their addresses, and become
+//! near.
+//!
+//! Nothing in an incoming connection says whether it was punched. So it counts as punched if the peer was far lately. A peer
+//! that has dialled in the ordinary way corrects that with an empty request, the *near notice*.
 
 use std::time::{Duration, Instant};
 
@@ -39,7 +41,8 @@ impl NetworkTask {
         !self.relays.was_far.is_empty()
     }
 
-    /// Returns the path of a new connection. `is_ordinary_dial` says that the dialler has asked for it.
+    /// Returns the path of a new connection. `is_ordinary_dial` says that this node has dialled a found peer or a wanted
+    /// address.
     pub(in crate::net::swarm) fn note_path(
         &mut self,
         peer: PeerId,
@@ -78,7 +81,7 @@ impl NetworkTask {
         let _ = self.swarm.disconnect_peer_id(peer);
     }
 
-    /// Tells a peer that this node has just dialled it in the ordinary way, if that is so and may matter.
+    /// Sends the near notice if this node has just dialled a peer that may take it for far.
     pub(in crate::net::swarm) fn say_near(&mut self, now: Instant, peer: &PeerId) {
         if self.may_be_far(peer) && self.peers.is_newly_dialled(now, peer) {
             self.swarm.behaviour_mut().chat.near.send_request(peer, ());
@@ -96,7 +99,8 @@ impl NetworkTask {
         }
     }
 
-    /// Closes the connections that better ones have replaced.
+    /// Closes the connections that better ones have replaced, and those of all far peers once the node uses no relay any
+    /// more.
     pub(in crate::net::swarm) fn maintain_far(&mut self, now: Instant) {
         for peer in self.peers.all().filter(|peer| self.may_be_far(peer)).copied().collect::<Vec<_>>() {
             if self.peers.has_far_connection(&peer) {
@@ -116,8 +120,8 @@ impl NetworkTask {
     }
 
     pub(in crate::net::swarm) fn report_far(&self) {
-        let far = self.relays.was_far.keys().filter(|peer| self.peers.is_far(peer) && self.peers.is_ready(peer));
-        let far = far.map(|peer| Far {
+        let far_peers = self.relays.was_far.keys().filter(|peer| self.peers.is_far(peer) && self.peers.is_ready(peer));
+        let far = far_peers.map(|peer| Far {
             peer: *peer,
             relayed_since: self.peers.relayed_since(peer),
             obstacle: self.relays.circuits.obstacle(peer, |relay| self.relays.links.get(relay)?.status.nat),

@@ -49,6 +49,7 @@ use crate::{
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const MAX_PAUSE: Duration = Duration::from_secs(4);
 const REFUSED_PAUSE: Duration = Duration::from_secs(30);
+pub(super) const NO_PAUSE: Duration = Duration::ZERO;
 /// The first and the longest pause between attempts by QUIC.
 const FIRST_QUIC_PAUSE: Duration = Duration::from_secs(1);
 const MAX_QUIC_PAUSE: Duration = Duration::from_secs(300);
@@ -81,8 +82,38 @@ pub(super) struct RelayLink {
     /// The failure that the user was told of last.
     warned: Option<RelayState>,
     warned_of_clock: bool,
-    /// This host's end of the last connection, and the address that the relay saw.
-    network: Option<[Option<IpAddr>; 2]>,
+    /// Where this host was at the last news.
+    location: Option<Location>,
+}
+
+/// If either address changes, this host is on another network.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Location {
+    /// This host's end of the connection.
+    local_ip: Option<IpAddr>,
+    /// The address that the relay sees.
+    public_ip: Option<IpAddr>,
+}
+
+/// A connection or reservation that is made again whenever it ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Attempt<Id> {
+    /// It is being made, or it works.
+    Begun(Id),
+    DueAt(Instant),
+}
+
+impl<Id> Attempt<Id> {
+    fn due_at(self) -> Option<Instant> {
+        match self {
+            Self::Begun(_) => None,
+            Self::DueAt(at) => Some(at),
+        }
+    }
+
+    fn is_due(&self, now: Instant) -> bool {
+        matches!(self, Self::DueAt(at) if *at <= now)
+    }
 }
 
 enum LinkStage {
@@ -98,16 +129,15 @@ struct RelaySession {
     /// Why the addresses before this one have failed.
     failure: Option<DialFailure>,
     tcp: ConnectionId,
-    /// The connection, or when to try again.
-    quic: Result<ConnectionId, Instant>,
+    quic: Attempt<ConnectionId>,
     quic_pause: Duration,
     /// The tokens that the relay has not refused. The first is in use.
     tokens: BTreeSet<Token>,
     hello: Option<PendingHello>,
     /// The open wait, and when it was sent.
     wait: Option<(OutboundRequestId, Instant)>,
-    /// From the welcome on: the reservation, or when to make it.
-    reservation: Option<Result<ListenerId, Instant>>,
+    /// `None` until the welcome.
+    reservation: Option<Attempt<ListenerId>>,
     observed: Vec<Multiaddr>,
 }
 
@@ -125,7 +155,8 @@ enum DialFailure {
 }
 
 impl DialFailure {
-    /// The first cause tells most: the last address of a name is often one of IPv6, to which there is no route.
+    /// Chooses what to report after another `error`. A wrong key counts most. Of other causes the first is kept, because
+    /// the last address of a name is often one of IPv6, to which there is no route.
     fn after(earlier: Option<Self>, error: &DialError) -> Self {
         match error {
             DialError::WrongPeerId { .. } => Self::WrongKey,
@@ -147,7 +178,10 @@ impl RelaySession {
     fn dial_quic(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
         let Some(at) = tcp(&self.address) else { return };
         let address = Multiaddr::from(at.ip()).with(Protocol::Udp(at.port())).with(Protocol::QuicV1);
-        self.quic = dial(swarm, relay, address).map_err(|_| Instant::now() + MAX_QUIC_PAUSE);
+        self.quic = match dial(swarm, relay, address) {
+            Ok(id) => Attempt::Begun(id),
+            Err(_) => Attempt::DueAt(Instant::now() + MAX_QUIC_PAUSE),
+        };
     }
 }
 
@@ -161,7 +195,7 @@ impl RelayLink {
             pause: FIRST_PAUSE,
             warned: None,
             warned_of_clock: false,
-            network: None,
+            location: None,
         }
     }
 
@@ -169,6 +203,12 @@ impl RelayLink {
         if let LinkStage::Dialled(session) = &self.stage { Some(session) } else { None }
     }
 
+    /// Whether the relay has welcomed this node on the present connection.
+    pub(super) fn is_served(&self) -> bool {
+        self.status.welcome.is_some()
+    }
+
+    /// Host and port, by which the relay is named to users.
     pub(super) fn place(&self) -> String {
         self.wanted.addresses.first().map(RelayAddress::place).unwrap_or_default()
     }
@@ -184,30 +224,41 @@ impl RelayLink {
     /// The address at which the relay opens circuits, if it serves this node.
     pub(super) fn circuit_address(&self) -> Option<Multiaddr> {
         let session = self.session()?;
-        let is_served = self.status.welcome.is_some();
-        is_served.then(|| session.circuit_address(self.relay))
+        self.is_served().then(|| session.circuit_address(self.relay))
     }
 
     pub(super) fn want(&mut self, io: &mut LinkIo<'_>, wanted: WantedLink) {
         let old = std::mem::replace(&mut self.wanted, wanted);
         self.status.addresses.clone_from(&self.wanted.addresses);
-        let is_in_use = |address: &RelayAddress| self.status.welcome.is_some_and(|(token, _)| token == address.token());
-        let places = |wanted: &WantedLink| wanted.addresses.iter().map(RelayAddress::place).collect::<BTreeSet<_>>();
-        let still_works = self.wanted.addresses.iter().any(is_in_use) && places(&old).is_subset(&places(&self.wanted));
-        let may_fit = self.status.state == RelayState::Full && self.wanted.tags.len() < old.tags.len();
-        if may_fit || (old.addresses != self.wanted.addresses && !still_works) {
-            self.close(io, Duration::ZERO);
+        if self.must_reconnect(&old) {
+            self.close(io, NO_PAUSE);
             self.status.state = RelayState::Connecting;
             self.status.problem = None;
             self.warned = None;
-        } else if old.tags != self.wanted.tags && self.status.welcome.is_some() {
+        } else if old.tags != self.wanted.tags && self.is_served() {
             self.send_hello(io);
         }
     }
 
-    /// Tries again at once, because this host has a new address.
+    /// Whether what is wanted now calls for a new connection, compared with what was wanted before.
+    fn must_reconnect(&self, old: &WantedLink) -> bool {
+        let may_fit_now = self.status.state == RelayState::Full && self.wanted.tags.len() < old.tags.len();
+        if may_fit_now {
+            return true;
+        }
+        if old.addresses == self.wanted.addresses {
+            return false;
+        }
+        let Some((token_in_use, _)) = self.status.welcome else { return true };
+        let keeps_token = self.wanted.addresses.iter().any(|address| address.token() == token_in_use);
+        let hosts = |wanted: &WantedLink| wanted.addresses.iter().map(RelayAddress::place).collect::<BTreeSet<_>>();
+        let keeps_hosts = hosts(old).is_subset(&hosts(&self.wanted));
+        !keeps_token || !keeps_hosts
+    }
+
+    /// Begins anew after the shortest pause, because this host has a new address. A link that works is left alone.
     pub(super) fn hurry(&mut self, io: &mut LinkIo<'_>) {
-        if self.status.welcome.is_none() {
+        if !self.is_served() {
             self.pause = FIRST_PAUSE;
             self.close(io, FIRST_PAUSE);
         }
@@ -218,8 +269,8 @@ impl RelayLink {
             LinkStage::Waiting(until) => Some(*until),
             LinkStage::Resolving => None,
             LinkStage::Dialled(session) => {
-                let dial_quic_at = session.quic.err();
-                let reserve_at = session.reservation.and_then(Result::err);
+                let dial_quic_at = session.quic.due_at();
+                let reserve_at = session.reservation.and_then(Attempt::due_at);
                 [dial_quic_at, reserve_at].into_iter().flatten().min()
             }
         }
@@ -229,12 +280,16 @@ impl RelayLink {
     pub(super) fn wake(&mut self, io: &mut LinkIo<'_>) -> Option<BoxFuture<'static, Resolved>> {
         if let LinkStage::Dialled(session) = &mut self.stage {
             let now = Instant::now();
-            if session.quic.is_err_and(|due| due <= now) {
+            if session.quic.is_due(now) {
                 session.dial_quic(io.swarm, self.relay);
             }
-            if matches!(session.reservation, Some(Err(due)) if due <= now) {
-                let listener = io.swarm.listen_on(session.circuit_address(self.relay));
-                session.reservation = Some(listener.map_err(|_| now + RESERVE_PAUSE));
+            if session.reservation.is_some_and(|reservation| reservation.is_due(now)) {
+                // In libp2p, listening on a circuit address makes the reservation.
+                let reservation = match io.swarm.listen_on(session.circuit_address(self.relay)) {
+                    Ok(id) => Attempt::Begun(id),
+                    Err(_) => Attempt::DueAt(now + RESERVE_PAUSE),
+                };
+                session.reservation = Some(reservation);
             }
             return None;
         }
@@ -259,12 +314,13 @@ impl RelayLink {
         if untried.is_empty() {
             let why =
                 "has another key, so it was set up anew: get its new address, and give that to `via` or `team via`";
-            return match DialFailure::after(failure, &DialError::NoAddresses) {
-                DialFailure::WrongKey => self.fail(io, RelayState::WrongKey, why),
-                DialFailure::Other(cause) => self.unreachable(io, &cause),
+            return match failure {
+                Some(DialFailure::WrongKey) => self.fail(io, RelayState::WrongKey, why),
+                Some(DialFailure::Other(cause)) => self.unreachable(io, &cause),
+                None => self.unreachable(io, &dial_cause(&DialError::NoAddresses)),
             };
         }
-        self.close(io, Duration::ZERO);
+        self.close(io, NO_PAUSE);
         let address = untried.remove(0);
         let tcp = match dial(io.swarm, self.relay, address.clone()) {
             Ok(tcp) => tcp,
@@ -276,7 +332,7 @@ impl RelayLink {
             untried,
             failure,
             tcp,
-            quic: Err(Instant::now()),
+            quic: Attempt::DueAt(Instant::now()),
             quic_pause: FIRST_QUIC_PAUSE,
             tokens,
             hello: None,
@@ -291,7 +347,7 @@ impl RelayLink {
     /// Returns whether the link wants this connection.
     pub(super) fn opened(&mut self, io: &mut LinkIo<'_>, id: ConnectionId) -> bool {
         let LinkStage::Dialled(session) = &mut self.stage else { return false };
-        if session.quic == Ok(id) {
+        if session.quic == Attempt::Begun(id) {
             session.quic_pause = FIRST_QUIC_PAUSE;
         } else if session.tcp == id {
             self.send_hello(io);
@@ -304,8 +360,8 @@ impl RelayLink {
     /// Handles the end of a connection, or of the attempt to make it.
     pub(super) fn ended(&mut self, io: &mut LinkIo<'_>, id: ConnectionId, error: Option<&DialError>) {
         let LinkStage::Dialled(session) = &mut self.stage else { return };
-        if session.quic == Ok(id) {
-            session.quic = Err(Instant::now() + session.quic_pause);
+        if session.quic == Attempt::Begun(id) {
+            session.quic = Attempt::DueAt(Instant::now() + session.quic_pause);
             session.quic_pause = (2 * session.quic_pause).min(MAX_QUIC_PAUSE);
         } else if session.tcp == id {
             let untried = std::mem::take(&mut session.untried);
@@ -320,9 +376,9 @@ impl RelayLink {
     /// libp2p gives up the reservation whenever a circuit is not answered. The link and its other circuits still work.
     pub(super) fn listener_closed(&mut self, id: ListenerId) {
         if let LinkStage::Dialled(session) = &mut self.stage
-            && session.reservation == Some(Ok(id))
+            && session.reservation == Some(Attempt::Begun(id))
         {
-            session.reservation = Some(Err(Instant::now() + RESERVE_PAUSE));
+            session.reservation = Some(Attempt::DueAt(Instant::now() + RESERVE_PAUSE));
         }
     }
 
@@ -334,7 +390,8 @@ impl RelayLink {
         }
         let Some(&token) = session.tokens.first() else { return };
         let tags = List::cut(self.wanted.tags.iter().copied().collect());
-        if tags.len() < self.wanted.tags.len() {
+        let has_too_many_tags = tags.len() < self.wanted.tags.len();
+        if has_too_many_tags {
             return self.refused(io, Refusal::Tags);
         }
         let hello = Request::Hello { token, tags, port: io.quic_port };
@@ -373,14 +430,16 @@ impl RelayLink {
     }
 
     fn on_welcome(&mut self, io: &mut LinkIo<'_>, sent_in_hello: &WantedLink) {
+        // A new tag begins at a random number, which differs from that of any earlier connection. So its mailbox is read.
         let old = std::mem::take(&mut self.status.mail);
         self.status.mail =
             sent_in_hello.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();
+        // Only the first welcome of a connection finds no wait open.
         if let LinkStage::Dialled(session) = &mut self.stage
             && session.wait.is_none()
         {
             session.send_wait(io.swarm, self.relay);
-            session.reservation = Some(Err(Instant::now()));
+            session.reservation = Some(Attempt::DueAt(Instant::now()));
         }
         if sent_in_hello.tags != self.wanted.tags {
             self.send_hello(io);
@@ -392,11 +451,11 @@ impl RelayLink {
         // A process that was suspended reads old news, whose time says nothing about the clocks.
         let is_fresh = session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT);
         session.send_wait(io.swarm, self.relay);
-        let observed = news.observed.iter().filter_map(|bytes| dialable(&bytes.to_vec().try_into().ok()?));
-        session.observed = observed.map(|observed| observed.address).collect();
+        let observed = news.observed.iter().filter_map(|bytes| Multiaddr::try_from(bytes.to_vec()).ok());
+        session.observed = observed.filter_map(|address| Some(dialable(&address)?.address)).collect();
         let local_ip = tcp(&session.address).and_then(|at| io.teardown.local_end(at));
         let public_ip = session.observed.first().and_then(ip);
-        let network = [local_ip, public_ip];
+        let location = Location { local_ip, public_ip };
 
         for tag in news.mail.iter() {
             self.status.mail.entry(*tag).and_modify(|number| *number = number.wrapping_add(1));
@@ -410,15 +469,16 @@ impl RelayLink {
             self.status.problem = None;
             self.pause = FIRST_PAUSE;
         }
-        if self.warned.take().is_some() {
+        let was_reported_down = self.warned.take().is_some();
+        if was_reported_down {
             io.out.warn("relay-back", format!("the relay {} is back", self.place()));
         }
         if is_fresh && let Some(time) = news.time {
             self.compare_clocks(io, time);
         }
 
-        let has_moved = self.network.is_some_and(|before| before != network);
-        self.network = Some(network);
+        let has_moved = self.location.is_some_and(|before| before != location);
+        self.location = Some(location);
         Some(LinkNews { news, has_moved })
     }
 
@@ -456,7 +516,7 @@ impl RelayLink {
     }
 
     fn unreachable(&mut self, io: &mut LinkIo<'_>, cause: &str) {
-        // One lost connection is no news, if the next attempt works.
+        // The user is not told of a lost connection until the next attempt has failed, too.
         if self.status.state == RelayState::Connected {
             self.status.state = RelayState::Connecting;
             self.status.problem = None;
@@ -496,8 +556,10 @@ impl RelayLink {
     }
 }
 
-/// Fails only if no host has an address. The resolver sets the time limit, since it may have several servers to try. If
-/// this host changes networks meanwhile, [`RelayLink::hurry`] asks again.
+/// Fails only if no host has an address.
+///
+/// There is no timeout here, because the system's resolver may need long to try all its servers. If this host changes
+/// networks meanwhile, [`RelayLink::hurry`] asks again.
 async fn resolve_all(hosts: BTreeSet<Multiaddr>) -> io::Result<Vec<Multiaddr>> {
     let mut all = Vec::new();
     let mut failure = None;

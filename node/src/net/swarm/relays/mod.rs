@@ -9,7 +9,7 @@ mod link;
 
 use std::{
     collections::{BTreeMap, HashMap},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
@@ -28,7 +28,7 @@ use tracing::debug;
 
 use self::{
     circuits::Circuits,
-    link::{LinkIo, LinkNews, RelayLink, Resolved},
+    link::{LinkIo, LinkNews, NO_PAUSE, RelayLink, Resolved},
 };
 use super::{
     NetworkTask,
@@ -110,7 +110,7 @@ impl NetworkTask {
         let mut io = LinkIo { swarm: &mut self.swarm, teardown: &self.teardown, out: &self.out, quic_port };
         let link = self.relays.links.get_mut(relay)?;
         let result = work(link, &mut io);
-        if link.status.welcome.is_none() {
+        if !link.is_served() {
             self.relays.circuits.clear_peers_of(relay);
         }
         self.swarm.behaviour_mut().punch.observed =
@@ -158,7 +158,7 @@ impl NetworkTask {
         let unwanted: Vec<PeerId> =
             self.relays.links.keys().filter(|relay| !wanted.contains_key(relay)).copied().collect();
         for relay in unwanted {
-            self.with_link(&relay, |link, io| link.close(io, Duration::ZERO));
+            self.with_link(&relay, |link, io| link.close(io, NO_PAUSE));
             self.relays.links.remove(&relay);
         }
         for (relay, wanted) in wanted {
@@ -170,7 +170,8 @@ impl NetworkTask {
 
     fn dial_circuits(&mut self, now: Instant) {
         while let Some((peer, relay)) = self.relays.circuits.next(now) {
-            if self.peers.path(&peer).is_some_and(|path| path != Path::Circuit) {
+            let is_direct = matches!(self.peers.path(&peer), Some(Path::Ordinary | Path::Punched));
+            if is_direct {
                 continue;
             }
             let Some(address) = self.relays.links.get(&relay).and_then(RelayLink::circuit_address) else {
@@ -185,20 +186,21 @@ impl NetworkTask {
     }
 
     pub(super) fn ask_relay(&mut self, relay: PeerId, request: Request, reply: oneshot::Sender<Response>) {
-        if self.relays.links.get(&relay).is_some_and(|link| link.status.welcome.is_some()) {
+        if self.relays.links.get(&relay).is_some_and(RelayLink::is_served) {
             let id = self.swarm.behaviour_mut().link.requests.send_request(&relay, request);
             self.relays.mail.insert(id, reply);
         }
     }
 
-    /// Handles what an event means for relays. Returns whether it concerns nothing else.
+    /// Handles what an event means for relays. Returns true if the rest of the task must not see the event.
     pub(super) fn intercept_for_relays(&mut self, event: &SwarmEvent<BehaviourEvent>) -> bool {
         match event {
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, .. } if self.relays.ids.has(peer_id) => {
                 let is_wanted = self.with_link(peer_id, |link, io| link.opened(io, *connection_id)).unwrap_or(false);
                 if !is_wanted {
                     self.swarm.close_connection(*connection_id);
-                    // The user may have given the relay's address to `--connect`, too.
+                    // If the user has given the relay's address to `--connect`, the dialler waits for this connection's
+                    // outcome.
                     self.on_dial_error(*connection_id, DialError::Aborted);
                 }
                 return true;
@@ -212,7 +214,7 @@ impl NetworkTask {
                     debug!(%peer, %error, "no circuit");
                     self.relays.circuits.failed(Instant::now(), &peer);
                     self.relays.reschedule();
-                    // The transports wrap the error in types that cannot be named.
+                    // The texts are compared, because the transports wrap the error in types that cannot be named.
                     if dial_cause(error) == ConnectError::ResourceLimitExceeded.to_string() {
                         self.with_link(&relay, |link, io| link.note_circuit_refused(io));
                     }
@@ -222,11 +224,11 @@ impl NetworkTask {
                 if is_routable(address) && !is_circuit(address) {
                     self.with_links(RelayLink::hurry);
                 }
-                return !self.listeners.has(*listener_id);
+                return self.listeners.is_reservation(*listener_id);
             }
             SwarmEvent::ListenerClosed { listener_id, .. } => {
                 self.with_links(|link, _| link.listener_closed(*listener_id));
-                return !self.listeners.has(*listener_id);
+                return self.listeners.is_reservation(*listener_id);
             }
             _ => {}
         }

@@ -46,10 +46,9 @@ impl NetworkTask {
                         self.out.counting.busy.add();
                     }
                 }
-                self.services
-                    .devices
-                    .serving
-                    .push(answer.map(|answer| (channel, answer.unwrap_or(Response::Unknown))).boxed());
+                // If the node did not get the request, `reply` is dropped by now, and the answer is "unknown".
+                let serving = answer.map(|answer| (channel, answer.unwrap_or(Response::Unknown)));
+                self.services.devices.serving.push(serving.boxed());
             }
             Event::Message { message: Message::Response { request_id, response }, .. } => {
                 if let Some(reply) = self.services.devices.outbound.remove(&request_id) {

@@ -62,9 +62,10 @@ impl NetworkTask {
     }
 
     fn serve_file(&mut self, peer: PeerId, request: Request, channel: ResponseChannel<FileReply>) {
-        let is_member = self.rooms.of_topic(&request.topic).is_some_and(|room| self.rooms.entered.has(&peer, room));
+        let is_member = self.rooms.handle_of(&request.topic).is_some_and(|room| self.rooms.entered.has(&peer, room));
         let service = match &self.supervised.config.files {
             Some(service) if is_member => service,
+            // A stranger gets the same answer as for a missing file, so it learns nothing about the room.
             _ => return self.answer_file((channel, Response::Absent.into())),
         };
         let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(peer, &request.topic));

@@ -11,10 +11,8 @@ use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::NetworkTask;
-use crate::net::teams::{Frame, GreetingReply, GreetingRequest};
+use crate::net::teams::{Frame, GreetingReply, GreetingRequest, GreetingResponse};
 
-/// `None` from a node that does not have the team.
-type GreetingResponse = Option<Box<Frame>>;
 /// `None` if the node has dropped the request. It then fails, and the peer repeats it.
 pub(super) type GreetingAnswer = Option<(ResponseChannel<GreetingResponse>, GreetingResponse)>;
 
@@ -46,6 +44,7 @@ impl NetworkTask {
             Event::OutboundFailure { request_id, error: OutboundFailure::UnsupportedProtocols, .. } => {
                 self.on_greeting_answered(request_id, None);
             }
+            // Dropping the reply tells the caller of the failure.
             Event::OutboundFailure { peer, request_id, error, .. } => {
                 debug!(%peer, %error, "a greeting failed");
                 self.services.teams.outbound.remove(&request_id);

@@ -20,12 +20,12 @@ use crate::net::address::is_routable;
 const PAUSE_PER_PEER: Duration = Duration::from_millis(25);
 /// How long it waits after an update has failed.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// How many records of a peer are checked between two calls of [`Roster::tick`]. Nodes send fewer than half as many.
+/// How many records of a peer are checked between two calls of [`MemberTable::tick`]. Nodes send fewer than half as many.
 const MAX_CHECKS_PER_TICK: usize = 512;
 /// How many relayed records are kept in all rooms together.
 const MAX_RELAYED: usize = 32 * 1024;
 
-pub(crate) struct Roster {
+pub(crate) struct MemberTable {
     me: PeerId,
     verifier: Zip215,
     addresses: Vec<Multiaddr>,
@@ -35,7 +35,7 @@ pub(crate) struct Roster {
     channels: BTreeMap<PeerId, Channel>,
     /// Whether any channel may have an update to send.
     busy: bool,
-    /// An upper bound on the number of relayed records. [`Roster::tick`] recounts them when it gets high.
+    /// An upper bound on the number of relayed records. [`MemberTable::tick`] recounts them when it gets high.
     relayed: usize,
 }
 
@@ -47,16 +47,27 @@ struct Channel {
     pending: BTreeSet<u32>,
     in_flight: Vec<u32>,
     not_before: Instant,
+    /// How many of the peer's records were checked since the last tick.
     checks: usize,
 }
 
-impl std::fmt::Debug for Roster {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Roster").field("rooms", &self.rooms.len()).finish_non_exhaustive()
+/// Guesses the network of an address: its /24 for IPv4, and its /64 for IPv6.
+fn network_of(address: IpAddr) -> IpAddr {
+    const IPV4_MASK: u32 = u32::MAX << 8;
+    const IPV6_MASK: u128 = u128::MAX << 64;
+    match address {
+        IpAddr::V4(ip) => IpAddr::V4((ip.to_bits() & IPV4_MASK).into()),
+        IpAddr::V6(ip) => IpAddr::V6((ip.to_bits() & IPV6_MASK).into()),
     }
 }
 
-impl Roster {
+impl std::fmt::Debug for MemberTable {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MemberTable").field("rooms", &self.rooms.len()).finish_non_exhaustive()
+    }
+}
+
+impl MemberTable {
     pub(super) fn new(me: PeerId) -> Self {
         Self {
             me,
@@ -86,7 +97,7 @@ impl Roster {
     /// Sets the addresses on which this node listens.
     pub(crate) fn listening<'a>(&mut self, addresses: impl Iterator<Item = &'a Multiaddr>) {
         let mut addresses: Vec<Multiaddr> = addresses.filter(|address| is_routable(address)).cloned().collect();
-        // IPv4 comes before IPv6, and TCP before QUIC.
+        // TCP, whose addresses have fewer parts, comes before QUIC. Within each, IPv4 comes before IPv6.
         addresses.sort_by_key(|address| (address.iter().count(), address.clone()));
         addresses.truncate(MAX_ADDRESSES);
         if self.addresses != addresses {
@@ -114,7 +125,7 @@ impl Roster {
         }
     }
 
-    /// Does the work of each second. `introduced` are the peers that the user has connected to by address.
+    /// Does the periodic work, at most once a second. `introduced` are the peers that the user has connected to by address.
     pub(crate) fn tick(&mut self, introduced: BTreeSet<PeerId>) {
         for channel in self.channels.values_mut() {
             channel.checks = 0;
@@ -132,11 +143,7 @@ impl Roster {
 
     /// Notes that a peer at this address speaks the protocol.
     pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, address: IpAddr) {
-        // A network is taken to be a /24 of IPv4, or a /64 of IPv6.
-        let network = match address {
-            IpAddr::V4(ip) => IpAddr::V4((ip.to_bits() >> 8 << 8).into()),
-            IpAddr::V6(ip) => IpAddr::V6((ip.to_bits() >> 64 << 64).into()),
-        };
+        let network = network_of(address);
         let entered = self.rooms.iter().filter(|(_, room)| room.peers().any(|other| other == peer));
         let pending = entered.map(|(handle, _)| *handle).collect();
         self.channels.insert(peer, Channel { network, pending, in_flight: Vec::new(), not_before: now, checks: 0 });
@@ -179,12 +186,12 @@ impl Roster {
         self.rooms.values().flat_map(RoomRecords::relayed)
     }
 
-    /// Whether [`Roster::due`] has to be called.
+    /// Whether [`MemberTable::due`] has to be called.
     pub(crate) fn is_busy(&self) -> bool {
         self.busy
     }
 
-    /// Returns the requests to send now. The outcome of each must be reported to [`Roster::acknowledged`].
+    /// Returns the requests to send now. The outcome of each must be reported to [`MemberTable::acknowledged`].
     pub(crate) fn due(&mut self, now: Instant, now_ms: u64) -> Vec<(PeerId, Updates)> {
         let own = LocalNode { peer: self.me, addresses: &self.addresses, introduced: &self.introduced, now_ms };
         let pause = PAUSE_PER_PEER * self.channels.len() as u32;
@@ -206,7 +213,9 @@ impl Roster {
                 }
             }
             if !updates.is_empty() {
-                channel.not_before = if space == 0 { now } else { now + pause };
+                // What did not fit follows without a pause.
+                let is_full = space == 0;
+                channel.not_before = if is_full { now } else { now + pause };
                 due.push((*peer, List::cut(updates)));
             }
         }
@@ -218,13 +227,13 @@ impl Roster {
     pub(crate) fn acknowledged(&mut self, now: Instant, peer: &PeerId, accepted: &[bool]) {
         let Some(channel) = self.channels.get_mut(peer) else { return };
         for (n, handle) in std::mem::take(&mut channel.in_flight).into_iter().enumerate() {
-            let accepted = accepted.get(n) == Some(&true);
-            if !accepted {
+            let is_accepted = accepted.get(n) == Some(&true);
+            if !is_accepted {
                 channel.not_before = now + RETRY_PAUSE;
             }
             let Some(room) = self.rooms.get_mut(&handle) else { continue };
             // Even an accepted update may need another one, for the records that did not fit.
-            let may_send_more = room.acknowledged(peer, accepted);
+            let may_send_more = room.acknowledged(peer, is_accepted);
             if may_send_more {
                 channel.pending.insert(handle);
                 self.busy = true;
