@@ -9,7 +9,8 @@ use crate::Direction;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Completion {
     candidates: Vec<String>,
-    at: usize,
+    /// The index of the candidate in the input. `None` before the first step.
+    shown: Option<usize>,
     /// How many bytes before the cursor the last candidate takes.
     length: usize,
 }
@@ -58,15 +59,19 @@ impl Completion {
         if candidates.is_empty() {
             return None;
         }
-        Some(Self { candidates, at: 0, length })
+        Some(Self { candidates, shown: None, length })
     }
 
     /// Returns how many bytes before the cursor to replace, and by what.
     pub(crate) fn step(&mut self, direction: Direction) -> (usize, String) {
-        let candidate = self.candidates.get(self.at).cloned().unwrap_or_default();
         let count = self.candidates.len();
-        let next = if direction == Direction::Previous { self.at + count - 1 } else { self.at + 1 };
-        self.at = next % count.max(1);
+        let next = match (self.shown, direction) {
+            (None, _) => 0,
+            (Some(shown), Direction::Next) => (shown + 1) % count,
+            (Some(shown), Direction::Previous) => (shown + count - 1) % count,
+        };
+        self.shown = Some(next);
+        let candidate = self.candidates.get(next).cloned().unwrap_or_default();
         let replaced_length = std::mem::replace(&mut self.length, candidate.len());
         (replaced_length, candidate)
     }
@@ -90,6 +95,17 @@ mod tests {
             }
         }
         assert_eq!(seen, expect, "{before:?}");
+    }
+
+    #[test]
+    fn step_back_returns_to_the_previous_candidate() {
+        use Direction::{Next, Previous};
+
+        let mut completion = Completion::among(["a", "b", "c"].map(str::to_owned).into(), 0).unwrap();
+        for (direction, expected) in [(Next, "a"), (Next, "b"), (Previous, "a"), (Previous, "c"), (Next, "a")] {
+            let (_, candidate) = completion.step(direction);
+            assert_eq!(candidate, expected);
+        }
     }
 
     #[test]
