@@ -37,6 +37,8 @@ const HEADERS: [(&str, &str); 5] = [
 /// Names the version of the assets, so that an open page can tell whether the program still serves that page's modules.
 const ASSETS_VERSION: HeaderName = HeaderName::from_static("distchat-assets");
 
+const COOKIE_SECONDS: u32 = 365 * 24 * 60 * 60;
+
 /// Whom a listener is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Audience {
@@ -44,12 +46,18 @@ pub(super) enum Audience {
     Guests,
 }
 
-impl Audience {
-    /// Returns how many connections a listener has at most. Further ones wait. The node keeps half of the files that may be open.
-    pub(super) fn places(self) -> usize {
-        let eighths = if self == Self::Guests { 3 } else { 1 };
-        usize::try_from(open_files::raise_limit() * eighths / 8).unwrap_or(usize::MAX)
-    }
+/// Returns how many connections a listener with few users takes at once. Further ones wait.
+pub(super) fn max_connections() -> usize {
+    eighths_of_open_files(1)
+}
+
+/// The same for the guests' listener. With the owner's, that leaves half of the files that may be open to the node.
+pub(super) fn max_guest_connections() -> usize {
+    eighths_of_open_files(3)
+}
+
+fn eighths_of_open_files(eighths: u64) -> usize {
+    usize::try_from(open_files::raise_limit() * eighths / 8).unwrap_or(usize::MAX)
 }
 
 /// How a request has come, as its `Host` says.
@@ -75,7 +83,7 @@ impl Site {
         }
     }
 
-    /// Returns `None` for a request of another site, or to one.
+    /// Returns `None` if the request's `Host` or `Origin` is that of another site.
     fn route(&self, headers: &HeaderMap, local: SocketAddr) -> Option<Route> {
         let host = text(headers, header::HOST)?;
         if let Some(url) = self.public_url()
@@ -93,6 +101,7 @@ impl Site {
         format!("distchat-{:?}-{}", self.audience, self.web.node.author().short())
     }
 
+    /// Returns the response that stores this secret as a cookie.
     pub(super) fn logged_in(&self, secret: &Credential) -> Response {
         let mut name = self.cookie_name();
         // A guest keeps one cookie for each room.
@@ -102,13 +111,14 @@ impl Site {
             let room_hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&guests.room);
             name = format!("{name}-{room_hash:x}");
         }
-        let cookie = format!("{name}={}; Max-Age=31536000; Path=/; HttpOnly; SameSite=Strict", secret.expose());
+        let cookie = format!("{name}={}; Max-Age={COOKIE_SECONDS}; Path=/; HttpOnly; SameSite=Strict", secret.expose());
         (StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response()
     }
 }
 
 #[derive(Clone)]
 pub(super) enum User {
+    /// The owner, on this computer.
     Owner,
     /// The owner, through the proxy. The token is cancelled when phones are signed out.
     Phone(CancellationToken),

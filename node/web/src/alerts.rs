@@ -5,7 +5,7 @@ use distchat_client::private::{self, via};
 use distchat_client::question::alert;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_client::{clock, report};
-use distchat_node::{AuthorId, Key, MessageId, Page, RoomName};
+use distchat_node::{AuthorId, Key, Page, RoomName};
 use serde::Serialize;
 
 use super::Web;
@@ -56,7 +56,7 @@ impl From<alert::Alert> for Alert {
     }
 }
 
-/// A request for a conversation, or an invitation in one.
+/// What waits for an answer: a contact request, or an invitation that came as a direct message. Only an invitation has an `id`.
 #[derive(Serialize)]
 pub(super) struct Waiting {
     room: RoomName,
@@ -87,6 +87,7 @@ operations! {
         Ok(shared.into_iter().map(Alert::from).chain(own).collect())
     }
 
+    /// Returns the invitations and contact requests. `inbox-items` has the inbox's lines.
     #[operation("inbox", Read, page = Owner)]
     fn inbox(&self) -> Vec<Waiting> {
         waiting(&self.web.node).await
@@ -171,10 +172,11 @@ async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
 }
 
 async fn future(node: &Client, room: &RoomName) -> Option<alert::Alert> {
-    let horizon = Key { time: node.room_info(room)?.horizon, id: MessageId([u8::MAX; 32]) };
+    let horizon = Key::last_of(node.room_info(room)?.horizon);
     let lines = node.room(room)?.lines(Page::After(horizon, MAX_FUTURE_LINES)).await.ok()?;
     let future_lines = lines.iter().filter(|line| line.future && !line.muted);
-    let summary = report::future(future_lines, 0, clock::now_millis())?;
+    let further_lines = 0;
+    let summary = report::future(future_lines, further_lines, clock::now_millis())?;
     let why = "The sender's clock or this computer's is wrong, or was. Check the date and time on both. \
                Each message appears when this computer's clock reaches its time.";
     Some(alert::Alert::notice("clocks", room, summary, why.to_owned()))

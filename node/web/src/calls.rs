@@ -62,7 +62,7 @@ impl Caller {
         let operation = Operation::find(rpc::TABLES, verb_of(&request));
         let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(&request)))?;
         self.authorize(operation.page, &request)?;
-        // This only checks the arguments.
+        // The node may run in another process, so it gets the request as JSON. Decoding it here only checks the arguments.
         operation.call(&request)?;
         self.web.node.forward(operation.effect, &request).await
     }

@@ -19,6 +19,7 @@ const LOOK_BACK: usize = 5_000;
 /// Held during a post: the first attempt may still be on its way to the disk when the second is looked for.
 static POSTING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
+/// A post, as that page sends it.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub(super) enum Draft {
@@ -69,7 +70,7 @@ operations! {
             return Err(Problem::new("usage", "the page has no such command"));
         }
         let output = self.run(self.context_without_questions(room), read(line)?, None).await?;
-        Ok(output.for_typist())
+        Ok(output.with_advice_as_notice())
     }
 
     #[operation("cancel", Idempotent, page = Owner)]

@@ -24,11 +24,14 @@ pub(super) struct EmojiGroup {
 
 /// Whether the page would take the command. That is found out by parsing it, so that no second list can differ from the checks.
 fn is_offered(command: &Slash, is_guest: bool) -> bool {
-    let examples = [command.name().to_owned(), format!("{} 1", command.name())];
-    match examples.into_iter().find(|line| slash::read(line.clone()).command().is_ok()) {
-        Some(line) => read(line).is_ok_and(|command| !is_guest || check_for_guest(&command).is_ok()),
-        None => !is_guest,
-    }
+    let without_argument = command.name().to_owned();
+    let with_argument = format!("{without_argument} 1");
+    let is_valid = |line: &String| slash::read(line.clone()).command().is_ok();
+    let Some(example) = [without_argument, with_argument].into_iter().find(is_valid) else {
+        // The command needs other arguments, which none of a guest's commands does.
+        return !is_guest;
+    };
+    read(example).is_ok_and(|command| !is_guest || check_for_guest(&command).is_ok())
 }
 
 operations! {

@@ -48,7 +48,7 @@ pub(super) enum Push {
     Reload {
         room: Option<RoomName>,
     },
-    /// The reading position of a room has changed.
+    /// The profile's state of a room has changed, and so perhaps its reading position.
     Position {
         room: RoomName,
     },
@@ -73,7 +73,7 @@ pub(super) enum Push {
     Notice {
         text: String,
     },
-    /// The invitations or requests have changed.
+    /// The invitations or contact requests have changed.
     Inbox,
     /// The lines in the inbox have changed.
     InboxItems,
@@ -113,13 +113,17 @@ pub(super) struct Hub {
     pushes: broadcast::Sender<(Audience, Utf8Bytes)>,
     /// The fingerprint at which each peer was last found equal, in each room.
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
-    /// Follows the profile's state.
-    settings: Mutex<ProfileState>,
+    /// A copy of the node's, which the updates keep current.
+    profile_state: Mutex<ProfileState>,
 }
 
 impl Default for Hub {
     fn default() -> Self {
-        Self { pushes: broadcast::Sender::new(MAX_QUEUED_PUSHES), synced: Mutex::default(), settings: Mutex::default() }
+        Self {
+            pushes: broadcast::Sender::new(MAX_QUEUED_PUSHES),
+            synced: Mutex::default(),
+            profile_state: Mutex::default(),
+        }
     }
 }
 
@@ -132,8 +136,8 @@ impl Hub {
         lock(&self.synced).get(&(peer, room.clone())).copied()
     }
 
-    pub(super) fn settings(&self) -> MutexGuard<'_, ProfileState> {
-        lock(&self.settings)
+    pub(super) fn profile_state(&self) -> MutexGuard<'_, ProfileState> {
+        lock(&self.profile_state)
     }
 
     fn push(&self, audience: Audience, push: &Push) {
@@ -149,7 +153,7 @@ impl Hub {
 /// Runs until the node has ended for good.
 pub(super) async fn run(web: &Web, mut events: Events) {
     let mut batch = UpdateBatch::default();
-    load_settings(web).await;
+    load_profile_state(web).await;
     while let Some(first) = events.next().await {
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
         for notification in std::iter::once(first).chain(waiting.take(MAX_BATCH_UPDATES)) {
@@ -169,23 +173,25 @@ pub(super) async fn run(web: &Web, mut events: Events) {
 struct UpdateBatch {
     changes: BTreeMap<RoomName, Vec<Change>>,
     has_missed_updates: bool,
-    /// The rooms whose next reload only follows from a mute, which guests must not notice. It may come after a flush.
+    /// The rooms in which the owner has just muted or unmuted somebody. The node's reload that follows is dropped, so that guests
+    /// notice nothing. That reload may be in a later batch.
     muting: BTreeSet<RoomName>,
 }
 
 impl UpdateBatch {
     async fn handle(&mut self, web: &Web, update: Update) {
         if let Update::State(change) = &update {
-            web.hub.settings().apply(change);
+            web.hub.profile_state().apply(change);
         }
         match update {
             Update::State(StateChange::Muted { room, .. }) => {
                 web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
+                // An older node sends no such reload.
                 if web.node.capabilities().mutes {
                     self.muting.insert(room);
                 }
             }
-            Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_)) => load_settings(web).await,
+            Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_)) => load_profile_state(web).await,
             Update::Team { team, event } => {
                 let event = event.filter(|event| event.by.author != web.node.author());
                 let news = event.map(|event| escaped(&format!("{team}: {event}")));
@@ -250,14 +256,14 @@ impl UpdateBatch {
 
         if self.has_missed_updates {
             self.has_missed_updates = false;
-            load_settings(web).await;
+            load_profile_state(web).await;
         }
     }
 }
 
-async fn load_settings(web: &Web) {
+async fn load_profile_state(web: &Web) {
     match web.node.profile_state().await {
-        Ok(state) => *web.hub.settings() = state,
+        Ok(state) => *web.hub.profile_state() = state,
         Err(problem) => web.hub.notice(&problem.message),
     }
 }
@@ -303,6 +309,7 @@ fn attention_push(update: &Update) -> Option<Push> {
     })
 }
 
+/// Handles the updates that concern only the owner's pages, and need no batch.
 fn forward(hub: &Hub, update: Update) {
     if let Update::State(change) = &update
         && let Some(room) = change.room().cloned()

@@ -3,6 +3,10 @@
 //! The owner's listener is on loopback; that for [`guests`] is on the LAN, and [`remote`] says how other devices reach them.
 //! Both have the same [`routes`], behind [`access`]. A page makes [`calls`] over its [`socket`], and gets from the [`hub`] what
 //! has changed. The page's own source is in `page/`.
+//!
+//! The *owner* is the user whose profile this is, and the *host* of its guests. A *push* is what a page gets without asking.
+//! The calls are declared with the client crate's `operations!`, which makes each `fn` in it async and wraps its
+//! result in a `Result`. `without stubs` leaves out the Rust methods for sending a call, because only the page sends these.
 #![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
 #![allow(rustdoc::private_intra_doc_links, reason = "only maintainers read this documentation, with its private items")]
 
@@ -80,6 +84,7 @@ struct Web {
     hosting: Hosting,
     phones: Phones,
     roster: GuestRoster,
+    /// For how long the node has had no peer.
     solitude: Mutex<Solitude>,
     uploads: files::Uploads,
 }
@@ -104,7 +109,7 @@ pub struct Server {
     web: Arc<Web>,
     owner: Listener,
     /// The notice that the owner's port is not the expected one.
-    moved: Option<String>,
+    port_notice: Option<String>,
     _ends_hosting: DropGuard,
 }
 
@@ -113,9 +118,11 @@ impl Server {
         let saved = WebStore::load(node.directory()).await?;
         let roster = GuestRoster::load(node.directory(), &saved).await?;
         let solitude = Mutex::new(Solitude::begin());
+        // Compresses the assets now, so that no request blocks on that.
         blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
         let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-        let (owner, moved) = ports::bind(&saved, Audience::Owner, address, options.public_url.is_some()).await?;
+        let has_proxy = options.public_url.is_some();
+        let (owner, port_notice) = ports::bind(&saved, Audience::Owner, address, has_proxy).await?;
 
         let hosting = Hosting::new(&options);
         let ends_hosting = hosting.ended.clone().drop_guard();
@@ -134,12 +141,12 @@ impl Server {
         if let Some(room) = options.guests {
             web.hosting.begin(&web, room).await?;
         }
-        Ok(Self { web, owner, moved, _ends_hosting: ends_hosting })
+        Ok(Self { web, owner, port_notice, _ends_hosting: ends_hosting })
     }
 
     /// Returns what is not as the user may expect.
     pub fn notices(&self) -> Vec<String> {
-        self.moved.iter().cloned().chain(self.web.hosting.notices()).collect()
+        self.port_notice.iter().cloned().chain(self.web.hosting.notices()).collect()
     }
 
     pub fn url(&self) -> String {
@@ -162,7 +169,7 @@ impl Server {
 
     /// Serves until the node has ended for good.
     pub async fn run(self, events: Events) -> Result<(), Problem> {
-        let serving = self.owner.serve(routes::router(self.web.clone(), Audience::Owner), Audience::Owner.places());
+        let serving = self.owner.serve(routes::router(self.web.clone(), Audience::Owner), access::max_connections());
         tokio::select! {
             () = serving => Ok(()),
             () = Box::pin(hub::run(&self.web, events)) => Err(Problem::new("closed", "the node has stopped")),
@@ -179,7 +186,7 @@ pub fn qr_code(text: &str) -> Vec<Vec<bool>> {
     let Ok(code) = qrcode::QrCode::with_error_correction_level(text, qrcode::EcLevel::L) else { return Vec::new() };
     code.to_colors()
         .chunks(code.width())
-        .map(|row| row.iter().map(|color| color.select(true, false)).collect())
+        .map(|row| row.iter().map(|color| *color == qrcode::Color::Dark).collect())
         .collect()
 }
 

@@ -54,7 +54,7 @@ pub(super) fn escaped(text: &str) -> String {
     escaped
 }
 
-/// A line as a search finds it.
+/// What a search result and a whole line have in common.
 #[derive(Serialize)]
 pub(super) struct Excerpt {
     pub(super) key: HexKey,
@@ -197,7 +197,8 @@ impl Line {
         }
 
         let is_owner = audience == Audience::Owner;
-        let has_content = line.body.file().is_none_or(|status| status.state == FileState::Held);
+        // A guest is told no delivery, so only a file can still change without a push.
+        let is_file_settled = line.body.file().is_none_or(|status| status.state == FileState::Held);
         Self {
             excerpt: Excerpt::new(line),
             markup: markup::parse(&escaped(line.text())),
@@ -219,7 +220,7 @@ impl Line {
             file: line.body.file().map(File::new),
             reactions,
             delivery: if is_owner { line.delivery } else { None },
-            settled: if is_owner { line.is_settled() } else { has_content },
+            settled: if is_owner { line.is_settled() } else { is_file_settled },
         }
     }
 }
@@ -281,14 +282,13 @@ impl Caller {
     }
 }
 
-// `without stubs` tells the macro to generate no Rust methods for sending these calls, because only the page sends them.
 operations! {
     impl Caller, without stubs;
 
     /// Returns the newest lines, or those before or after a key.
     #[operation("lines", Read, page = Guests)]
     fn lines(&self, room: RoomName, before: Option<Key>, after: Option<Key>) -> Lines {
-        // Lines beyond the horizon are dated in the future, and must not fill the newest page.
+        // Lines after the time `horizon` are dated in the future, and must not fill the newest page.
         let horizon = self.web.node.room_info(&room).map(|info| Key::last_of(info.horizon));
         let page = match (after, before.or(horizon)) {
             (Some(after), _) => Page::After(after, PAGE),

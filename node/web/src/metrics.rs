@@ -9,8 +9,9 @@ use distchat_client::rpc::Problem;
 use serde::Serialize;
 use serde_json::json;
 
-use super::access::Audience;
+use super::access;
 
+/// The text of an answer. A *family* is Prometheus's term for the samples of one metric.
 #[derive(Default)]
 pub struct Families {
     pub(super) text: String,
@@ -55,6 +56,6 @@ impl Exporter {
     /// Serves for ever.
     pub async fn serve(self, measure: impl Fn() -> Families + Clone + Send + Sync + 'static) {
         let router = Router::new().route("/metrics", get(move || std::future::ready(measure().text)));
-        self.0.serve(router, Audience::Owner.places()).await;
+        self.0.serve(router, access::max_connections()).await;
     }
 }

@@ -41,7 +41,9 @@ struct Peer {
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum PeerState {
+    /// It is not in this room.
     Elsewhere,
+    /// It was last found equal at the present fingerprint.
     Equal,
     /// It has at least the newest message.
     Current,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use distchat_client::rpc::{Problem, operations};
 use distchat_node::{AuthorId, RoomName, Typist};
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::Web;
 use super::access::{Audience, User};
@@ -16,10 +17,19 @@ const RENEWAL: Duration = Duration::from_secs(10);
 /// How many typists a page is told of. It names two, and one may be its own.
 const MAX_TYPISTS: usize = 4;
 
-/// Runs `page`, and has its guest listed as online meanwhile. The page counts as open until `permit` is dropped.
-pub(super) async fn attend(web: &Web, user: &User, permit: impl Sized, page: impl Future<Output = ()>) {
+/// Runs `page` until it ends, or its user is signed out. A guest is listed as online meanwhile. `permit` is the one from
+/// [`Guest::open_page`].
+pub(super) async fn run_page(
+    web: &Web,
+    user: &User,
+    permit: Option<OwnedSemaphorePermit>,
+    page: impl Future<Output = ()>,
+) {
     let page = user.dismissal().run_until_cancelled_owned(page);
-    let Some(guest) = user.guest() else { return page.await.unwrap_or_default() };
+    let Some(guest) = user.guest() else {
+        page.await;
+        return;
+    };
     let renew = async {
         loop {
             report(web, guest).await;
@@ -30,6 +40,7 @@ pub(super) async fn attend(web: &Web, user: &User, permit: impl Sized, page: imp
         _ = page => {}
         () = renew => {}
     }
+    // If this was the guest's last page, the report now says that they are offline.
     drop(permit);
     report(web, guest).await;
 }

@@ -38,7 +38,8 @@ pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
 /// Tells a page why its WebSocket would be refused, which a browser does not.
 async fn session(user: User) -> Result<StatusCode, Problem> {
     if let Some(guest) = user.guest() {
-        let _place = guest.open_page()?;
+        // This only checks the limit of pages.
+        let _permit = guest.open_page()?;
     }
     Ok(StatusCode::NO_CONTENT)
 }

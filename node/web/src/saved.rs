@@ -60,7 +60,10 @@ impl WebStore {
         let path = profile.map(|profile| profile.join(FILE));
         let from = path.clone();
         let opened = blocking(move || from.as_deref().map(open).transpose()).await?;
-        let (lock, stored) = opened.unzip();
+        let (lock, stored) = match opened {
+            Some((lock, stored)) => (Some(lock), stored),
+            None => (None, None),
+        };
         let new = || Content {
             token: Credential::random(),
             phone_token: None,
@@ -71,7 +74,7 @@ impl WebStore {
             given_ports: None,
             guests: Vec::new(),
         };
-        let content = stored.flatten().unwrap_or_else(new);
+        let content = stored.unwrap_or_else(new);
         Ok(Self { path, content: Mutex::new(content), writing: Default::default(), _lock: lock })
     }
 

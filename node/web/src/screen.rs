@@ -68,7 +68,8 @@ struct OwnerParts {
     /// The alerts that only the page has.
     page_alerts: Watched<Vec<Alert>>,
     banners: Banners,
-    /// The requests, invitations and contacts. The page fetches these and the teams when it is told of a change.
+    /// The contact requests, invitations and contacts. These and the teams are read only to notice a change, upon which the
+    /// page fetches them.
     waiting: Watched<Value>,
     teams: Watched<Value>,
 }
@@ -138,7 +139,7 @@ impl Screen {
         self.is_visible = is_visible;
     }
 
-    /// Looks for the changes that no update announces: a member behind a peer, a new name, an invitation that has expired.
+    /// Looks for the changes that no update announces: which member a peer is, a new name, an invitation that has expired.
     pub(super) fn poll(&mut self) {
         if !self.is_visible {
             return;
@@ -204,7 +205,7 @@ impl OwnerParts {
             };
             tokio::select! {
                 change = self.view.changed() => match change {
-                    // An outdated count is shown, too: the page has no count of its own, and a busy room has no other.
+                    // An outdated count is shown, too. The page does not count by itself, and in a busy room every count is outdated.
                     ViewChange::Counted(count) => return self.counted(count.room, count.unread),
                     ViewChange::Alerts(alerts) => {
                         self.banners.of_view = Some(alerts.into_iter().map(Alert::from).collect());
@@ -250,7 +251,8 @@ impl OwnerParts {
             return;
         }
         self.view.follow(notification);
-        // The page fetches these lists on the update itself. If a list then returns to what it was, a poll would see no change.
+        // The hub has the page fetch these lists at such an update, so they are read here, too. Otherwise a poll would compare
+        // with an older list than the page's, and miss a change back to it.
         match notification {
             Notification::Update(Update::Team { .. }) => self.teams.invalidate(),
             Notification::Update(update) if view::needs_decision(update) => self.waiting.invalidate(),

@@ -25,7 +25,7 @@ struct Member {
     author: AuthorId,
     nick: String,
     ambiguous: bool,
-    /// Whether they have neither a name nor a message, so that their digits would say nothing.
+    /// Whether they have neither a name nor a message, so that the digits of their key would say nothing.
     unknown: bool,
     online: bool,
     guest: bool,
@@ -64,7 +64,7 @@ operations! {
         partners(&self.web.node).await
     }
 
-    /// Moves the reading position forwards to `up_to`, and counts the lines behind it. Later counts are pushed.
+    /// Moves the reading position forwards to `up_to`, and counts the lines after it. Later counts are pushed.
     #[operation("position", Idempotent, page = Owner)]
     fn position(&self, room: RoomName, up_to: Option<Key>) -> Position {
         let node = &self.web.node;
@@ -102,7 +102,7 @@ pub(super) async fn about(web: &Web, user: &User, name: &RoomName) -> Result<Abo
         unknown: profile::is_unknown(&member),
         online: member.online || present_guests.contains(&member.author),
         guest: member.is_guest(),
-        muted: is_owner && web.hub.settings().is_muted(name, member.author),
+        muted: is_owner && web.hub.profile_state().is_muted(name, member.author),
     };
     let members = room.members(MAX_MEMBERS).await?.into_iter().map(shown).collect();
     let topic = room.topic().await?.map(|topic| escaped(&topic.text));

@@ -25,6 +25,7 @@ use super::{Web, presence};
 
 /// The longest call in bytes: a text of the greatest length, with every character escaped.
 const MAX_CALL: usize = 128 << 10;
+const READ_BUFFER_BYTES: usize = 4096;
 /// How many calls may be unanswered. Further ones are not read.
 const MAX_OPEN_CALLS: usize = 16;
 /// How often the state is looked at. It is sent if it has changed, and in any case after [`HEARTBEAT`].
@@ -90,13 +91,13 @@ pub(super) async fn upgrade(
     user: User,
     upgrade: WebSocketUpgrade,
 ) -> Result<Response, Problem> {
-    let place = match user.guest() {
+    let permit = match user.guest() {
         Some(guest) => Some(guest.open_page()?),
         None => None,
     };
-    let upgrade = upgrade.max_message_size(MAX_CALL).max_frame_size(MAX_CALL).read_buffer_size(4096);
+    let upgrade = upgrade.max_message_size(MAX_CALL).max_frame_size(MAX_CALL).read_buffer_size(READ_BUFFER_BYTES);
     Ok(upgrade.on_upgrade(async move |socket| {
-        presence::attend(&site.web, &user, place, Box::pin(serve(&site.web, &user, socket))).await;
+        presence::run_page(&site.web, &user, permit, Box::pin(serve(&site.web, &user, socket))).await;
     }))
 }
 
@@ -107,38 +108,38 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     let mut state_ticks = tokio::time::interval(STATE_INTERVAL);
     state_ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut last_state = Utf8Bytes::default();
-    let mut state_sent = Instant::now();
+    let mut state_sent_at = Instant::now();
 
     let is_guest = user.guest().is_some();
-    let mut heard = Instant::now();
-    let mut pinged = Instant::now();
+    let mut heard_at = Instant::now();
+    let mut pinged_at = Instant::now();
 
     let mut screen = Screen::new(web.clone(), user.clone());
     let (to_screen, mut screen_requests) = mpsc::channel(MAX_OPEN_CALLS);
-    let mut polled = Instant::now();
+    let mut polled_at = Instant::now();
     let mut call_number = 0;
     loop {
-        // The owner is not pinged, and no answer can be heard while calls are not read.
+        // Silence counts only for a guest, who is pinged, and only while the socket is being read.
         if !is_guest || open_calls.len() >= MAX_OPEN_CALLS {
-            heard = Instant::now();
+            heard_at = Instant::now();
         }
         let text: Utf8Bytes = tokio::select! {
             biased;
             _ = state_ticks.tick() => {
-                if is_guest && pinged.elapsed() >= PING_INTERVAL {
-                    pinged = Instant::now();
+                if is_guest && pinged_at.elapsed() >= PING_INTERVAL {
+                    pinged_at = Instant::now();
                     // The payload is JSON, for clients that parse every frame.
-                    if !send(&mut socket, Message::Ping(Bytes::from_static(b"{}")), heard).await {
+                    if !send(&mut socket, Message::Ping(Bytes::from_static(b"{}")), heard_at).await {
                         return;
                     }
                 }
-                if polled.elapsed() >= POLL_INTERVAL {
-                    polled = Instant::now();
+                if polled_at.elapsed() >= POLL_INTERVAL {
+                    polled_at = Instant::now();
                     screen.poll();
                 }
                 let state = Push::State(state(web, user)).encode();
-                // The node closes its rooms after the server has ended. The page must keep them, for what is typed meanwhile.
-                // Asking only after the state was read leaves no gap.
+                // After the server has ended, the node closes its rooms. The page must not get that state, so that the user can
+                // type on. The check follows the reading of the state, because the server may end in between.
                 if web.has_ended() {
                     let is_all_answered = open_calls.is_empty();
                     if is_all_answered {
@@ -146,11 +147,11 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                     }
                     continue;
                 }
-                if state == last_state && state_sent.elapsed() < HEARTBEAT {
+                if state == last_state && state_sent_at.elapsed() < HEARTBEAT {
                     continue;
                 }
                 last_state = state.clone();
-                state_sent = Instant::now();
+                state_sent_at = Instant::now();
                 state
             }
             Some(answer) = open_calls.next() => match answer {
@@ -164,14 +165,14 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
             call = socket.recv(), if open_calls.len() < MAX_OPEN_CALLS => match call {
                 // A task of its own completes a post even if the page goes away.
                 Some(Ok(Message::Text(call))) => {
-                    heard = Instant::now();
+                    heard_at = Instant::now();
                     call_number += 1;
                     let caller = Caller { web: web.clone(), user: user.clone(), call_number, screen: to_screen.clone() };
                     open_calls.push(tokio::spawn(answer(caller, call)));
                     continue;
                 }
                 Some(Ok(_)) => {
-                    heard = Instant::now();
+                    heard_at = Instant::now();
                     continue;
                 }
                 Some(Err(_)) | None => return,
@@ -180,21 +181,22 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 Ok((audience, push)) if audience == user.audience() => push,
                 Ok(_) => continue,
                 Err(_) => {
+                    // The page has fallen behind, and missed pushes.
                     pushes = pushes.resubscribe();
                     Push::Reload { room: None }.encode()
                 }
             },
             push = screen.next_push() => push.encode(),
         };
-        if !send(&mut socket, Message::Text(text), heard).await {
+        if !send(&mut socket, Message::Text(text), heard_at).await {
             return;
         }
     }
 }
 
-/// Returns whether the page is still there. `heard` is when it last sent anything.
-async fn send(socket: &mut WebSocket, message: Message, heard: Instant) -> bool {
-    let until = (Instant::now() + SEND_TIMEOUT).min(heard + SILENCE_TIMEOUT);
+/// Returns whether the page is still there. `heard_at` is when it last sent anything.
+async fn send(socket: &mut WebSocket, message: Message, heard_at: Instant) -> bool {
+    let until = (Instant::now() + SEND_TIMEOUT).min(heard_at + SILENCE_TIMEOUT);
     if Instant::now() >= until {
         return false;
     }
@@ -210,19 +212,20 @@ fn state(web: &Web, user: &User) -> State {
     let is_guest = user.guest().is_some();
     let hosts = web.guests().is_some();
     let rooms = rooms.into_iter().map(|info| listed_room(web, user, info)).collect();
-    let typing_off = !is_guest && web.hub.settings().typing_off;
+    let typing_off = !is_guest && web.hub.profile_state().typing_off;
     State { me: user.author(web), guest: is_guest, hosts, typing_off, old_node: !web.node.capabilities().inbox, rooms }
 }
 
 fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {
     let RoomInfo { name, peers, sync, state, nick, .. } = info;
-    let notify = if user.guest().is_none() { web.hub.settings().notify_level(&name) } else { NotifyLevel::default() };
+    let notify =
+        if user.guest().is_none() { web.hub.profile_state().notify_level(&name) } else { NotifyLevel::default() };
     let nick = match user.guest() {
         Some(guest) => Some(escaped(&guest.name())),
         None => nick.as_deref().map(escaped),
     };
-    let lifetime = web.hub.settings().lifetime(&name).map(|lifetime| lifetime.to_string());
-    let closed = web.hub.settings().is_closed(&name);
+    let lifetime = web.hub.profile_state().lifetime(&name).map(|lifetime| lifetime.to_string());
+    let closed = web.hub.profile_state().is_closed(&name);
     Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify, closed }
 }
 

@@ -26,14 +26,15 @@ pub(super) struct NearbyRoom {
 #[derive(Clone, PartialEq, Serialize)]
 pub(super) struct Hint {
     rooms: Vec<NearbyRoom>,
+    /// The advice to run `distchat doctor`.
     doctor: Option<&'static str>,
 }
 
 impl Hint {
     pub(super) async fn of(node: &Client, room: &RoomName, solitude: &Mutex<Solitude>) -> Option<Self> {
         // This comes before any return, because `Solitude` must also see the times at which the node has peers.
-        let is_long = lock(solitude).is_long(node);
-        let needs_doctor = is_long && !mailbox::is_served(node).await;
+        let is_alone_for_long = lock(solitude).is_long(node);
+        let needs_doctor = is_alone_for_long && !mailbox::is_served(node).await;
         let doctor = needs_doctor.then_some(nearby::DOCTOR);
         if node.room_info(room)?.peers > 0 {
             return None;
@@ -59,7 +60,8 @@ operations! {
         Ok(listed(nearby::all_rooms(&self.web.node, room.as_ref()).await))
     }
 
-    /// Returns the name that the user gets with their first message, which may be empty, or nothing if they have one.
+    /// Returns the login name, which a user without a name gets with their first message. It is empty if the system tells none.
+    /// Returns nothing if the user has a name.
     #[operation("offered-name", Read, page = Owner)]
     fn offered_name(&self) -> Option<String> {
         let is_nameless = self.web.node.profile_state().await?.nick.is_none();

@@ -33,12 +33,14 @@ impl Caller {
 
     async fn has_undelivered(&self, room: &RoomName) -> Result<bool, Problem> {
         let room = self.web.room(room);
-        // This check wakes no room. But it takes changes of name, and what a relay has, as undelivered, so only a yes is final.
+        // This quick check wakes no room. If it finds something undelivered, that may only be a change of name, or be at a
+        // relay already, so the lines decide.
         if room.delivered().await? {
             return Ok(false);
         }
         let recent = room.lines(Page::Newest(RECENT_LINES)).await?;
         let own_keys = recent.into_iter().filter(|line| line.own).map(|line| line.key).collect();
+        // Only lines that are read by their keys tell their delivery.
         let lines = room.lines(Page::These(own_keys)).await?;
         Ok(lines.iter().any(|line| matches!(line.delivery, Some(Delivery::Stored { on: 0, .. }))))
     }

@@ -49,7 +49,8 @@ pub(crate) async fn download(
     let etag = format!("\"{}\"", String::from(key));
     let size = status.file.size;
     let part = requested_range(&request, &etag, size);
-    if part.as_ref().is_some_and(Range::is_empty) {
+    let is_outside_file = part.as_ref().is_some_and(Range::is_empty);
+    if is_outside_file {
         let whole = [(header::CONTENT_RANGE, format!("bytes */{size}"))];
         return Ok((StatusCode::RANGE_NOT_SATISFIABLE, whole).into_response());
     }
@@ -59,8 +60,8 @@ pub(crate) async fn download(
     let range = part.unwrap_or(0..size);
 
     let encoded_name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let caching =
-        if site.web.hub.settings().lifetime(room.name()).is_some() { "no-store" } else { "private, max-age=600" };
+    let room_forgets = site.web.hub.profile_state().lifetime(room.name()).is_some();
+    let caching = if room_forgets { "no-store" } else { "private, max-age=600" };
     let headers = [
         (header::CONTENT_TYPE, media_type.to_owned()),
         (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
@@ -132,7 +133,9 @@ fn raster_type(start: &[u8]) -> Option<&'static str> {
 
 fn playable_type(start: &[u8]) -> Option<&'static str> {
     match start {
+        // An ID3 tag, or the header of an MP3 frame.
         [b'I', b'D', b'3', 2..=4, ..] | [0xff, 0xe2 | 0xe3 | 0xf2 | 0xf3 | 0xfa | 0xfb, ..] => Some("audio/mpeg"),
+        // The header of an ADTS frame.
         [0xff, 0xf1 | 0xf9, ..] => Some("audio/aac"),
         [b'f', b'L', b'a', b'C', ..] => Some("audio/flac"),
         [b'O', b'g', b'g', b'S', 0, ..] => Some("audio/ogg"),

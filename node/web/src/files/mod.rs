@@ -37,7 +37,7 @@ pub(super) struct UploadQuery {
     /// Whether a photo or a video loses its GPS position. That of a guest always does.
     #[serde(default)]
     remove_position: bool,
-    /// Whether a file that may keep its position is refused, so that the page can ask.
+    /// Whether the upload is refused if the position cannot be removed for certain. The page then asks the user.
     #[serde(default)]
     check_position: bool,
     /// A random number. An upload that is repeated with it, because the answer was lost, is shared once.
@@ -97,6 +97,7 @@ pub(super) async fn upload(
 
     let shared = match token {
         Some(token) => site.web.uploads.cell(user.author(&site.web), token),
+        // Without a token, no other attempt shares this cell.
         None => Arc::default(),
     };
     // A task of its own ends the upload even if the browser goes away.
@@ -152,6 +153,7 @@ async fn receive(
             return Err(Problem::new("interrupted", "the upload was interrupted"));
         };
         bytes_left = bytes_left.saturating_sub(bytes.len() as u64);
+        // The filter moves to a blocking thread, and comes back with the result.
         match filter.take() {
             Some(mut active_filter) => {
                 (filter, part) = blocking(move || {

@@ -8,12 +8,15 @@ use crate::saved::{Content, Credential};
 pub(crate) fn select(saved: &mut Content, room: &RoomName) -> bool {
     let previous_room = room_of_current_code(saved);
     saved.code_room = Some(room.clone());
-    if let Some(previous_room) = previous_room {
-        saved.other_codes.insert(previous_room, saved.code.clone());
-    } else if saved.guests.is_empty() {
+    let is_code_unclaimed = previous_room.is_none() && saved.guests.is_empty();
+    if is_code_unclaimed {
         // The room takes over the current code, which can have been shown only if guests had a port before.
         let [_, guest_port] = saved.ports;
         return guest_port.is_some();
+    }
+    // A code without a room was used for several, and is dropped.
+    if let Some(previous_room) = previous_room {
+        saved.other_codes.insert(previous_room, saved.code.clone());
     }
     saved.code = saved.other_codes.remove(room).unwrap_or_else(Credential::random);
     false

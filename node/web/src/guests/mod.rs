@@ -48,11 +48,13 @@ pub(super) struct Guest {
     pub(super) identity: Identity,
     cookie: Credential,
     name: Mutex<String>,
+    /// Cancelled when the guest is removed or signs out, or guest access ends.
     pub(super) removed: CancellationToken,
+    /// Each open page holds a permit.
     pages: Arc<Semaphore>,
     /// When the guest's whole burst of posts, and of calls, is available again.
-    posts: Mutex<Instant>,
-    calls: Mutex<Instant>,
+    posts_refilled_at: Mutex<Instant>,
+    calls_refilled_at: Mutex<Instant>,
 }
 
 impl Guest {
@@ -64,8 +66,8 @@ impl Guest {
             name: Mutex::new(saved.name),
             removed: CancellationToken::new(),
             pages: Arc::new(Semaphore::new(MAX_PAGES)),
-            posts: now.into(),
-            calls: now.into(),
+            posts_refilled_at: now.into(),
+            calls_refilled_at: now.into(),
         })
     }
 
@@ -103,11 +105,11 @@ impl Guest {
     }
 
     pub(super) fn admit_post(&self) -> Result<(), Problem> {
-        admit(&self.posts, POSTS, "guests can send one message a second: wait a moment")
+        admit(&self.posts_refilled_at, POSTS, "guests can send one message a second: wait a moment")
     }
 
     pub(super) fn admit_call(&self) -> Result<(), Problem> {
-        admit(&self.calls, CALLS, "too much at once: wait a moment")
+        admit(&self.calls_refilled_at, CALLS, "too much at once: wait a moment")
     }
 }
 
@@ -205,7 +207,7 @@ impl Guests {
         Ok(guest.cookie)
     }
 
-    /// Ends a guest's cookie and pages, and frees their place. They stay in the roster.
+    /// Ends a guest's cookie and pages, and frees their place. They stay in the [`roster`] of guests.
     async fn remove(&self, web: &Web, author: AuthorId) -> Result<(), Problem> {
         web.saved.change(|saved| saved.guests.retain(|guest| guest.author != author)).await?;
         for guest in lock(&self.all).extract_if(.., |guest| guest.identity.author == author) {

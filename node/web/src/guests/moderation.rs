@@ -52,6 +52,7 @@ operations! {
                 let to = line.key;
                 let has_reacted = line.reactions.iter().any(|group| group.authors.contains(&author));
                 if has_reacted {
+                    // An empty reaction takes the last one back.
                     room.post_as(guest.id, Post::Reaction { to, emoji: String::new() }, None).await?;
                 }
                 if line.author == author {
@@ -92,6 +93,7 @@ impl Traces {
             let page = room.export(before).await?;
             for bytes in &page.messages {
                 let message = Message::decode(&bytes.0).map_err(|error| Problem::new("damaged", error.to_string()))?;
+                // The body of a reaction or a pin begins with the key of its line.
                 let is_annotation = [kind::REACTION, PIN].contains(&message.kind());
                 let target = if is_annotation { message.body().first_chunk().map(Key::from_bytes) } else { None };
                 if message.kind() == PIN
@@ -104,7 +106,8 @@ impl Traces {
                 }
                 if message.author() == author {
                     traces.touched.insert(target.unwrap_or(message.key()));
-                    if message.seq() == 0 {
+                    let is_their_first = message.seq() == 0;
+                    if is_their_first {
                         return Ok(traces);
                     }
                 }

@@ -1,5 +1,5 @@
 //! Everybody who has ever been a guest of this profile. A guest's key follows from their number, so with the roster the host
-//! can still delete the lines of one who has gone.
+//! can still delete the lines of one who has gone. It has nothing to do with a team's roster.
 //!
 //! It has a file of its own, because users delete `web.json` to log everybody out, and releases drop the fields of that file
 //! which they do not know.

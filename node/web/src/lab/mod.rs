@@ -18,8 +18,9 @@ use distchat_lab::script::{self, Script};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 
-use super::access::{self, Audience};
+use super::access;
 use super::assets::LAB_ASSETS;
+use super::remote::ports::ANY_PORT;
 
 const DEFAULT_PORT: u16 = 7662;
 /// How many runs are computed at once.
@@ -34,6 +35,7 @@ pub struct LabServer {
 impl LabServer {
     /// A given port is used or fails. If the default is taken, any other will do.
     pub async fn bind(port: Option<u16>) -> Result<Self, Problem> {
+        // Compresses the assets now, so that no request blocks on that.
         blocking(|| Ok(LazyLock::force(&LAB_ASSETS))).await?;
         let wanted = port.unwrap_or(DEFAULT_PORT);
         let bind = |port: u16| Listener::bind((Ipv4Addr::LOCALHOST, port).into());
@@ -45,7 +47,7 @@ impl LabServer {
             Err(error) => {
                 let notice =
                     Some(format!("port {wanted} cannot be used ({error}), so this time the lab is on another"));
-                Ok(Self { listener: bind(0).map_err(failed)?, notice })
+                Ok(Self { listener: bind(ANY_PORT).map_err(failed)?, notice })
             }
         }
     }
@@ -62,7 +64,7 @@ impl LabServer {
             .fallback(get(|uri: Uri, request: HeaderMap| async move { LAB_ASSETS.serve(&uri, &request) }))
             .layer(middleware::from_fn(access::guard_loopback))
             .with_state(Arc::new(Semaphore::new(MAX_RUNS)));
-        self.listener.serve(router, Audience::Owner.places()).await;
+        self.listener.serve(router, access::max_connections()).await;
     }
 }
 

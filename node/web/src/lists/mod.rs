@@ -26,6 +26,7 @@ pub(super) struct Thread {
     key: HexKey,
     root: Option<Line>,
     replies: Vec<Line>,
+    /// How many replies come before these.
     earlier: usize,
     truncated: bool,
 }

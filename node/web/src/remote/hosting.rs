@@ -1,6 +1,6 @@
 //! Lets guests in, and ends that, while the program runs.
 //!
-//! The invariant: the guests' listener exists only while a room is open to them. That is never stored, so a start opens only
+//! The invariant: the guests' listener exists only while a room is open to them. Which room is open is never stored, so a start opens only
 //! what its command line names.
 
 use std::net::SocketAddr;
@@ -13,21 +13,21 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::ports;
-use crate::access::Audience;
+use crate::access::{self, Audience};
 use crate::calls::Caller;
 use crate::guests::{Guests, code};
 use crate::public_url::PublicUrl;
 use crate::{Web, WebOptions, lock, routes};
 
 /// If the listener takes fewer connections than this, a full room of guests does not fit.
-const ENOUGH_PLACES: usize = 256;
+const ENOUGH_CONNECTIONS: usize = 256;
 
 pub(crate) struct Hosting {
     pub url: Option<PublicUrl>,
     address: Option<SocketAddr>,
     at_start: Option<RoomName>,
     current: Mutex<Option<HostedRoom>>,
-    /// Locked while guests are let in or out.
+    /// The listener's task. Locked while guests are let in or out.
     listener: tokio::sync::Mutex<Option<JoinHandle<Option<()>>>>,
     /// Cancelled when the server ends.
     pub ended: CancellationToken,
@@ -65,26 +65,28 @@ impl Hosting {
             let why = format!("guests are in {} already: choose “End guest access” first", guests.room);
             return if guests.room == room { Ok(()) } else { Err(Problem::new("usage", why)) };
         }
-        // This looks at the port of the last run, which binding replaces.
+        // The code is selected first, because that reads the last run's port, which `bind` overwrites.
         let has_older_code = web.saved.change(|saved| code::select(saved, &room)).await?;
-        let (listener, port_notice) =
-            ports::bind(&web.saved, Audience::Guests, self.address, self.url.is_some()).await?;
+        let has_proxy = self.url.is_some();
+        let (listener, port_notice) = ports::bind(&web.saved, Audience::Guests, self.address, has_proxy).await?;
 
         let mut notices: Vec<String> = port_notice.into_iter().collect();
         if has_older_code {
             let hint = "if it was shown for another room, make a new one under Settings › Guests";
             notices.push(format!("the guests' code is from a version that did not note its room: {hint}"));
         }
-        let places = Audience::Guests.places();
-        if places < ENOUGH_PLACES {
-            notices.push(format!("fewer than {places} guests can be connected at once: raise `ulimit -n` for more"));
+        let max_connections = access::max_guest_connections();
+        if max_connections < ENOUGH_CONNECTIONS {
+            notices.push(format!(
+                "fewer than {max_connections} guests can be connected at once: raise `ulimit -n` for more"
+            ));
         }
 
         // The QR code for the owner's phone may still be in the terminal, where guests look for theirs.
         web.phones.void_code();
         let guests = Guests::new(room, listener.address, self.url.clone(), &web.saved);
         *lock(&self.current) = Some(HostedRoom { guests: Arc::new(guests), notices });
-        let serving = listener.serve(routes::router(web.clone(), Audience::Guests), Audience::Guests.places());
+        let serving = listener.serve(routes::router(web.clone(), Audience::Guests), max_connections);
         *task = Some(tokio::spawn(self.ended.clone().run_until_cancelled_owned(serving)));
         Ok(())
     }

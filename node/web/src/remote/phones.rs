@@ -1,8 +1,8 @@
 //! The owner's devices that come through the proxy.
 //!
-//! The owner's token is printed and never expires, so it opens nothing there. A phone signs in with a code that works once and
-//! for minutes, and gets the phones' own secret. The code is short, because a page on the home screen of iOS has its own cookies
-//! and cannot be opened by a scan.
+//! The owner's token is printed and never expires, so it is refused through the proxy. A phone signs in with a code that works
+//! once and for minutes, and gets the phones' own secret. The code is short enough to type: a page on the home screen of iOS
+//! has its own cookies, and a scan cannot open that page.
 
 use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
@@ -123,6 +123,7 @@ operations! {
         let phones = &self.web.phones;
         self.web.saved.change(|saved| saved.phone_token = None).await?;
         phones.void_code();
+        // Phones that sign in later get a new token, which is not cancelled.
         std::mem::take(&mut *lock(&phones.signed_out)).cancel();
         Ok(())
     }

@@ -11,7 +11,7 @@ use crate::saved::WebStore;
 /// From here on, systems hand out ports to whoever asks for any.
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
 /// Asks the system for any free port.
-const ANY_PORT: u16 = 0;
+pub(crate) const ANY_PORT: u16 = 0;
 
 /// What differs between the owner's listener and the guests'.
 struct ListenerDefaults {
@@ -25,8 +25,11 @@ struct ListenerDefaults {
 
 /// Listens, and remembers where. Returns a notice, too, if that is not where the user expects it.
 ///
-/// A given address is used or fails. Otherwise the port is the one that was given last, or the default. If that is taken, another
-/// will do for this run, unless a proxy points at it.
+/// | Case | Port | If it is taken |
+/// | --- | --- | --- |
+/// | an address is given | that one | an error |
+/// | behind a proxy | the one that was given last, or the default | an error |
+/// | neither | the same | another port, for this run |
 pub(crate) async fn bind(
     saved: &WebStore,
     audience: Audience,
@@ -40,7 +43,7 @@ pub(crate) async fn bind(
         }
     };
     let (last_port, mut given_ports) = saved.read(|saved| {
-        // The 0.5 preview did not note whether it was given a port, or had to take one.
+        // The 0.5 preview did not note whether it was given a port, or had to take one. A low port must have been given.
         let guessed = saved.ports.map(|port| port.filter(|port| *port < FIRST_EPHEMERAL_PORT));
         (saved.ports[slot], saved.given_ports.unwrap_or(guessed))
     });

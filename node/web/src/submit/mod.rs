@@ -81,7 +81,9 @@ operations! {
             Input::Post(post) => (slash::line(&post), Ok(Command::Post(slash::with_emoji(post)))),
         };
         self.check_rights(&parsed)?;
-        if let (Some(room), None) = (&room, self.user.guest()) {
+        if let Some(room) = &room
+            && self.user.guest().is_none()
+        {
             check_partner(&self.web, room, partner).await?;
         }
         let mut gives_back = false;
@@ -96,7 +98,7 @@ operations! {
         };
 
         // A command that leaves its target open might choose another line the second time.
-        let is_exact = matches!(&command, Ok(Command::Post(post)) if target::open_target(&mut post.clone()).is_none());
+        let is_exact = matches!(&command, Ok(Command::Post(post)) if !lacks_target(post));
         let is_safe_to_repeat = || is_exact && token.is_some() && self.web.node.capabilities().tokens;
         if again && !is_safe_to_repeat() {
             let why = "the connection was lost before this was confirmed: check whether it was done";
@@ -104,7 +106,7 @@ operations! {
         }
         let context = ExecutionContext { token, ..self.context(room) };
         let output = self.run(context, command?, answer).await?;
-        Ok(Output { gives_back, ..output.for_typist() })
+        Ok(Output { gives_back, ..output.with_advice_as_notice() })
     }
 
     #[operation("press", Once, page = Guests)]
@@ -151,7 +153,7 @@ impl Caller {
     async fn as_meant(&self, line: &str, room: Option<&RoomName>) -> String {
         let node = &self.web.node;
         let mut known = Vec::new();
-        // Only a name with a `#` can be meant as it is typed.
+        // The known rooms matter only for `#name`, which means `name` unless a room has the `#` in its name.
         if line.starts_with('/') && line.contains('#') {
             known.extend(node.stored_rooms().await.unwrap_or_default().into_iter().map(|stored| stored.name));
             known.extend(node.rooms().into_iter().map(|info| info.name));
@@ -207,7 +209,7 @@ impl Caller {
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}
-                // A page of the 0.5 preview, which asks nothing, takes them as text.
+                // Only a page of the 0.5 preview has a policy without questions. It takes the lines as text.
                 Report::Lines { room, lines, .. } if context.policy.asks_in_doubt() && !lines.is_empty() => {
                     output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
                 }
@@ -244,16 +246,22 @@ pub(super) fn read(line: String) -> Result<Command, Problem> {
     }
 }
 
-/// Guests read and search lines, post lines, post about lines, and rename themselves. They choose no target by a command: that
-/// would be the host's choice.
+/// Guests read and search lines, post lines, post about lines, and rename themselves. They must say which line a post is
+/// about, because the default line would be chosen from the host's point of view.
 pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
     let mut post = match command {
         Command::Lines(_) | Command::Nick(_) | Command::Search(_) => return Ok(()),
         Command::Post(post) => post.clone(),
         _ => return Err(forbidden()),
     };
-    if target::open_target(&mut post).is_some() {
+    if lacks_target(&post) {
         return Err(Problem::new("forbidden", "guests do that with the buttons of a message"));
     }
-    if post.is_line() || post.target_mut().is_some() { Ok(()) } else { Err(forbidden()) }
+    let is_about_a_line = post.target_mut().is_some();
+    if post.is_line() || is_about_a_line { Ok(()) } else { Err(forbidden()) }
+}
+
+/// Whether a post is about a line that has yet to be chosen, as with a typed `/react`.
+fn lacks_target(post: &Post) -> bool {
+    target::open_target(&mut post.clone()).is_some()
 }

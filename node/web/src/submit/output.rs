@@ -114,7 +114,7 @@ impl Output {
     }
 
     /// Makes the advice the first notice. Whoever types commands wants it, and earlier pages look for it there.
-    pub(crate) fn for_typist(mut self) -> Self {
+    pub(crate) fn with_advice_as_notice(mut self) -> Self {
         if let Some(advice) = self.advice.take() {
             self.notices.insert(0, advice);
         }

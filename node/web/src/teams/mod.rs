@@ -16,7 +16,7 @@ pub(super) struct Team {
     standing: String,
     /// Whether they have an invitation that has not worked yet.
     joining: bool,
-    /// Whether this node must hear from a member first.
+    /// Whether this node must catch up with a member before the user can act in the team.
     behind: bool,
     members: Vec<TeamMember>,
     rooms: Vec<RoomName>,
