@@ -10,7 +10,7 @@ import { Outbox, Partners } from "./composer/outbox.js";
 import { call, isConnected, tryLater } from "./connection.js";
 import { viewFor } from "./controls.js";
 import { choose, confirm, openDialog } from "./dialogs.js";
-import { Remembered, attempt, byId, focusInput, h, isAttended, sleep, toast, update } from "./dom.js";
+import { Remembered, attempt, byId, errorToast, focusInput, h, isAttended, sleep, toast, update } from "./dom.js";
 import { coversChat, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
@@ -32,6 +32,10 @@ import { COPIES_STAY, roomLabel } from "./words.js";
 /** @import { Reader } from "./transcript/line.js" */
 
 const TICK_MS = 400;
+/** If more lines arrive at once, a screen reader announces none. */
+const MAX_SPOKEN = 3;
+/** A typed command that posts no new line: any but `/me` and `/reply`. Two slashes begin a text. */
+const OTHER_COMMAND = /^\/(?!\/|me |reply )/;
 
 const isWatched = () => isAttended() && !coversChat();
 
@@ -59,11 +63,7 @@ export class Chat {
     this.#remembered = new Remembered(state.me);
     this.#tab = new Remembered(state.me, "sessionStorage");
     this.positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
-    // A room that was just entered is not listed yet.
-    this.drafts = new Drafts(
-      this.#remembered,
-      (room) => (room.startsWith("p/") || !!teamNameOf(room)) && this.#info(room)?.lifetime !== null,
-    );
+    this.drafts = new Drafts(this.#remembered, (room) => this.#mayForget(room));
     this.#composer = new Composer(this.drafts, {
       send: (input) => this.send(input),
       lastOwn: () =>
@@ -83,7 +83,7 @@ export class Chat {
       done: ({ room, input, thread }, output) => {
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
-        this.#show(room ?? "", typedCommand, output);
+        this.#showOutput(room ?? "", typedCommand, output);
       },
     });
     for (const id of ["to-newest", "mark-read"])
@@ -98,11 +98,11 @@ export class Chat {
     });
     const wanted = this.#tab.get("room") || this.#remembered.get("room");
     const last = state.rooms.find(({ name }) => name === wanted) ?? state.rooms.find(isListed);
-    // Loading the page is no return to the room, so its unread mark holds.
+    // Setting the room first keeps `open` from taking this for a return to the room, which would end its unread mark.
     this.room = last?.name ?? "";
     this.open(this.room);
     followTeams(() => this.#showTeams());
-    document.addEventListener("visibilitychange", () => this.#follow());
+    document.addEventListener("visibilitychange", () => this.#subscribe());
     this.#loadTeams();
     void this.#keepUpToDate();
   }
@@ -137,15 +137,15 @@ export class Chat {
   send(input, thread) {
     const view = "line" in input && viewFor(this, input.line);
     if (view) return void attempt(view);
-    // Not when it is confirmed: that may follow a reconnection, and would skip what was missed.
-    const isNewLine = "line" in input ? !/^\/(?!\/|me |reply )/.test(input.line) : input.post.do === "reply";
+    // The room is read now, and not when the post is confirmed: after a reconnection, that would skip the missed lines.
+    const isNewLine = "line" in input ? !OTHER_COMMAND.test(input.line) : input.post.do === "reply";
     if (isNewLine && !thread && isConnected()) this.#readToEnd();
     this.#outbox.add(this.room, input, thread);
   }
 
   #readToEnd() {
     this.positions.marked.delete(this.room);
-    this.#transcript?.jump(null);
+    this.#transcript?.jumpToNewest();
   }
 
   /** @type {(who: {author: string, nick: string}, anchor: Element) => Promise<void>} */
@@ -161,9 +161,13 @@ export class Chat {
     if (!this.state.guest) void loadTeams().catch(tryLater);
   }
 
-  /** @type {(room: string, key?: string) => void} */
+  /**
+   * Shows a room, at the line `key` if one is given.
+   * @type {(room: string, key?: string) => void}
+   */
   open(room, key) {
-    if (!key || room !== this.room) void this.#noteSeen();
+    const isJumpWithinRoom = key && room === this.room;
+    if (!isJumpWithinRoom) void this.#noteSeen();
     makeWayFor(room);
     const position = room ? this.positions.update(room) : null;
     if (room !== this.room) {
@@ -184,7 +188,7 @@ export class Chat {
     this.typing.open(room);
     this.#showState();
     if (!room) this.#showAbout({ topic: null, members: [], hint: null });
-    this.#follow();
+    this.#subscribe();
     void this.#composer.refreshQuote().catch(tryLater);
     if (key) return;
     focusInput();
@@ -205,12 +209,13 @@ export class Chat {
   command = async (button, room = this.room) => {
     const output = await press(button, room || null, choose);
     const title = button.do === "show_invitation" ? "Invitation" : "Result";
-    if (output) this.#show(room, title, output);
+    if (output) this.#showOutput(room, title, output);
   };
 
   /** @type {(room: string, title: string, output: Output) => void} */
-  #show(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
-    if (entered || (left && room === this.room)) this.open(entered ?? siblingRoom(room, this.rooms) ?? "");
+  #showOutput(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
+    if (entered) this.open(entered);
+    else if (left && room === this.room) this.open(siblingRoom(room, this.rooms) ?? "");
     const texts = advice === null ? notices : [advice, ...notices];
     if (hits.length)
       void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));
@@ -218,7 +223,8 @@ export class Chat {
     else if (form === "banners") texts.forEach(keepResult);
     else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...texts.map((text) => h("p", {}, text)));
     else texts.forEach((text) => toast(text));
-    if (!posted && !this.state.guest) this.#follow();
+    // A command may have changed the members or the alerts.
+    if (!posted && !this.state.guest) this.#subscribe();
   }
 
   async #showWaiting() {
@@ -254,7 +260,7 @@ export class Chat {
         this.#takeCount(push);
         break;
       case "notice":
-        toast(push.text, true);
+        errorToast(push.text);
         break;
       case "inbox":
         void this.#showWaiting().catch(tryLater);
@@ -282,7 +288,7 @@ export class Chat {
     this.state = state;
 
     const info = this.#info(this.room);
-    if (info && !before) this.#follow();
+    if (info && !before) this.#subscribe();
     // What is highlighted depends on the user's name.
     const isRenamed = info && info.nick !== before?.nick;
     if (isOtherNode || isRenamed) this.#transcript?.reload();
@@ -304,7 +310,7 @@ export class Chat {
     this.#transcript?.resume();
     this.#loadTeams();
     // After a lost connection, the program does not know what this page shows.
-    this.#follow();
+    this.#subscribe();
     this.#dropCopies();
     if (!this.state.guest) this.receive({ push: "inbox" });
   }
@@ -328,6 +334,16 @@ export class Chat {
   /** @param {string} name */
   #info(name) {
     return this.state.rooms.find((room) => room.name === name);
+  }
+
+  /**
+   * Whether a room's messages may disappear. A room that was just entered is not listed yet, and so counts as one.
+   * @param {string} room
+   */
+  #mayForget(room) {
+    const isPrivate = room.startsWith("p/") || !!teamNameOf(room);
+    const info = this.#info(room);
+    return isPrivate && (!info || info.lifetime !== null);
   }
 
   /** @returns {Reader} */
@@ -386,7 +402,7 @@ export class Chat {
     if (push.changed.some((line) => line.deleted)) this.positions.stale.add(room);
     if (room === this.room && push.changed.some((line) => line.deleted || line.edited)) this.#dropCopies();
     const last = news.at(-1);
-    if (last && room === this.room && news.length < 4)
+    if (last && room === this.room && news.length <= MAX_SPOKEN)
       byId("spoken").textContent = `${senderOf(last)}: ${textOf(last)}`;
     const isForMe = (/** @type {Line} */ line) => kind === "direct" || isFor(line, reader);
     if (news.length && this.positions instanceof GuestPositions) this.positions.arrived(room, news);
@@ -419,7 +435,7 @@ export class Chat {
   }
 
   /** Asks the program to push what belongs around the current room, now and whenever it changes. */
-  #follow() {
+  #subscribe() {
     void call("show", { room: this.room || null, visible: !document.hidden }).catch(tryLater);
   }
 
@@ -427,7 +443,7 @@ export class Chat {
   #showAbout({ topic, members, hint }) {
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showHint(this.room, hint, this.command);
-    this.typing.name(members);
+    this.typing.setMembers(members);
     this.#members = members;
     showMembers(this, members);
     showOnline(members.filter(({ author, online }) => online && author !== this.me).length);
@@ -458,7 +474,7 @@ export class Chat {
     const { read, unread } = this.positions.known.get(this.room) ?? {};
     if (this.positions.marked.has(this.room)) return this.#transcript?.rewind(read ?? "");
     void this.inbox.noteSeen(this.room, this.seen).catch(tryLater);
-    const seen = this.#transcript?.look(read ?? "");
+    const seen = this.#transcript?.readVisible(read ?? "");
     if (!seen) return;
     // Lines that have arrived late are unread, though they stand before the position.
     const hasLateLines = seen === read && unread && this.#transcript?.isAtEnd;

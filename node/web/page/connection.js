@@ -26,8 +26,8 @@ const disconnected = () =>
   new Problem("disconnected", "DistributedChat cannot be reached. Check that it is running, and try again.");
 
 /** @type {Map<number, {resolve: (answer: never) => void, reject: (problem: Problem) => void}>} */
-const open = new Map();
-/** @type {WebSocket | null} */
+const openCalls = new Map();
+/** @type {WebSocket | null} Set once a connection has brought its first message. */
 let socket = null;
 let lastId = 0;
 
@@ -41,7 +41,7 @@ export function call(verb, parameters) {
   return new Promise((resolve, reject) => {
     if (!socket) throw disconnected();
     lastId++;
-    open.set(lastId, { resolve, reject });
+    openCalls.set(lastId, { resolve, reject });
     socket.send(JSON.stringify({ id: lastId, do: verb, ...parameters }));
   });
 }
@@ -49,7 +49,7 @@ export function call(verb, parameters) {
 export const isConnected = () => socket !== null;
 
 /**
- * For what is asked again and again, and after each reconnection: a failure only delays it.
+ * Ignores the failure of a call that is repeated anyway, regularly or after a reconnection. It schedules nothing itself.
  * @type {(error: unknown) => void}
  */
 export function tryLater(error) {
@@ -58,17 +58,17 @@ export function tryLater(error) {
 
 /**
  * Keeps a connection. Returns the reason once the program refuses this browser.
- * @type {(onPush: (push: Push) => void, onLink: (isUp: boolean) => void) => Promise<string>}
+ * @type {(onPush: (push: Push) => void, onStatus: (status: "up" | "down") => void) => Promise<string>}
  */
-export async function stayConnected(onPush, onLink) {
+export async function stayConnected(onPush, onStatus) {
   let pause = 2 * MIN_PAUSE_MS;
   let isBack = true;
   while (true) {
     if (isBack) {
-      const hasWorked = await connect(onPush, onLink);
+      const hasWorked = await connect(onPush, onStatus);
       if (hasWorked) pause = MIN_PAUSE_MS;
     }
-    onLink(false);
+    onStatus("down");
     await sleep(pause);
     pause = Math.min(2 * pause, MAX_PAUSE_MS);
 
@@ -92,19 +92,20 @@ async function askForSession() {
 
 /**
  * Runs one connection to its end. Returns whether it has worked.
- * @type {(onPush: (push: Push) => void, onLink: (isUp: boolean) => void) => Promise<boolean>}
+ * @type {(onPush: (push: Push) => void, onStatus: (status: "up" | "down") => void) => Promise<boolean>}
  */
-function connect(onPush, onLink) {
+function connect(onPush, onStatus) {
   return new Promise((resolve) => {
     const own = new WebSocket(`${location.origin.replace("http", "ws")}/socket`);
     const end = () => {
       clearTimeout(watchdog);
       own.onmessage = own.onclose = null;
       own.close();
-      resolve(socket === own);
+      const hasWorked = socket === own;
+      resolve(hasWorked);
       socket = null;
-      for (const { reject } of open.values()) reject(disconnected());
-      open.clear();
+      for (const { reject } of openCalls.values()) reject(disconnected());
+      openCalls.clear();
     };
     let watchdog = setTimeout(end, SILENCE_MS);
     own.onclose = end;
@@ -116,10 +117,10 @@ function connect(onPush, onLink) {
       socket = own;
       if (message.push) onPush(message);
       else if (message.problem)
-        open.get(message.id)?.reject(new Problem(message.problem.code, message.problem.message));
-      else open.get(message.id)?.resolve(/** @type {never} */ (message.answer));
-      open.delete(message.id);
-      if (isFirst) onLink(true);
+        openCalls.get(message.id)?.reject(new Problem(message.problem.code, message.problem.message));
+      else openCalls.get(message.id)?.resolve(/** @type {never} */ (message.answer));
+      openCalls.delete(message.id);
+      if (isFirst) onStatus("up");
     };
   });
 }

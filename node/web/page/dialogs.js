@@ -3,7 +3,7 @@
 import { catchBack, closeOnBack } from "./back.js";
 import { tryLater } from "./connection.js";
 import { attempt, button, byId, h, sleep, svg } from "./dom.js";
-import { withoutCommand } from "./words.js";
+import { capitalized, withoutCommand } from "./words.js";
 
 /** @import { Child } from "./dom.js" */
 /** @import { Question } from "./types.js" */
@@ -117,7 +117,7 @@ export function choose({ title, text, answers }) {
       ...text.map((line) => h("p", { class: "paragraph" }, line)),
     );
     const { close, closed } = openDialog(
-      title.replace(/^./, (first) => first.toUpperCase()),
+      capitalized(title),
       explanation,
       button("Cancel", () => close(), { class: "primary" }),
       ...answers.map((answer) =>
@@ -138,6 +138,7 @@ export function choose({ title, text, answers }) {
 /** @type {(rows: boolean[][], label: string) => SVGElement} */
 export function qrCode(rows, label) {
   const d = rows.flatMap((row, y) => row.map((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : ""))).join("");
+  // Scanners need an empty margin of four squares.
   const viewBox = `-4 -4 ${rows.length + 8} ${rows.length + 8}`;
   return svg("svg", { class: "qr", viewBox, role: "img", "aria-label": label }, svg("path", { d }));
 }

@@ -1,4 +1,4 @@
-// Building elements. Strings always become text nodes: nothing here parses markup.
+// Building elements, and small helpers for all parts of the page. Strings always become text nodes: nothing here parses markup.
 
 /** @typedef {Node | string | false | null | undefined} Child */
 /** @typedef {Record<string, string | number | boolean | undefined | ((event: Event) => void)>} Attributes */
@@ -62,31 +62,43 @@ export function update(element, data, build) {
   if (focused < 0) return;
   // In a list whose order changes, the same place may be another person's button.
   const withSameId = id ? buttons.find((control) => control.dataset.id === id) : undefined;
-  const successor = withSameId ?? buttons[focused];
-  successor?.focus();
+  const replacement = withSameId ?? buttons[focused];
+  replacement?.focus();
 }
 
-/** @type {(text: string, isError?: boolean) => void} */
-export function toast(text, isError = false) {
+const MAX_TOASTS = 3;
+const TOAST_MS = 8000;
+
+/** @type {(text: string) => void} */
+export const toast = (text) => showToast(text, "card");
+
+/** @type {(text: string) => void} */
+export const errorToast = (text) => showToast(text, "card error");
+
+/** @type {(text: string, classes: string) => void} */
+function showToast(text, classes) {
   const toasts =
     document.querySelector("dialog[open] .messages") ??
     document.querySelector("#panel:not([hidden]) .messages") ??
     byId("toasts");
-  const element = h("p", { class: isError ? "card error" : "card", click: () => element.remove() }, text);
+  const element = h("p", { class: classes, click: () => element.remove() }, text);
   const others = [...toasts.children].filter((other) => other.textContent !== text);
-  toasts.replaceChildren(...others.slice(-2), element);
-  setTimeout(() => element.remove(), 8000);
+  toasts.replaceChildren(...[...others, element].slice(-MAX_TOASTS));
+  setTimeout(() => element.remove(), TOAST_MS);
 }
 
 /** @type {(error: unknown) => string} */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
 
-/** @type {(action: () => unknown) => Promise<void>} */
+/**
+ * Runs an action, and tells the user if it fails.
+ * @type {(action: () => unknown) => Promise<void>}
+ */
 export async function attempt(action) {
   try {
     await action();
   } catch (error) {
-    toast(messageOf(error), true);
+    errorToast(messageOf(error));
   }
 }
 
@@ -95,9 +107,13 @@ export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** @type {(bytes: number) => string} */
 export function byteSize(bytes) {
-  const step = Math.max(0, Math.min(4, Math.floor(Math.log10(bytes + 0.5) / 3)));
-  const number = bytes / 1000 ** step;
-  return `${number.toFixed(step > 0 && number < 9.95 ? 1 : 0)} ${["B", "kB", "MB", "GB", "TB"][step]}`;
+  const units = ["B", "kB", "MB", "GB", "TB"];
+  const thousands = Math.floor(Math.log10(bytes + 0.5) / 3);
+  const unit = Math.max(0, Math.min(units.length - 1, thousands));
+  const number = bytes / 1000 ** unit;
+  const hasOneDigit = number < 9.95;
+  const decimals = unit > 0 && hasOneDigit ? 1 : 0;
+  return `${number.toFixed(decimals)} ${units[unit]}`;
 }
 
 /** Values that outlive a reload. A browser may refuse to store them; then they last as long as the page. */

@@ -1,6 +1,7 @@
 // Turns the token or code in the URL into a cookie.
 
 import { byId, h, messageOf } from "./dom.js";
+import { capitalized } from "./words.js";
 
 /** @import { Child } from "./dom.js" */
 
@@ -17,14 +18,7 @@ function show(title, ...children) {
 
 /** @type {(why: string) => void} */
 export function showRefusal(why) {
-  show(
-    ["DistributedChat"],
-    h(
-      "p",
-      { role: "alert" },
-      why.replace(/^./, (first) => first.toUpperCase()),
-    ),
-  );
+  show(["DistributedChat"], h("p", { role: "alert" }, capitalized(why)));
   // Without the program, the module cannot be loaded, and would be of no use.
   if (location.protocol === "https:" || matchMedia("(display-mode: standalone)").matches)
     import("./install/sign-in.js").then(

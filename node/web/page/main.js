@@ -1,4 +1,7 @@
 // Logs in, connects, and wires up the controls around the chat.
+//
+// In all modules, "the program" is the server, and "the owner" is the user who is no guest. A message's key is hex, so keys
+// compare as strings, and "" comes before all of them. The room "" means that no room is shown.
 
 import { Chat } from "./chat.js";
 import { stayConnected } from "./connection.js";
@@ -44,10 +47,12 @@ async function main() {
       if (push.push === "state") chat ??= begin(push);
       chat?.receive(push);
     },
-    (isUp) => {
+    (status) => {
+      const isUp = status === "up";
       byId("offline").hidden = isUp;
       document.body.classList.toggle("is-offline", !isUp);
       if (isUp) {
+        // The page acts as if it had got the pushes that it may have missed.
         chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
         void cacheLazyModules();
         wasUp = true;

@@ -2,6 +2,7 @@
 
 import { call, tryLater } from "./connection.js";
 import { byId, h, toast, update } from "./dom.js";
+import { shortKey } from "./words.js";
 
 /** @import { Remembered } from "./dom.js" */
 /** @import { Member, Push, State } from "./types.js" */
@@ -66,7 +67,7 @@ export class Typing {
   }
 
   /** @param {Member[]} members Those of the current room. */
-  name(members) {
+  setMembers(members) {
     this.#members = members;
     this.#show();
   }
@@ -122,7 +123,7 @@ export class Typing {
     else this.#others.delete(room);
   }
 
-  /** The sign is no live region: a screen reader finds it before the input, and does not announce it. */
+  /** The indicator is no live region: a screen reader finds it before the input, and does not announce it. */
   #show() {
     const authors = this.isOff ? [] : (this.#others.get(this.#room)?.authors ?? []);
     const names = authors.filter((author) => author !== this.#state.me).map((author) => this.#nameOf(author));
@@ -138,6 +139,6 @@ export class Typing {
   #nameOf(author) {
     const member = this.#members.find((member) => member.author === author);
     if (!member || member.unknown) return "Somebody";
-    return member.ambiguous ? `${member.nick} ${author.slice(0, 8)}` : member.nick;
+    return member.ambiguous ? `${member.nick} ${shortKey(author)}` : member.nick;
   }
 }

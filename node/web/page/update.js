@@ -31,8 +31,11 @@ function wouldLoseInput() {
  * @type {(version: string | null) => Promise<void>}
  */
 export async function followVersion(version) {
-  if (!version || version === OWN_VERSION || tab.get("from to") === `${OWN_VERSION} ${version}`) return;
-  tab.set("from to", `${OWN_VERSION} ${version}`);
+  if (!version || version === OWN_VERSION) return;
+  const change = `${OWN_VERSION} ${version}`;
+  const hasTriedBefore = tab.get("from to") === change;
+  if (hasTriedBefore) return;
+  tab.set("from to", change);
   let isTyping = true;
   document.addEventListener("input", () => (isTyping = true));
   while (isTyping || wouldLoseInput()) {

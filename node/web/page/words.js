@@ -23,3 +23,18 @@ export const roomLabel = (room) => room.replace(/^dm\//, "@");
  * @type {(answer: string) => string}
  */
 export const withoutCommand = (answer) => answer.replace(/ \(\/[^()]*\)$/, "");
+
+/**
+ * Returns the first digits of a key, by which users tell people of the same name apart.
+ * @type {(key: string) => string}
+ */
+export const shortKey = (key) => key.slice(0, 8);
+
+/** @type {(text: string) => string} */
+export const capitalized = (text) => text.replace(/^./, (first) => first.toUpperCase());
+
+/**
+ * Keeps a name's direction from reordering the text around it.
+ * @type {(name: string) => string}
+ */
+export const isolated = (name) => `\u2068${name}\u2069`;

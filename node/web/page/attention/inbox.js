@@ -31,9 +31,10 @@ export class Inbox extends EventTarget {
   get unread() {
     const items = this.items.filter((item) => item.unread);
     const invitations = this.waiting.filter(({ id }) => id);
-    // A request comes with a message or an invitation, and the two count once.
-    const rooms = [...items, ...invitations].map(({ room }) => room);
-    return rooms.length + this.waiting.filter(({ room }) => !rooms.includes(room)).length;
+    // A contact request comes with a message or an invitation, and the two count once.
+    const counted = [...items, ...invitations];
+    const bareRequests = this.waiting.filter(({ room }) => !counted.some((other) => other.room === room));
+    return counted.length + bareRequests.length;
   }
 
   reload = throttled(PAUSE_MS, () => this.#load().catch(tryLater));
@@ -56,7 +57,7 @@ export class Inbox extends EventTarget {
   }
 
   /**
-   * The reading position does not clear what has arrived late, or was reached by a jump.
+   * Marks the lines on the screen as read in the inbox. The reading position alone misses late lines, and those reached by a jump.
    * @type {(room: string, lines: Line[]) => Promise<void>}
    */
   async noteSeen(room, lines) {

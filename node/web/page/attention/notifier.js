@@ -37,7 +37,8 @@ async function staysUnread(chat, room, line) {
   const item = chat.inbox.items.find((item) => item.line.key === line.key);
   if (item) return item.unread;
   const { read, unread } = (await chat.positions.update(room)) ?? {};
-  return line.key > (read ?? "") || (line.delay !== null && !!unread);
+  const isLateAndUnread = line.delay !== null && !!unread;
+  return line.key > (read ?? "") || isLateAndUnread;
 }
 
 /** @type {(chat: Chat, room: string, line: Line) => Promise<void>} */

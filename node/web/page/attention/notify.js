@@ -12,6 +12,10 @@ const BURST = 3;
 const WINDOW_MS = 60_000;
 /** Of how many groups the newest notification is remembered. */
 const MAX_GROUPS = 100;
+const BODY_LENGTH = 200;
+/** Notifications within this time share one sound. */
+const SAME_SOUND_MS = 50;
+const MAX_SOUND_DELAY_MS = 2000;
 
 /** @type {{group: string, notification: Notification}[]} */
 let shown = [];
@@ -27,7 +31,7 @@ export function switchSound() {
   chime();
 }
 
-/** Phones take notifications only from a service worker, which shows at the first attempt. */
+/** Phones take notifications only from a service worker. The page learns that when its first attempt throws. */
 let isRefused = false;
 
 /** Browsers withhold notifications on plain HTTP, except on loopback. */
@@ -46,14 +50,14 @@ export function prepareNotifications() {
     audio ??= new AudioContext();
     void audio.resume().then(() => {
       isUnlocked = true;
-      rest();
+      suspendSoon();
     });
   };
   for (const type of ["click", "change"]) document.addEventListener(type, unlock, { capture: true });
 }
 
 /** A running context keeps the sound card awake. */
-function rest() {
+function suspendSoon() {
   setTimeout(() => audio?.suspend(), 1000);
 }
 
@@ -63,9 +67,9 @@ function chime() {
   const context = audio;
   const asked = performance.now();
   void context.resume().then(() => {
-    rest();
+    suspendSoon();
     // The browser holds it back until the user has touched the page, and then it is out of date.
-    if (performance.now() - asked > 2000) return;
+    if (performance.now() - asked > MAX_SOUND_DELAY_MS) return;
     const tone = context.createOscillator();
     const volume = context.createGain();
     const now = context.currentTime;
@@ -94,7 +98,7 @@ function showNotification({ title, body, key, group, open }) {
   try {
     // A tag that is still in the notification centre gets no banner and no sound, so each message has its own.
     // `renotify` works only in Chromium, and would alert once for each tab.
-    const options = { body: body.slice(0, 200), tag: key, silent: !hasSound() || null };
+    const options = { body: body.slice(0, BODY_LENGTH), tag: key, silent: hasSound() ? null : true };
     const notification = new Notification(title, options);
     notification.onclick = () => {
       window.focus();
@@ -112,7 +116,7 @@ export function notify(notice) {
   const now = performance.now();
   recent = recent.filter(({ at }) => now - at < WINDOW_MS);
   if (recent.filter(({ author }) => author === notice.author).length >= BURST) return;
-  const hasJustSounded = recent.some(({ at }) => now - at < 50);
+  const hasJustSounded = recent.some(({ at }) => now - at < SAME_SOUND_MS);
   recent.push({ author: notice.author, at: now });
   const wasShown = showNotification(notice);
   if (!wasShown && !hasJustSounded) chime();

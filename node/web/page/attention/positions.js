@@ -9,6 +9,7 @@ import { isBy } from "../sender.js";
 
 /** Greater counts are not shown in full. */
 const MAX_UNREAD = 99;
+const ROOMS_PER_RECOUNT = 20;
 
 /** @type {(count: number) => string} */
 export const shownCount = (count) => (count > MAX_UNREAD ? `${MAX_UNREAD}+` : String(count));
@@ -41,6 +42,7 @@ export class Positions {
     const before = this.known.get(room);
     if (!position) return before;
 
+    // A mark moves forwards as the user reads, so only one that appears or moves back is new.
     const hasNewMark = position.marked && (!before?.marked || position.marked < before.marked);
     const hasLostMark = before?.marked && !position.marked;
     if (hasNewMark) this.marked.add(room);
@@ -51,7 +53,8 @@ export class Positions {
   }
 
   /**
-   * Counts what is unread before the position as read. A pushed count may also come from another window's mark, which stays.
+   * Marks late lines, which stand before the position, as read. It first asks whether another window has marked the room
+   * as unread, because such a mark must stay.
    * @type {(room: string, position: string) => Promise<void>}
    */
   async clearLate(room, position) {
@@ -75,7 +78,7 @@ export class Positions {
     if (this.#isCounting) return;
     this.#isCounting = true;
     const due = rooms.filter(({ name }) => this.stale.has(name) || !this.known.has(name));
-    for (const { name } of due.slice(0, 20)) await this.update(name);
+    for (const { name } of due.slice(0, ROOMS_PER_RECOUNT)) await this.update(name);
     this.#isCounting = false;
   }
 }

@@ -1,9 +1,10 @@
 // Slashes in a reply or an edit. The program takes such a text as it is, so the page applies the rules of `slash::read_typed`.
 
-import { toast } from "../dom.js";
+import { errorToast } from "../dom.js";
 
 /** @import { Input } from "../types.js" */
 
+/** A slash and a word, a slash alone, or `/join` without the space before a private name. A path is none of these. */
 const COMMAND = /^\/([a-z?]+(\s|$)|\s*$|join(p|dm)\/)/i;
 /** These would choose the room's latest message, not the one that the user has in view. */
 const CHOOSES_TARGET = /^\/((reply|react|edit|delete|pin|unpin)(\s|$)|(thread|unread)$)/i;
@@ -30,6 +31,6 @@ function whyRefused(kind, line) {
 export function readTyped(kind, to, line) {
   if (!COMMAND.test(line)) return { post: { do: kind, to, text: line.replace(DOUBLED, "/") } };
   const why = whyRefused(kind, line);
-  if (why) toast(`${line.split(/\s/)[0]} ${why}. To send it as text, start with //.`, true);
+  if (why) errorToast(`${line.split(/\s/)[0]} ${why}. To send it as text, start with //.`);
   return why ? null : { line };
 }

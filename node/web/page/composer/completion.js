@@ -1,16 +1,19 @@
 // Completes `@name`, `:emoji` and `/command` in the input, from a list above it.
 //
-// Enter takes only an option that is highlighted. None is, at first, if what was typed is complete or a mere sign.
+// Enter takes only an option that is highlighted. None is, at first, if what was typed is complete or only `@` or `/`.
 
 import { tryLater } from "../connection.js";
 import { folded, h } from "../dom.js";
 import { calledName } from "../transcript/markup.js";
+import { shortKey } from "../words.js";
 import { commandsIn, emojiIn, findEmoji, membersOf } from "./vocabulary.js";
 
 /** @typedef {{text: string, label: string, detail: string}} Option */
 /** @typedef {{typed: string, options: Option[], isComplete: boolean}} Offer `typed` stands before the caret, and is replaced. */
 
 const MAX_OPTIONS = 8;
+/** In place of the index of the highlighted option. */
+const NONE = -1;
 
 /** @type {(typed: string, room: string) => Promise<Offer>} */
 async function offerCommands(typed, room) {
@@ -36,6 +39,7 @@ const GROUPS = { "@here": "notifies everybody who is online", "@all": "notifies 
 /** @type {(typed: string, room: string) => Promise<Offer>} */
 async function offerNames(typed, room) {
   const start = typed.slice(1);
+  // The spaces make it match only at the start of a word.
   const members = (await membersOf(room)).filter(({ nick }) => ` ${folded(nick)}`.includes(` ${folded(start)}`));
   const isComplete = members.some(({ nick }) =>
     [nick, calledName(nick)].some((name) => name.toLowerCase() === start.toLowerCase()),
@@ -44,7 +48,7 @@ async function offerNames(typed, room) {
   const options = members.slice(0, MAX_OPTIONS).map(({ nick, author, ambiguous, online }) => ({
     text: `@${nick} `,
     label: nick,
-    detail: [ambiguous && author.slice(0, 8), !online && "away"].filter(Boolean).join(" · "),
+    detail: [ambiguous && shortKey(author), !online && "away"].filter(Boolean).join(" · "),
   }));
   const groups = room.startsWith("dm/") ? [] : Object.entries(GROUPS);
   for (const [label, detail] of groups)
@@ -72,7 +76,7 @@ export class Completion {
   #offer = null;
   /** The text before the caret for which the list is shown or asked for. @type {string | null} */
   #before = null;
-  #active = -1;
+  #active = NONE;
 
   /**
    * @param {HTMLTextAreaElement} input
@@ -91,8 +95,8 @@ export class Completion {
       });
   }
 
-  /** @type {(room: string, takesCommands: boolean) => Promise<void>} */
-  async update(room, takesCommands) {
+  /** @type {(room: string, options: {takesCommands: boolean}) => Promise<void>} */
+  async update(room, { takesCommands }) {
     const before = this.#beforeCaret();
     this.#before = before;
     // While the answer is on its way, the options are those of another text.
@@ -101,7 +105,8 @@ export class Completion {
     if (before !== this.#before) return;
     if (!offered?.options.length || document.activeElement !== this.#input) return this.close();
     this.#show(offered);
-    this.#highlight(offered.isComplete || offered.typed.length === 1 ? -1 : 0);
+    const isOnlyPrefix = offered.typed.length === 1;
+    this.#highlight(offered.isComplete || isOnlyPrefix ? NONE : 0);
   }
 
   close() {
@@ -118,7 +123,7 @@ export class Completion {
     const count = this.#offer.options.length;
     if (key === "ArrowDown") this.#highlight((this.#active + 1) % count);
     else if (key === "ArrowUp") this.#highlight((this.#active > 0 ? this.#active : count) - 1);
-    else if (key === "Tab" || (key === "Enter" && this.#active >= 0)) this.#take(Math.max(0, this.#active));
+    else if (key === "Tab" || (key === "Enter" && this.#active !== NONE)) this.#take(Math.max(0, this.#active));
     else if (key === "Escape") this.close();
     else return false;
     return true;
@@ -155,7 +160,7 @@ export class Completion {
       if (offered) this.#input.setAttribute(name, value);
       else this.#input.removeAttribute(name);
     }
-    this.#highlight(-1);
+    this.#highlight(NONE);
   }
 
   /** @param {number} active */

@@ -8,7 +8,7 @@ import { asTyped, readTyped } from "./commands.js";
 
 /** @import { Drafts } from "./drafts.js" */
 /** @import { Input, Line } from "../types.js" */
-/** @typedef {{kind: "reply" | "edit", line: Line}} Context */
+/** @typedef {{kind: "reply" | "edit", line: Line}} Context The line that the text answers or replaces. */
 
 /** The keyboard is probably on the screen. Its Enter is the only way to a new line, and is easily hit by mistake. */
 const touchScreen = matchMedia("(pointer: coarse)");
@@ -123,8 +123,8 @@ export class Composer {
   }
 
   /**
-   * Puts a text that was not sent before its room's draft. What the user types on without looking becomes part of a failed
-   * command, and so is not posted.
+   * Returns a text that was not sent to the start of its room's draft. If it is a failed command, whatever the user types on
+   * without looking becomes a part of that command, and so is not posted.
    * @type {(room: string, text: string) => void}
    */
   giveBack(room, text) {
@@ -152,7 +152,7 @@ export class Composer {
     if (!this.#completion && !shouldLoad) return;
     const { Completion } = await import("./completion.js");
     this.#completion ??= new Completion(this.#input, "completions");
-    await this.#completion.update(this.#room, this.#context?.kind !== "edit");
+    await this.#completion.update(this.#room, { takesCommands: this.#context?.kind !== "edit" });
   }
 
   async #insertEmoji() {
@@ -182,6 +182,7 @@ export class Composer {
   #changed() {
     const text = this.#input.value;
     this.#isRestored = false;
+    // update.js does not reload the page while an element has this attribute.
     this.#input.toggleAttribute("data-unsaved", this.#parked.size > 0);
     if (this.#context?.kind !== "edit") this.#drafts.keep(this.#room, text);
     // If the row shrank while the text is measured, the transcript would scroll.

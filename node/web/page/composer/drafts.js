@@ -9,11 +9,14 @@ import { byId } from "../dom.js";
  * @type {(text: string) => boolean}
  */
 export function hasSecret(text) {
-  const decoded = text
-    .replace(/(%(25)?|=)7e|&(#126|#x7e|tilde);|[˜⁓∼〜～]/gi, "~")
-    .replace(/%(25)?[0-9a-f]{2}|<wbr\/?>|\p{Cf}/giu, "");
+  // URLs, mail and HTML may have encoded the tilde, put invisible things in, or wrapped and quoted the text.
+  const withTildes = text.replace(/(%(25)?|=)7e|&(#126|#x7e|tilde);|[˜⁓∼〜～]/gi, "~");
+  const decoded = withTildes.replace(/%(25)?[0-9a-f]{2}|<wbr\/?>|\p{Cf}/giu, "");
   const unwrapped = decoded.replace(/[=\p{Pd}]?\s*[\n>][>|\s]*/gu, "");
-  return /~[a-z0-9]{16}|([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
+  const hasSecretAfterTilde = /~[a-z0-9]{16}/iu.test(unwrapped);
+  // Without the tilde, it takes 32 characters of base 32 that follow a similar sign, or have a digit among them.
+  const hasBareSecret = /([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
+  return hasSecretAfterTilde || hasBareSecret;
 }
 
 /** @type {(room: string, thread?: string) => string} */
@@ -56,7 +59,7 @@ export class Drafts extends EventTarget {
   }
 
   /**
-   * Puts a text that was not sent before the draft.
+   * Returns a text that was not sent to the start of the draft.
    * @type {(room: string, text: string, thread?: string) => void}
    */
   giveBack(room, text, thread) {

@@ -1,11 +1,12 @@
 // Sends the user's input in order, each post exactly once, also over a lost connection, a restart of the node and a reload.
 //
-// The invariant: no typed line goes to a room that an earlier one has left, or has failed to leave. The user gets it back.
-// Nor does it go to a key that has got the conversation's alias since.
+// The invariant: a typed line goes only where it was meant to go. The user gets it back in these cases:
+// - An input before it in the same room has failed, or has led to another room.
+// - The conversation's alias has moved to another key since.
 
 import { Problem, call, isConnected, tryLater } from "../connection.js";
 import { choose } from "../dialogs.js";
-import { Remembered, byId, h, messageOf, sleep, toast } from "../dom.js";
+import { Remembered, byId, errorToast, h, messageOf, sleep } from "../dom.js";
 import { roomLabel } from "../words.js";
 import { asTyped } from "./commands.js";
 import { hasSecret } from "./drafts.js";
@@ -14,7 +15,10 @@ import { hasSecret } from "./drafts.js";
 /** @typedef {Operations["submit"]["takes"] & {thread?: string | undefined}} Item `thread` is the one in whose input it was typed. */
 
 const MAX_ITEMS = 100;
+/** Of how many texts the browser remembers that they were turned into drafts. */
 const MAX_DRAFTED = 1000;
+const MAX_SHOWN = 3;
+const RETRY_MS = 1000;
 /** After these, it is not known whether the input has arrived. */
 const UNCERTAIN = ["disconnected", "closed", "attach", "node-gone"];
 
@@ -94,13 +98,12 @@ export class Partners {
     this.#known = current;
     this.#remembered.set("partners", JSON.stringify(current));
     for (const { room, author } of before) {
-      const holder = this.authorOf(room);
+      const newPartner = this.authorOf(room);
       const alias = this.#aliasOf(author);
       if (!alias || alias === room) continue;
-      if (holder)
-        toast(
+      if (newPartner)
+        errorToast(
           `Messages to ${roomLabel(room)} now go to their new key. The earlier ones are under ${roomLabel(alias)}.`,
-          true,
         );
       else this.#renamed(room, alias);
     }
@@ -108,7 +111,7 @@ export class Partners {
 }
 
 export class Outbox {
-  #remembered;
+  #tab;
   /** What outlives this tab. */
   #browser;
   #partners;
@@ -126,11 +129,11 @@ export class Outbox {
    * @param {(item: Item, output: Output) => void} chat.done
    */
   constructor(me, partners, chat) {
-    this.#remembered = new Remembered(me, "sessionStorage");
+    this.#tab = new Remembered(me, "sessionStorage");
     this.#partners = partners;
     this.#chat = chat;
     this.#browser = new Remembered(me);
-    this.#items = storedItems(this.#remembered, "outbox");
+    this.#items = storedItems(this.#tab, "outbox");
     window.addEventListener("beforeunload", (event) => {
       if (this.#items.length > 0) event.preventDefault();
     });
@@ -140,9 +143,9 @@ export class Outbox {
     void this.#send();
   }
 
-  /** Leaves the waiting texts to the next page. It takes the tab's stored ones, which a guest's signing out has erased. */
+  /** Leaves the waiting texts to the next page. They are read from the tab's storage, so that none is left after a guest signs out. */
   #saveUnsent() {
-    const own = storedItems(this.#remembered, "outbox").filter(
+    const own = storedItems(this.#tab, "outbox").filter(
       (item) => textOf(item) && this.#chat.mayStore(item.room ?? "", textOf(item)),
     );
     if (own.length) this.#browser.set("unsent", JSON.stringify([...storedItems(this.#browser, "unsent"), ...own]));
@@ -165,7 +168,7 @@ export class Outbox {
     const fate = unsent.some((item) => item.again) ? "may not have been sent" : "was not sent";
     const hasLostTarget = unsent.some(({ input, thread }) => !thread && "post" in input && "to" in input.post);
     const note = hasLostTarget ? " An edit or a reply would now be sent as a new message." : "";
-    toast(`What you wrote before closing the page ${fate}. It is a draft in ${[...places].join(", ")}.${note}`, true);
+    errorToast(`What you wrote before closing the page ${fate}. It is a draft in ${[...places].join(", ")}.${note}`);
   }
 
   /** @type {(room: string, input: Input, thread?: string) => void} */
@@ -180,7 +183,7 @@ export class Outbox {
     };
     if (this.#items.length >= MAX_ITEMS) {
       this.#chat.giveBack(room, textOf(item), thread);
-      return toast(`${MAX_ITEMS} messages are still waiting to be sent. Try again when the connection is back.`, true);
+      return errorToast(`${MAX_ITEMS} messages are still waiting to be sent. Try again when the connection is back.`);
     }
     this.#items.push(item);
     this.#changed();
@@ -190,8 +193,8 @@ export class Outbox {
   #changed() {
     // An empty line takes the place of a secret. After a reload it fails, and so holds back what follows.
     const stored = this.#items.map((item) => (hasSecret(textOf(item)) ? { ...item, input: { line: "" } } : item));
-    this.#remembered.set("outbox", JSON.stringify(stored));
-    const waiting = this.#items.map(textOf).filter(Boolean).slice(-3);
+    this.#tab.set("outbox", JSON.stringify(stored));
+    const waiting = this.#items.map(textOf).filter(Boolean).slice(-MAX_SHOWN);
     byId("pending").replaceChildren(...waiting.map((text) => h("p", {}, "Sending: ", h("bdi", {}, text))));
   }
 
@@ -200,15 +203,19 @@ export class Outbox {
     this.#isSending = true;
     for (let item = this.#items[0]; item; item = this.#items[0]) {
       const output = await this.#attempt(item);
-      if (output === "later") await sleep(1000);
+      if (output === "later") await sleep(RETRY_MS);
       else this.#finish(item, output);
     }
     this.#isSending = false;
   }
 
-  /** @type {(item: Item) => Promise<Output | null | "later">} */
+  /**
+   * Returns null if the item has failed or was cancelled, and "later" if it must be tried again.
+   * @type {(item: Item) => Promise<Output | null | "later">}
+   */
   async #attempt(item) {
     const { again } = item;
+    // From now on the item may have arrived. That is stored first, in case the page is reloaded.
     item.again ||= isConnected();
     this.#changed();
     try {
@@ -217,7 +224,8 @@ export class Outbox {
       const code = error instanceof Problem ? error.code : "";
       if (UNCERTAIN.includes(code)) return "later";
       if (code === "rebound") await this.#partners.refresh().catch(tryLater);
-      toast(messageOf(error), true);
+      errorToast(messageOf(error));
+      // The program has refused it, so this attempt does not count.
       item.again = again;
       return code === "rate-limit" ? "later" : null;
     }
@@ -230,11 +238,11 @@ export class Outbox {
     // A post about a line is meant for that line's room, wherever the user goes.
     const isTyped = (/** @type {Item} */ { input }) => "line" in input || !("to" in input.post);
     const isBehind = (/** @type {Item} */ queued) => holdsBack && queued.room === item.room && isTyped(queued);
-    const held = this.#items.filter((queued) => (queued === item ? !isDone : isBehind(queued)));
-    this.#items = this.#items.filter((queued) => queued !== item && !held.includes(queued));
+    const returned = this.#items.filter((queued) => (queued === item ? !isDone : isBehind(queued)));
+    this.#items = this.#items.filter((queued) => queued !== item && !returned.includes(queued));
     this.#changed();
     const room = this.#partners.listed(item.room ?? "", item.partner);
-    for (const queued of held.reverse()) this.#chat.giveBack(room, textOf(queued), queued.thread);
+    for (const queued of returned.reverse()) this.#chat.giveBack(room, textOf(queued), queued.thread);
     if (output) this.#chat.done(item, output);
   }
 }

@@ -2,6 +2,7 @@
 
 import { openDialog } from "../dialogs.js";
 import { Remembered, attempt, button, h } from "../dom.js";
+import { isComposing } from "./composer.js";
 import { emojiIn, findEmoji } from "./vocabulary.js";
 
 /** @import { EmojiGroup } from "../types.js" */
@@ -69,8 +70,9 @@ export async function pickEmoji(room, title, picked) {
     );
   };
   const keydown = (/** @type {Event} */ event) => {
-    const { key, isComposing, keyCode } = /** @type {KeyboardEvent} */ (event);
-    if (isComposing || keyCode === 229) return;
+    const keyEvent = /** @type {KeyboardEvent} */ (event);
+    if (isComposing(keyEvent)) return;
+    const { key } = keyEvent;
     if (key === "ArrowDown") grid.querySelector("button")?.focus();
     else if (key === "Enter" && search.value.trim()) grid.querySelector("button")?.click();
     else return;

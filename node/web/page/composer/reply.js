@@ -52,7 +52,7 @@ export function replyForm(chat, thread, replied, signal) {
   window.addEventListener("storage", followOtherTab, { signal });
   input.addEventListener("input", () => {
     changed();
-    void attempt(() => completion.update(room, true));
+    void attempt(() => completion.update(room, { takesCommands: true }));
   });
   input.addEventListener("keydown", (event) => {
     if (isComposing(event)) return;

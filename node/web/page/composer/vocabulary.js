@@ -5,7 +5,10 @@ import { call } from "../connection.js";
 /** @import { CommandHelp, EmojiGroup, Member } from "../types.js" */
 /** @typedef {EmojiGroup["emoji"][0]} Emoji */
 
+/** For how long a room's members are cached. */
 const MEMBERS_MS = 3000;
+/** An emoji's rank is the length of its matching short name. This one is greater than any. */
+const LAST_RANK = 100;
 
 /** @type {CommandHelp[] | undefined} */
 let commands;
@@ -38,7 +41,8 @@ export async function membersOf(room) {
 }
 
 /**
- * Returns the emoji in whose names each of these words begins a word. First come those whose short name begins like the query.
+ * Returns the emoji that match: each word of the query must begin a word of the emoji's names or description.
+ * First come those whose short name begins like the query.
  * @type {(groups: EmojiGroup[], query: string) => {emoji: Emoji, name: string}[]}
  */
 export function findEmoji(groups, query) {
@@ -49,7 +53,7 @@ export function findEmoji(groups, query) {
       const all = ` ${names.join(" ")} ${description}`.replaceAll("_", " ").toLowerCase();
       if (!words.every((word) => all.includes(` ${word}`))) return [];
       const [name] = names.filter((name) => name.startsWith(words.join("_"))).sort((a, b) => a.length - b.length);
-      return [{ emoji, name: name ?? names[0] ?? "", rank: name?.length ?? 100 }];
+      return [{ emoji, name: name ?? names[0] ?? "", rank: name?.length ?? LAST_RANK }];
     }),
   );
   return found.sort((a, b) => a.rank - b.rank);

@@ -9,9 +9,9 @@ import { kindOf, renderPicture, renderPlayer, whenSeen } from "./media.js";
 /** @import { File } from "../types.js" */
 /** @import { Reader } from "../transcript/line.js" */
 
-/** A larger image is only offered for download. A guest may have as much fetched. */
+/** A larger image is only offered for download. This is also the limit for a guest's fetch. */
 const MAX_INLINE = 25_000_000;
-/** @type {Set<string>} The photos that were fetched unasked. Once only, or those on a screen could evict each other for ever. */
+/** @type {Set<string>} The photos that were fetched unasked. Each is tried once, or those on a screen could push each other out of the quota for ever. */
 const tried = new Set();
 
 /** @type {(element: Element, room: string, key: string) => void} */
@@ -21,7 +21,8 @@ function fetchWhenSeen(element, room, key) {
     tried.add(key);
     // After a refusal, as by the quota, the button stays, and tells the reason.
     call("fetch", { room, key }).catch((/** @type {Problem} */ { code }) => {
-      if (!["disconnected", "rate-limit", "not-accepted"].includes(code)) return;
+      const mayWorkLater = ["disconnected", "rate-limit", "not-accepted"].includes(code);
+      if (!mayWorkLater) return;
       tried.delete(key);
       fetchWhenSeen(element, room, key);
     });

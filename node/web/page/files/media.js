@@ -75,7 +75,8 @@ export function createPlayer(kind, src, name) {
 export function findDuration(player) {
   if (player.duration !== Infinity || !player.paused) return;
   player.addEventListener("seeked", () => (player.currentTime = 0), { once: true });
-  player.currentTime = 1e9;
+  const beyondAnyEnd = 1e9;
+  player.currentTime = beyondAnyEnd;
 }
 
 /** @type {(file: {kind: "audio" | "video", href: string, name: string, size: number}, footer: Node, fallback: () => Node) => HTMLElement} */

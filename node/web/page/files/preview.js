@@ -1,7 +1,7 @@
 // The preview before sharing, because a file is easily dropped or pasted by mistake.
 
 import { openDialog } from "../dialogs.js";
-import { attempt, button, byteSize, h, toast } from "../dom.js";
+import { attempt, button, byteSize, errorToast, h } from "../dom.js";
 import { roomLabel } from "../words.js";
 import { kindOf } from "./media.js";
 import { UncheckedPosition, audienceWarning, destination, upload } from "./send.js";
@@ -49,7 +49,7 @@ class Preview {
   #removesPosition = h("input", { type: "checkbox", checked: true });
   #position = h("label", {}, this.#removesPosition, " Remove the GPS position from photos and videos");
   #question = h("div", { class: "stack", hidden: true });
-  /** @type {WeakSet<File>} The files that may keep their position. */
+  /** @type {WeakSet<File>} The files that the user shares even with their GPS position. */
   #agreed = new WeakSet();
   /** @type {string[]} */
   #shared = [];
@@ -96,7 +96,7 @@ class Preview {
       picker,
     );
     this.#dialog = openDialog(`Share in ${roomLabel(reader.room)}`, form);
-    void attempt(this.#warning.hasNews);
+    void attempt(this.#warning.refresh);
   }
 
   get isOpen() {
@@ -122,7 +122,7 @@ class Preview {
     this.#changed();
     const names = large.map((file) => file.name).join(", ");
     const limit = `guests can share up to ${byteSize(MAX_OF_GUEST)}`;
-    if (names) toast(`${names} ${large.length === 1 ? "is" : "are"} too large: ${limit}.`, true);
+    if (names) errorToast(`${names} ${large.length === 1 ? "is" : "are"} too large: ${limit}.`);
   }
 
   /** @param {File} file */
@@ -172,7 +172,8 @@ class Preview {
     this.#progress.hidden = false;
     this.#question.hidden = true;
     try {
-      if (await this.#warning.hasNews()) return;
+      const hasNewWarning = await this.#warning.refresh();
+      if (hasNewWarning) return;
       // This loop also sees what is added or removed meanwhile.
       for (const [file, item] of this.#files) await this.#shareOne(file, item);
     } catch (error) {

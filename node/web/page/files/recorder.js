@@ -1,6 +1,6 @@
 // Voice notes: a bar above the input, in which one is recorded, heard and sent.
 
-import { attempt, button, byId, h, messageOf, toast } from "../dom.js";
+import { attempt, button, byId, errorToast, h, messageOf } from "../dom.js";
 import { roomLabel } from "../words.js";
 import { createPlayer, findDuration } from "./media.js";
 import { audienceWarning, destination, upload } from "./send.js";
@@ -105,7 +105,7 @@ class VoiceNote {
     };
     addEventListener("beforeunload", askBeforeLeaving, { signal });
     this.#stopButton.focus();
-    void attempt(this.#warning.hasNews);
+    void attempt(this.#warning.refresh);
   }
 
   #stop() {
@@ -119,7 +119,7 @@ class VoiceNote {
     if (this.#ended.signal.aborted) return;
     if (file.size === 0) {
       this.#end();
-      toast("Nothing was recorded.", true);
+      errorToast("Nothing was recorded.");
       return;
     }
     const src = URL.createObjectURL(file);
@@ -134,13 +134,14 @@ class VoiceNote {
   }
 
   async #send() {
-    if (!this.#progress.hidden) return;
+    const isSending = !this.#progress.hidden;
+    if (isSending) return;
     this.#stop();
     this.#progress.hidden = false;
     try {
       const file = await this.#file;
       if (file.size === 0) return;
-      const hasNewWarning = await this.#warning.hasNews();
+      const hasNewWarning = await this.#warning.refresh();
       if (hasNewWarning) return;
       await upload(file, this.#destination, this.#progress, this.#ended.signal);
       this.#end();

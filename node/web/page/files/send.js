@@ -7,6 +7,8 @@ import { movesOf } from "../panels/alerts.js";
 
 /** How often an upload is repeated that the program has put off. A guest may post once a second. */
 const RETRIES = 10;
+const CONFLICT = 409;
+const TOO_MANY_REQUESTS = 429;
 /** @type {WeakMap<File, string>} With the same token, the program shares a file only once. */
 const tokens = new WeakMap();
 
@@ -51,8 +53,8 @@ export async function upload(file, query, progress, signal) {
   for (let retries = RETRIES; ; retries--) {
     const { status, responseText } = await post(file, { ...query, name: file.name, token }, progress, signal);
     if (status < 300) return;
-    if (status === 409) throw new UncheckedPosition(file, responseText);
-    if (status !== 429 || retries === 0) throw new Error(`${file.name} was not shared: ${responseText}`);
+    if (status === CONFLICT) throw new UncheckedPosition(file, responseText);
+    if (status !== TOO_MANY_REQUESTS || retries === 0) throw new Error(`${file.name} was not shared: ${responseText}`);
     await sleep(1000);
   }
 }
@@ -64,17 +66,17 @@ export async function upload(file, query, progress, signal) {
 export const destination = ({ room, partner }) => ({ room, ...(partner && { partner }) });
 
 /**
- * Returns a banner for what has changed about who reads a room. `hasNews` updates it, and says whether the user has yet to see it.
- * @type {(reader: Reader) => {banner: HTMLElement, hasNews: () => Promise<boolean>}}
+ * Returns a banner for what has changed about who reads a room. `refresh` updates it, and returns whether it has a new text.
+ * @type {(reader: Reader) => {banner: HTMLElement, refresh: () => Promise<boolean>}}
  */
 export function audienceWarning({ room, kind }) {
   const banner = h("p", { class: "banner", role: "alert", hidden: true });
-  const hasNews = async () => {
+  const refresh = async () => {
     const before = banner.textContent;
     const text = kind !== "public" ? await movesOf(room) : "";
     banner.textContent = text;
     banner.hidden = !text;
     return text !== "" && text !== before;
   };
-  return { banner, hasNews };
+  return { banner, refresh };
 }

@@ -24,12 +24,17 @@ function pastedFiles(clipboard) {
         (spelling) => spelling.normalize() === line.normalize().split(/[/\\]/).at(-1),
       ),
     );
-  const lines = text.split(/[\r\n]/).map((line) => line.trim());
-  return lines.filter(Boolean).every((line) => !isDocument && namesFile(line)) ? files : [];
+  const lines = text
+    .split(/[\r\n]/)
+    .map((line) => line.trim())
+    .filter(Boolean);
+  if (lines.length === 0) return files;
+  const meansFiles = !isDocument && lines.every(namesFile);
+  return meansFiles ? files : [];
 }
 
 /** @type {(reader: () => Reader) => Reader} */
-function inRoom(reader) {
+function requireWritableRoom(reader) {
   if (!reader().room) throw new Error("Open a room first.");
   const why = whyReadOnly(reader().room);
   if (why) throw new Error(why);
@@ -43,7 +48,7 @@ function offerRecording(reader) {
   const d = "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM5.5 11a6.5 6.5 0 0 0 13 0M12 17.5V21";
   const icon = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d }));
   const record = async () => {
-    inRoom(reader);
+    requireWritableRoom(reader);
     return (await import("./recorder.js")).record(reader);
   };
   byId("text").after(button(icon, record, { id: "record", class: "icon", "aria-label": "Record a voice note" }));
@@ -58,7 +63,7 @@ export function acceptFiles(reader) {
     if (files.length === 0) return;
     event.preventDefault();
     void attempt(async () => {
-      const target = inRoom(reader);
+      const target = requireWritableRoom(reader);
       (await import("./preview.js")).offer(target, files);
     });
   };
@@ -68,7 +73,8 @@ export function acceptFiles(reader) {
     picker.value = "";
   });
   document.addEventListener("paste", (event) => {
-    const isInOtherDialog = document.querySelector("dialog[open]")?.querySelector(".previews") === null;
+    const dialog = document.querySelector("dialog[open]");
+    const isInOtherDialog = dialog && !dialog.querySelector(".previews");
     if (event.clipboardData && !isInOtherDialog) take(event, pastedFiles(event.clipboardData));
   });
   document.addEventListener("dragover", (event) => {

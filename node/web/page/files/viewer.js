@@ -13,7 +13,8 @@ function onSwipe(element, turn) {
   /** @param {TouchEvent} event */
   const begin = ({ touches }) => {
     // Two fingers zoom, and then one moves the picture.
-    start = touches.length === 1 && (window.visualViewport?.scale ?? 1) < 1.05 ? touches[0] : undefined;
+    const isZoomed = (window.visualViewport?.scale ?? 1) >= 1.05;
+    start = touches.length === 1 && !isZoomed ? touches[0] : undefined;
   };
   element.addEventListener("touchstart", begin, { passive: true });
   element.addEventListener("touchend", ({ changedTouches }) => {

@@ -31,7 +31,8 @@ const startsPaused = () => reducedMotion.matches || !isWide.matches;
 async function goTo(player, lesson) {
   const kept = player.latest.get(lesson.id);
   await begin(player, () => (kept ? scriptOf(kept) : opening(lesson)));
-  if (byId("problem").textContent) field("lessons").value = player.run.lesson;
+  const hasFailed = byId("problem").textContent !== "";
+  if (hasFailed) field("lessons").value = player.run.lesson;
 }
 
 /** @type {(player: Player, script: () => string | Promise<string>) => unknown} */

@@ -63,16 +63,16 @@ function transcripts(player, { nodes }) {
   };
   /** @type {(host: Host) => Node} */
   const card = ({ name, state, fingerprint, earlier, posts }) => {
-    const print = h(
+    const fingerprintLabel = h(
       "code",
       { title: "Fingerprint: equal where the transcripts are equal" },
       state === "running" ? fingerprint : state,
     );
     const firstAlike = nodes.findIndex((other) => other.fingerprint === fingerprint);
-    if (state === "running") print.style.background = `oklch(70% 0.15 ${hueOf(firstAlike)} / 30%)`;
+    if (state === "running") fingerprintLabel.style.background = `oklch(70% 0.15 ${hueOf(firstAlike)} / 30%)`;
     const older = earlier > 0 && h("li", { class: "dim" }, `${earlier.toLocaleString("en")} old messages`);
     const lines = posts.map(line);
-    const head = h("div", { class: "row" }, h("h2", {}, nick(name)), print);
+    const head = h("div", { class: "row" }, h("h2", {}, nick(name)), fingerprintLabel);
     return h("article", { class: state }, head, h("div", { class: "lines" }, h("ul", {}, older, ...lines)));
   };
   update(byId("transcripts"), [nodes, player.run], () => nodes.map(card));

@@ -1,4 +1,7 @@
 // The run, its film and the moment that is shown. Every change to the run has the program replay it from the start.
+//
+// A run is a lesson, a design, a seed and actions; its script is the same as text. The film is all that happens in a run,
+// and a scene is the film at one time. An action is a line that begins with its time, such as `1500 crash ann`.
 
 import { byId, messageOf } from "../dom.js";
 
@@ -44,8 +47,11 @@ function momentsOf({ actions, log, nodes, verdicts, packets, end }) {
   return [...new Set([...changes, ...flights, end])].filter((at) => at <= end).sort((a, b) => a - b);
 }
 
+/** @type {(action: string) => number} */
+const timeOf = (action) => parseInt(action);
+
 /** Adds an action after all others of its time or earlier. @type {(actions: string[], action: string) => string[]} */
-const withAction = (actions, action) => [...actions, action].sort((a, b) => parseInt(a) - parseInt(b));
+const withAction = (actions, action) => [...actions, action].sort((a, b) => timeOf(a) - timeOf(b));
 
 /** @type {(packet: Packet, time: number) => boolean} */
 const isUnderWay = ({ sent, ends }, time) => sent <= time && time < ends;
@@ -61,6 +67,7 @@ export const haveSameRoute = (a, b) => a.from === b.from && a.to === b.to;
 function counterpartOf(dropped, film, postsBefore) {
   /** @param {Packet} packet */
   const distance = (packet) => Math.abs(packet.sent - dropped.sent);
+  // A packet that is lost ends before it arrives.
   const arriving = film.packets.filter(({ to, ends, arrives }) => to === dropped.to && ends === arrives);
   arriving.sort((a, b) => distance(a) - distance(b));
 
@@ -97,7 +104,7 @@ async function translate(run, film, design) {
       const counterpart = counterpartOf(dropped, otherFilm, film.posts);
       return counterpart ? [{ dropped, action: dropAction(counterpart, otherFilm) }] : [];
     });
-    const [earliest] = candidates.sort((a, b) => parseInt(a.action) - parseInt(b.action));
+    const [earliest] = candidates.sort((a, b) => timeOf(a.action) - timeOf(b.action));
     if (!earliest) break;
     actions = withAction(actions, earliest.action);
     pending = pending.filter((packet) => packet !== earliest.dropped);
@@ -109,7 +116,7 @@ async function translate(run, film, design) {
 export class Player {
   time = 0;
   speed = 1;
-  /** A run that has merely reached its end goes on with the next action. */
+  /** This stays false when a run reaches its end, so that the run plays on when an action is added. */
   isPaused = true;
   /** @type {Selection} */
   selection = {};

@@ -24,7 +24,8 @@ function excerpt({ line, matches = [] }) {
   const text = textOf(line);
   // A cut must not split a surrogate pair.
   const boundary = (/** @type {number} */ at) => (/[\udc00-\udfff]/.test(text[at] ?? "") ? at - 1 : at);
-  let at = text.length > LENGTH ? boundary(Math.max(0, (matches[0]?.[0] ?? 0) - LEAD)) : 0;
+  const [firstMatch = 0] = matches[0] ?? [];
+  let at = text.length > LENGTH ? boundary(Math.max(0, firstMatch - LEAD)) : 0;
   const limit = boundary(at + LENGTH);
   /** @type {(Node | string)[]} */
   const parts = at ? ["…"] : [];
@@ -50,7 +51,8 @@ export const emptyList = (title, advice) =>
 
 /**
  * @param {Chat} chat
- * @param {{title: string, room?: string, empty: HTMLElement, takes?: (line: Line) => boolean}} list
+ * @param {{title: string, room?: string, empty: HTMLElement, takes?: (line: Line) => boolean}} list `takes` says
+ *   whether a new or changed line belongs in it.
  * @param {(before?: string) => Promise<HitPage>} load
  */
 export async function showHits(chat, { title, room, empty, takes }, load) {
@@ -59,8 +61,9 @@ export async function showHits(chat, { title, room, empty, takes }, load) {
   let latestRequest = 0;
   const hits = () => pages.flatMap((page) => page.hits);
 
-  /** @type {(kept: HitPage[], count: number) => Promise<void>} */
-  const extend = async ([...kept], count) => {
+  /** @type {(loaded: HitPage[], count: number) => Promise<void>} */
+  const extend = async (loaded, count) => {
+    const kept = [...loaded];
     latestRequest++;
     const request = latestRequest;
     while (kept.length < count) {

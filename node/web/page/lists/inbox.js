@@ -41,9 +41,9 @@ function renderItem(chat, item) {
 export function showInbox(chat) {
   const { inbox } = chat;
   const list = h("div", { class: "list" });
-  /** @type {(title: string, unread: boolean, ...tools: Node[]) => Node[]} */
-  const section = (title, unread, ...tools) => {
-    const rows = inbox.items.filter((item) => item.unread === unread).map((item) => renderItem(chat, item));
+  /** @type {(title: string, items: InboxItem[], ...tools: Node[]) => Node[]} */
+  const section = (title, items, ...tools) => {
+    const rows = items.map((item) => renderItem(chat, item));
     return rows.length ? [h("div", { class: "between" }, h("h3", {}, title), ...tools), h("ul", {}, ...rows)] : [];
   };
   const showOlder = () => {
@@ -56,10 +56,13 @@ export function showInbox(chat) {
         ...inbox.waiting.map((waiting) => renderWaiting(chat, waiting)),
         ...section(
           "Unread",
-          true,
+          inbox.items.filter((item) => item.unread),
           button("Mark all as read", () => call("inbox-read"), { class: "link" }),
         ),
-        ...section("Read", false),
+        ...section(
+          "Read",
+          inbox.items.filter((item) => !item.unread),
+        ),
       ];
       if (inbox.hasMore) rows.push(button("Show older ones", showOlder, { class: "older" }));
       if (!chat.hasInbox)

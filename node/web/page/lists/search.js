@@ -6,6 +6,7 @@ import { emptyList, showHits } from "./hits.js";
 /** @type {(chat: import("../chat.js").Chat, words: string) => Promise<void>} */
 export function search(chat, words) {
   const { room, state } = chat;
+  // The two words after an unquoted `from:` may have been meant as one name.
   const name = /(?:^|\s)from:@?([^\s"'\p{Pi}„]\S*\s+[^\s:]+)(?:\s|$)/u.exec(words)?.[1];
   const empty = emptyList(
     "Nothing was found.",

@@ -19,7 +19,7 @@ class ThreadView {
   #log = h("div", { id: "thread", role: "region", "aria-label": "Replies; the arrow keys select one", tabindex: 0 });
   #missing = h("p", { class: "empty dim" }, "The first message has disappeared, or has not arrived yet.");
   #rule = h("p", { class: "rule" });
-  #earlier = button("Show earlier replies", () => this.#load(true), { class: "older" });
+  #earlier = button("Show earlier replies", () => this.#load({ wantsEarlier: true }), { class: "older" });
   /** @type {Row[]} */
   #rows = [];
   #viewport = new Viewport(this.#log, () => this.#rows);
@@ -27,7 +27,7 @@ class ThreadView {
   /** @type {Reader} */
   #reader;
   #thread;
-  #turn = 0;
+  #latestLoad = 0;
 
   /**
    * @param {Chat} chat
@@ -56,7 +56,7 @@ class ThreadView {
     this.#log.after(borrow(["pending"], signal), readOnly, form);
     restore();
     this.#selection = new Selection(this.#log, { rows: () => this.#rows, viewport, reader, signal });
-    this.#log.addEventListener("scroll", () => viewport.scrolled(true));
+    this.#log.addEventListener("scroll", () => viewport.scrolled({ hasEnd: true }));
     this.#log.addEventListener("load", () => viewport.resized(), { capture: true });
     const followAccess = () => {
       const why = whyReadOnly(room);
@@ -71,11 +71,12 @@ class ThreadView {
   }
 
   /** Reads again at least the replies that are shown. */
-  async #load(wantsEarlier = false) {
-    this.#turn++;
-    const turn = this.#turn;
+  async #load({ wantsEarlier = false } = {}) {
+    this.#latestLoad++;
+    const load = this.#latestLoad;
     const { room } = this.#reader;
     const { key, earlier } = this.#thread;
+    // `earlier` counts the replies that are not loaded. Asking for one more loads a whole page.
     const maxUnloaded = wantsEarlier ? Math.max(0, earlier - 1) : earlier;
     const thread = await call("thread", { room, key });
     while (thread.earlier > maxUnloaded) {
@@ -84,7 +85,7 @@ class ThreadView {
       thread.replies = [...page.replies, ...thread.replies];
       thread.earlier = page.earlier;
     }
-    if (turn === this.#turn) {
+    if (load === this.#latestLoad) {
       this.#thread = thread;
       this.#draw();
     }

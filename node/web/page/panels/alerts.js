@@ -21,6 +21,7 @@ export function showAlerts(present, currentRoom, command) {
   /** @type {(alert: Alert) => HTMLElement} */
   const banner = (alert) => {
     const ask = async () => {
+      // This tells the node that the user was asked about the peers who are held back from the room.
       if (alert.is_new && alert.room && alert.title !== "relay") await call("keep-held", { room: alert.room });
       await decide(alert, command);
     };
@@ -41,7 +42,6 @@ export function showAlerts(present, currentRoom, command) {
  */
 export async function movesOf(room) {
   const alerts = await call("alerts", { room });
-  return alerts
-    .flatMap((alert) => (alert.room === room && !["relay", "clocks"].includes(alert.title) ? alert.text : []))
-    .join(" ");
+  const aboutReaders = alerts.filter((alert) => alert.room === room && !["relay", "clocks"].includes(alert.title));
+  return aboutReaders.flatMap((alert) => alert.text).join(" ");
 }

@@ -23,16 +23,16 @@ export async function showDevices(command) {
   const link = h("div", { class: "stack", role: "status" });
   /** @type {LinkCode | null} */
   let offered = null;
-  /** @type {(allow: boolean) => Promise<void>} */
-  const answer = async (allow) => {
-    await call("answer-link", { allow });
+  /** @type {(decision: {allow: boolean}) => Promise<void>} */
+  const answer = async (decision) => {
+    await call("answer-link", decision);
     return refresh();
   };
   /** @type {(devices: Devices) => Node[]} */
   const linking = ({ is_open, asking }) => {
     if (asking !== null) {
-      const refuse = button("Refuse", () => answer(false), { class: "primary" });
-      const allow = button("Link this device", () => answer(true));
+      const refuse = button("Refuse", () => answer({ allow: false }), { class: "primary" });
+      const allow = button("Link this device", () => answer({ allow: true }));
       return [h("p", {}, h("bdi", {}, asking)), h("div", { class: "buttons" }, refuse, allow)];
     }
     if (is_open && offered) return [h("pre", {}, offered.code), h("p", {}, offered.how)];

@@ -3,7 +3,7 @@
 import { call } from "../connection.js";
 import { openDialog, qrCode, whileOpen } from "../dialogs.js";
 import { button, h, toast, update } from "../dom.js";
-import { COPIES_STAY } from "../words.js";
+import { COPIES_STAY, shortKey } from "../words.js";
 
 /** @import { GuestList, HostingStatus, ListedGuest } from "../types.js" */
 
@@ -63,13 +63,15 @@ function offer(status, current) {
 
 /** @type {(guest: ListedGuest) => void} */
 function askToDelete({ author, name }) {
-  /** @type {(removes: boolean) => Promise<void>} */
-  const perform = async (removes) => {
-    // First, or what the guest posts meanwhile would stay.
-    if (removes) await call("remove-guest", { author });
+  const deleteAll = async () => {
     await call("delete-guest-lines", { author });
     showGuests();
     toast("The messages are deleted.");
+  };
+  const removeAndDeleteAll = async () => {
+    // The guest is removed first, or what they post meanwhile would stay.
+    await call("remove-guest", { author });
+    await deleteAll();
   };
   const copiesStay = `This cannot be undone. ${COPIES_STAY}`;
   openDialog(
@@ -78,8 +80,8 @@ function askToDelete({ author, name }) {
     h(
       "div",
       { class: "buttons" },
-      button("Delete", () => perform(false), { class: "primary" }),
-      button("Delete and remove the guest", () => perform(true)),
+      button("Delete", deleteAll, { class: "primary" }),
+      button("Delete and remove the guest", removeAndDeleteAll),
       button("Cancel", () => showGuests(), { autofocus: true }),
     ),
   );
@@ -91,7 +93,7 @@ function row(guest) {
   return h(
     "li",
     { class: "between" },
-    h("span", {}, h("bdi", {}, name), " ", h("small", {}, `${author.slice(0, 8)} · ${online ? "online" : "away"}`)),
+    h("span", {}, h("bdi", {}, name), " ", h("small", {}, `${shortKey(author)} · ${online ? "online" : "away"}`)),
     h(
       "div",
       { class: "buttons", role: "group", "aria-label": name },

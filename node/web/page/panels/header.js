@@ -30,6 +30,7 @@ function progress({ sync, state }) {
   if (typeof sync !== "object") return sync === "in_sync" && "up to date";
   // These numbers include reactions and edits, so they are no count of messages.
   const { held, of } = sync.catching_up;
+  // The divisor keeps it below 100%.
   return `catching up: ${Math.floor((100 * held) / Math.max(of, held + 1))}%`;
 }
 
@@ -47,7 +48,7 @@ function describe(room) {
 }
 
 /**
- * This counts people, as the list of members does. A guest is no peer, and one's own second computer is nobody else.
+ * This counts people, as the list of members does. The number of peers would miss guests, and count the user's other devices.
  * @param {number | null} count
  */
 export function showOnline(count) {

@@ -1,6 +1,7 @@
 // Tells a user who is alone in a room where the others are, or how to find out.
 
 import { button, byId, h, update } from "../dom.js";
+import { capitalized } from "../words.js";
 
 /** @import { Command } from "../buttons.js" */
 /** @import { Hint } from "../types.js" */
@@ -21,7 +22,8 @@ export function showHint(room, hint, command) {
   };
   update(byId("hint"), [room, shown], () => {
     if (!shown) return [];
-    const text = (shown.doctor ?? "nobody else is here").replace(/^./, (first) => first.toUpperCase());
+    const text = capitalized(shown.doctor ?? "nobody else is here");
+    // Every second part stood between backticks.
     const parts = `${text}.`.split("`").map((part, at) => (at % 2 ? h("code", {}, part) : part));
     const rooms = shown.rooms.map(({ name, peers }) =>
       button(h("span", {}, "Join ", h("bdi", {}, name), ` (${peers})`), () => command({ do: "join", room: name })),

@@ -3,7 +3,7 @@
 import { call } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { button, h } from "../dom.js";
-import { COPIES_STAY } from "../words.js";
+import { COPIES_STAY, isolated } from "../words.js";
 
 /**
  * Asks before a deletion, and stays open until it is done.
@@ -30,9 +30,6 @@ function confirmDeletion(title, text, action, ...more) {
     h("div", { class: "buttons" }, yes, no, ...more),
   );
 }
-
-/** Keeps a name's direction from reordering the text around it. */
-const isolated = (/** @type {string} */ name) => `\u2068${name}\u2069`;
 
 /** @type {(author: string, name: string) => void} */
 function askToDeleteAll(author, name) {

@@ -63,12 +63,13 @@ export function showNetwork(room) {
     "Copies with the same fingerprint are identical. " +
     "The test crashes this room on your computer only. It restarts by itself, and nothing is lost.";
   const { closed } = openDialog(`Network of ${roomLabel(room)}`, content, h("small", {}, explanation));
-  let before = Infinity;
+  /** @type {number | null} */
+  let before = null;
   /** @type {number | null} */
   let messages = null;
   void whileOpen(closed, async () => {
     const network = await call("network", { room });
-    const isArriving = network.messages > before;
+    const isArriving = before !== null && network.messages > before;
     const hasFailed = network.state === "failed";
     // Counting reads the whole room, so only a change repeats it. An older node cannot count.
     if (network.messages !== before || messages === null) messages = await call("message-count", { room });

@@ -2,6 +2,7 @@
 
 import { call, tryLater } from "../connection.js";
 import { byId, h, update } from "../dom.js";
+import { shortKey } from "../words.js";
 
 /** @import { Room, State } from "../types.js" */
 
@@ -15,7 +16,7 @@ export function showOwnName({ me, guest, rooms }, room) {
   isNameless = nick === null && !guest;
   if (isNameless) return void announce(me).catch(tryLater);
   offered = null;
-  byId("own-nick").textContent = nick ?? me.slice(0, 8);
+  byId("own-nick").textContent = nick ?? shortKey(me);
   byId("name-note").hidden = true;
 }
 
@@ -27,7 +28,7 @@ async function announce(me) {
     throw error;
   });
   if (!isNameless || login === null) return;
-  const name = login || me.slice(0, 8);
+  const name = login || shortKey(me);
   const lead = login ? "You will appear as " : "You have no name, and will appear as the code ";
   byId("own-nick").textContent = name;
   update(byId("name-note-text"), name, () => [new Text(lead), h("bdi", {}, name), new Text(".")]);

@@ -5,6 +5,7 @@ import { call, tryLater } from "../connection.js";
 import { openDialog, whileOpen } from "../dialogs.js";
 import { button, h, sleep, update } from "../dom.js";
 import { switchTheme } from "../theme.js";
+import { shortKey } from "../words.js";
 import { rename, signOut } from "./account.js";
 import { DesktopSection } from "./desktop.js";
 
@@ -58,7 +59,7 @@ const ownerSections = ({ room, rooms, command }, blocked) => [
         // This lists the conversation again, without going there.
         await call("press", { button: { do: "join", room } });
       };
-      return row(`${name} (${author.slice(0, 8)})`, button("Unblock", unblock, { "aria-label": `Unblock ${name}` }));
+      return row(`${name} (${shortKey(author)})`, button("Unblock", unblock, { "aria-label": `Unblock ${name}` }));
     }),
   ),
   section("Keyboard", ...Object.entries(KEYS).map(([keys, text]) => row(text, h("kbd", {}, keys)))),

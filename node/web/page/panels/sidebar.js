@@ -18,6 +18,7 @@ export function listedRooms({ rooms, room: current, positions }) {
   const entries = listed.map(({ name, kind, notify }) => {
     const { unread = 0, mentions = 0 } = positions.known.get(name) ?? {};
     const isSilent = notify === "none";
+    // Teams come before all other sections.
     const section = teamNameOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind);
     return { name, kind, section, isSilent, mentions, count: isSilent ? mentions : unread };
   });

@@ -5,7 +5,7 @@ import { openDialog } from "../dialogs.js";
 import { attempt, byId, folded, h } from "../dom.js";
 import { knownPeople } from "../people/known.js";
 import { absenceLabel, closedRooms } from "../teams/list.js";
-import { roomLabel } from "../words.js";
+import { roomLabel, shortKey } from "../words.js";
 import { badge, listedRooms } from "./sidebar.js";
 
 /** @typedef {{name: string, label?: string, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
@@ -23,6 +23,7 @@ function rank(name, wanted) {
 
 /** @param {import("../chat.js").Chat} chat */
 export async function showSwitcher(chat) {
+  // Rooms with mentions, then unread ones, then the rest, and last the current room.
   const urgency = (/** @type {{name: string, count: number, mentions: number}} */ { name, count, mentions }) =>
     name === chat.room ? -1 : Math.sign(count) + Math.sign(mentions);
   /** @type {Destination[]} */
@@ -103,7 +104,7 @@ export async function showSwitcher(chat) {
   const { close } = openDialog("Go to", input, h("div", { class: "places" }, list, none));
 
   for (const [author, name] of await knownPeople(chat.rooms)) {
-    const detail = h("small", {}, `direct message · ${author.slice(0, 8)}`);
+    const detail = h("small", {}, `direct message · ${shortKey(author)}`);
     if (author !== chat.me) places.push({ name, detail, go: () => chat.command({ do: "message", author }) });
   }
   draw();

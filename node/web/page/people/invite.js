@@ -3,6 +3,7 @@
 import { call } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, button, folded, h } from "../dom.js";
+import { shortKey } from "../words.js";
 import { knownPeople } from "./known.js";
 
 /** @param {import("../chat.js").Chat} chat */
@@ -14,7 +15,7 @@ export async function showInvite({ room, rooms, me, command }) {
     .map(([author, nick]) => {
       const box = h("input", { type: "checkbox" });
       // Anybody can take a name, and an invitation opens the whole history.
-      const element = h("label", { class: "entry" }, box, h("bdi", {}, nick), h("small", {}, author.slice(0, 8)));
+      const element = h("label", { class: "entry" }, box, h("bdi", {}, nick), h("small", {}, shortKey(author)));
       return { author, nick, box, element };
     });
   const typed = h("input", { dir: "auto", autofocus: true, autocomplete: "off" });

@@ -3,7 +3,7 @@
 import { ask } from "../dialogs.js";
 import { attempt, button, byId, h, toast, update } from "../dom.js";
 import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
-import { roomLabel } from "../words.js";
+import { roomLabel, shortKey } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Button, Member } from "../types.js" */
@@ -21,7 +21,7 @@ export function showMembers(chat, members) {
     const parts = [
       h("span", { class: online ? "dot online" : "dot" }),
       h("bdi", {}, unknown ? placeholder : nick),
-      ambiguous && h("small", {}, author.slice(0, 8)),
+      ambiguous && h("small", {}, shortKey(author)),
       muted && h("small", {}, "muted"),
     ];
     if (isGuest || author === me) return h("li", {}, h("div", { class: "entry" }, ...parts));
@@ -30,8 +30,8 @@ export function showMembers(chat, members) {
     person.addEventListener("click", () => void chat.showPerson({ author, nick }, person));
     return h("li", {}, person);
   };
-  const section = (/** @type {string} */ title, /** @type {boolean} */ online) => {
-    const items = members.filter((member) => member.online === online).map(entry);
+  const section = (/** @type {string} */ title, /** @type {Member[]} */ people) => {
+    const items = people.map(entry);
     return items.length ? [h("h2", {}, `${title} · ${items.length}`), h("ul", {}, ...items)] : [];
   };
   const leave = async () => {
@@ -63,8 +63,10 @@ export function showMembers(chat, members) {
       ),
     button(team ? "Close this room" : "Leave", () => attempt(leave)),
   ];
+  const online = members.filter((member) => member.online);
+  const away = members.filter((member) => !member.online);
   update(byId("members"), [room, kind, members, isInTeam, canWrite], () => [
-    h("div", { id: "people" }, ...section("Online", true), ...section("Away", false)),
+    h("div", { id: "people" }, ...section("Online", online), ...section("Away", away)),
     h("div", { class: "tools owner", hidden: !room }, ...tools),
   ]);
 }

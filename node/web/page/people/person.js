@@ -4,6 +4,7 @@ import { call } from "../connection.js";
 import { h } from "../dom.js";
 import { openMenu } from "../menu.js";
 import { findTeam, isAdmin, teamNameOf } from "../teams/list.js";
+import { shortKey } from "../words.js";
 import { block } from "./waiting.js";
 
 /** @type {(chat: import("../chat.js").Chat, who: {author: string, nick: string}, anchor: Element) => Promise<void>} */
@@ -16,17 +17,17 @@ export async function showPerson(chat, { author, nick }, anchor) {
   const team = findTeam(teamNameOf(room));
   const role = team?.members.find(isThem)?.role;
   const outranks = !!team && !!role && (team.role === "owner" || (isAdmin(team) && role === "member"));
-  const hasKey = !member?.guest;
+  const hasOwnNode = !member?.guest;
   const run = (/** @type {import("../types.js").Button} */ button) => () => chat.command(button, room);
-  const facts = [author.slice(0, 8), role, contact?.verified && "verified", contact?.blocked && "blocked"];
+  const facts = [shortKey(author), role, contact?.verified && "verified", contact?.blocked && "blocked"];
   openMenu(
     nick,
     anchor,
     [
-      hasKey && !contact?.blocked && ["Send a message", run({ do: "message", author })],
-      hasKey && ["Verify…", run({ do: "verify", author })],
+      hasOwnNode && !contact?.blocked && ["Send a message", run({ do: "message", author })],
+      hasOwnNode && ["Verify…", run({ do: "verify", author })],
       [member?.muted ? "Unmute" : "Mute in this room", run({ do: "mute", author, muted: !member?.muted })],
-      hasKey &&
+      hasOwnNode &&
         (contact?.blocked
           ? ["Unblock", run({ do: "block", author, blocked: false })]
           : ["Block", () => block(chat, nick, author)]),

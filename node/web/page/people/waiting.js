@@ -1,8 +1,8 @@
-// An invitation or a request, which waits for an answer.
+// An invitation or a contact request, which waits for an answer. Only an invitation has an `id` and a `label`.
 
 import { confirm } from "../dialogs.js";
 import { button, h, toast } from "../dom.js";
-import { roomLabel } from "../words.js";
+import { isolated, roomLabel, shortKey } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Waiting } from "../types.js" */
@@ -11,13 +11,13 @@ import { roomLabel } from "../words.js";
 export async function block(chat, name, author) {
   await chat.command({ do: "block", author, blocked: true });
   toast(
-    `\u2068${name}\u2069 is blocked: you get no direct messages or invitations from them. You can undo this in Settings.`,
+    `${isolated(name)} is blocked: you get no direct messages or invitations from them. You can undo this in Settings.`,
   );
 }
 
 /** @type {(name: string, author: string, command: Chat["command"]) => void} */
 function askToRebind(name, author, command) {
-  const warning = `Your messages to ${name} will go to this person from now on. Anybody can take a name, so first meet or call ${name}, and ask whether their new key is ${author.slice(0, 8)}.`;
+  const warning = `Your messages to ${name} will go to this person from now on. Anybody can take a name, so first meet or call ${name}, and ask whether their new key is ${shortKey(author)}.`;
   confirm(`Is this really ${name}?`, warning, "Use the new key", () =>
     command({ do: "rebind", contact: name, author }),
   );
@@ -39,7 +39,7 @@ export function renderWaiting(chat, { room, author, label, moved, id, namesake, 
     namesake !== null && button("Use their new key…", () => askToRebind(namesake, author, command)),
     button("Block", () => block(chat, room.replace(/^dm\//, ""), author)),
   ];
-  const who = [h("bdi", {}, roomLabel(room)), " ", h("small", {}, author.slice(0, 8)), " "];
+  const who = [h("bdi", {}, roomLabel(room)), " ", h("small", {}, shortKey(author)), " "];
   return h(
     "div",
     { class: "card" },

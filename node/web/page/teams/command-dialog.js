@@ -44,8 +44,8 @@ export class CommandDialog {
     return this.content.closest("dialog[open]") !== null;
   }
 
-  /** @type {(texts: string[], isError?: boolean) => void} */
-  tell(texts, isError = false) {
+  /** @type {(texts: string[], options?: {isError?: boolean}) => void} */
+  tell(texts, { isError = false } = {}) {
     if (!this.isOpen) return texts.forEach(keepResult);
     const card = (/** @type {string} */ text) => h("p", { class: isError ? "card error" : "card" }, text);
     this.#results.replaceChildren(...texts.map(card));
@@ -73,7 +73,7 @@ export class CommandDialog {
       return output;
     } catch (error) {
       const isOnlyWaiting = error instanceof Problem && error.code === "team-waiting";
-      this.tell([messageOf(error)], !isOnlyWaiting);
+      this.tell([messageOf(error)], { isError: !isOnlyWaiting });
       return null;
     } finally {
       this.#setBusy(false);

@@ -1,6 +1,7 @@
 // The dialog of one team. Its lists follow the team, while its forms keep what the user has typed.
 
 import { button, h, update } from "../dom.js";
+import { capitalized } from "../words.js";
 import { CommandDialog } from "./command-dialog.js";
 import { invitationsTab } from "./invitations.js";
 import { findTeam, loadTeams } from "./list.js";
@@ -52,11 +53,7 @@ export async function showTeam(chat, name, wanted = "Members") {
         { "aria-current": title === current && "true" },
       );
     update(head, [team.standing, team.alerts, titles, current], () => [
-      h(
-        "p",
-        { class: team.role ? "dim" : "banner" },
-        `${team.standing.replace(/^./, (first) => first.toUpperCase())}.`,
-      ),
+      h("p", { class: team.role ? "dim" : "banner" }, `${capitalized(team.standing)}.`),
       ...team.alerts.map((alert) => h("p", { class: "banner" }, `${alert}.`)),
       h("div", { class: "tabs", hidden: titles.length === 1 }, ...titles.map(chooser)),
     ]);

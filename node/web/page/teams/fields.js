@@ -53,14 +53,17 @@ export function nameField(label, prefix = "") {
   return { element: h("div", {}, h("label", {}, label, input), preview), name };
 }
 
-/** @type {(label: string, required: boolean) => {element: HTMLElement, address: () => string}} */
-export function relayField(label, required) {
+/** Roughly: it has a port, and does not begin with a dash, as a copied option would. */
+const RELAY_ADDRESS = /^\P{Pd}.*:/u;
+
+/** @type {(label: string, options: {required: boolean}) => {element: HTMLElement, address: () => string}} */
+export function relayField(label, { required }) {
   const input = textInput({ required, placeholder: "HOST:PORT:CODE" });
   // Mail breaks long lines.
   const address = () => input.value.replace(/\s/g, "");
   input.addEventListener("input", () =>
     input.setCustomValidity(
-      !input.value || /^\P{Pd}.*:/u.test(address())
+      !input.value || RELAY_ADDRESS.test(address())
         ? ""
         : "Paste the whole relay address. Whoever runs the relay has it.",
     ),

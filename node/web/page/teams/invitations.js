@@ -2,6 +2,7 @@
 
 import { button, h, update } from "../dom.js";
 import { knownPeople } from "../people/known.js";
+import { shortKey } from "../words.js";
 import { form, options, row, textInput } from "./fields.js";
 import { isAdmin } from "./list.js";
 
@@ -52,7 +53,7 @@ function sendingForm(dialog, name) {
       .sort(([, a], [, b]) => a.localeCompare(b));
     const before = picked.value;
     // Anybody can take a name, and an invitation opens the whole history.
-    const choices = options(people.map(([author, nick]) => [author, `${nick} (${author.slice(0, 8)})`]));
+    const choices = options(people.map(([author, nick]) => [author, `${nick} (${shortKey(author)})`]));
     for (const choice of choices) choice.selected = choice.value === before;
     update(picked, people, () => [...options([["", "Choose a person, or type below"]]), ...choices]);
     adjust();
@@ -78,7 +79,7 @@ export function invitationsTab(dialog, name) {
     const facts = [
       "from ",
       h("bdi", {}, by),
-      ` · ${days > 1 ? `${days} days left` : "expires soon"} · ${id.slice(0, 8)}`,
+      ` · ${days > 1 ? `${days} days left` : "expires soon"} · ${shortKey(id)}`,
     ];
     const about = [h("bdi", {}, to === null ? "For one person" : `For ${to}`), h("small", {}, ...facts)];
     return row(
@@ -102,7 +103,7 @@ export function invitationsTab(dialog, name) {
     const admins = members.filter(isAdmin).map(({ nick }) => nick);
     whoCan.textContent = `Only admins can invite people. Ask ${admins.join(" or ")}.`;
     if (isAdmin(team)) sending.show(team);
-    // It has been used or cancelled.
+    // The invitation to copy is addressed to nobody. If no such one is open, it has been used or cancelled.
     if (invitations.every(({ to }) => to !== null)) made.hidden = true;
     update(open, invitations, () =>
       invitations.length ? [h("h3", {}, "Open invitations"), h("ul", {}, ...invitations.map(entry))] : [],

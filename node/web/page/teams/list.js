@@ -41,7 +41,7 @@ export const isAdmin = ({ role }) => role === "admin" || role === "owner";
  * @param {string} room
  */
 function isTeamHistory(room) {
-  // A room that was just created is not listed either, hence the suffix.
+  // The team's list lacks such a room, but also one that was just created. The suffix tells them apart.
   return !!teamNameOf(room) && /-old(-?\d+)?$/.test(room) && !findTeam(teamNameOf(room))?.rooms.includes(room);
 }
 

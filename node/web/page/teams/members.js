@@ -1,6 +1,7 @@
 // Who is in a team, and who has changed what.
 
 import { button, h, timeFormat, update } from "../dom.js";
+import { shortKey } from "../words.js";
 import { row } from "./fields.js";
 import { isAdmin } from "./list.js";
 
@@ -17,7 +18,7 @@ export function membersTab(dialog, name) {
     const owns = team.role === "owner";
     const hasNamesake = team.members.some((other) => other.nick === nick && other.author !== author);
     const presence = online ? "online" : "away";
-    const facts = [hasNamesake && author.slice(0, 8), role, isOwn ? "you" : presence];
+    const facts = [hasNamesake && shortKey(author), role, isOwn ? "you" : presence];
     const about = [
       h("span", { class: online || isOwn ? "dot online" : "dot" }),
       h("bdi", {}, nick),

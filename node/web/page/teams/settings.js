@@ -11,7 +11,7 @@ import { isAdmin } from "./list.js";
 export function settingsTab(dialog, name) {
   const state = h("div", { class: "between" });
   const leaving = h("div");
-  const field = relayField("Relay address", true);
+  const field = relayField("Relay address", { required: true });
   const scope = h("small", {}, "This applies to your computer only. An admin sets the relay for everybody.");
   const set = async () => {
     if (await dialog.run({ do: "set_team_relay", team: name, relay: field.address() })) setting.reset();

@@ -43,12 +43,14 @@ export function showStart(chat) {
     if (hasSecret(invitation.value)) {
       await dialog.run({ do: "accept", invitation: invitation.value.trim() }, JOINING);
     } else {
-      dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], true);
+      dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], {
+        isError: true,
+      });
     }
   };
   const team = nameField("The team’s name");
   const history = historyField(chat.rooms);
-  const relay = relayField("Relay address (optional, to chat over the internet)", false);
+  const relay = relayField("Relay address (optional, to chat over the internet)", { required: false });
   const create = () =>
     dialog.run({ do: "create_team", name: team.name(), from: history.room(), relay: relay.address() || null });
   dialog.content.append(

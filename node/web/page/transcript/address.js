@@ -12,6 +12,7 @@ const BLOCK = /```[^]*?```|^> .*/gmu;
 const PAIRS = ["``", '""', "“”", "„“", "«»", "»«", "「」", "『』"].map((pair) => `${pair[0]}[^${pair}\n]+${pair[1]}`);
 const QUOTATION = new RegExp(`(^|${GAP.source})(?:${PAIRS.join("|")}|['‘][^'‘’ \n]*['’])(?!${LETTER})`, "gu");
 
+/** Names that are also words: in any case, or only in lower case. */
 const EVERYDAY_WORD = /^(will|may|can|hope|an|do|he|so|me|you)$/i;
 const LOWER_CASE_WORD = /^(mark|bill|grant|chase|drew|sue|pat|rob|art|max|min)$/;
 const ARTICLE_OR_PREPOSITION = /^(the|a|my|your|in|at|of)$/i;

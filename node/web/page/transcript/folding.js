@@ -22,7 +22,7 @@ export class Folding {
 
   /** @param {Row} row One that was just drawn. */
   restore(row) {
-    if (this.#unfolded.has(row.line.key)) this.set(row, true);
+    if (this.#unfolded.has(row.line.key)) this.unfold(row);
   }
 
   /**
@@ -37,14 +37,23 @@ export class Folding {
     if (isCut !== text.classList.contains("cut")) this.#offer(row, text, isCut && "Show more");
   }
 
-  /** @type {(row: Row, isUnfolded: boolean) => void} */
-  set(row, isUnfolded) {
+  /** @param {Row} row */
+  unfold(row) {
     const text = row.element.querySelector(".text");
     if (!text) return;
-    if (isUnfolded) this.#unfolded.add(row.line.key);
-    else this.#unfolded.delete(row.line.key);
-    text.classList.toggle("unfolded", isUnfolded);
-    this.#offer(row, text, isUnfolded ? "Show less" : "Show more");
+    this.#unfolded.add(row.line.key);
+    text.classList.add("unfolded");
+    this.#offer(row, text, "Show less");
+  }
+
+  /** @param {Row} row */
+  #toggle(row) {
+    if (!this.#unfolded.has(row.line.key)) return this.unfold(row);
+    const text = row.element.querySelector(".text");
+    if (!text) return;
+    this.#unfolded.delete(row.line.key);
+    text.classList.remove("unfolded");
+    this.#offer(row, text, "Show more");
   }
 
   /** @type {(row: Row, text: Element, label: "Show more" | "Show less" | false) => void} */
@@ -52,7 +61,7 @@ export class Folding {
     text.classList.toggle("cut", label === "Show more");
     const known = row.element.querySelector(".more");
     if (!label) return known?.remove();
-    const toggle = () => this.#keepTop(row.element, () => this.set(row, !this.#unfolded.has(row.line.key)));
+    const toggle = () => this.#keepTop(row.element, () => this.#toggle(row));
     const more = known ?? button(label, toggle, { class: "more" });
     more.textContent = label;
     if (!known) text.after(more);

@@ -3,6 +3,7 @@
 import { button, h, timeFormat } from "../dom.js";
 import { renderFile } from "../files/file.js";
 import { isBy, senderOf, textOf } from "../sender.js";
+import { shortKey } from "../words.js";
 import { addresses } from "./address.js";
 import { mayBeLong } from "./folding.js";
 import { calledName, markup } from "./markup.js";
@@ -32,7 +33,7 @@ import { renderReactions } from "./reactions.js";
  * @property {(key: string) => void} jump
  */
 
-const MINUTE_SECONDS = 60;
+export const MINUTE_SECONDS = 60;
 const HOUR_SECONDS = 60 * MINUTE_SECONDS;
 const DAY_SECONDS = 24 * HOUR_SECONDS;
 
@@ -46,7 +47,7 @@ const clock = timeFormat({ timeStyle: "short" });
 export const nameOf = ({ author, nick, ambiguous, bot }) => [
   h("bdi", { class: "nick", title: author.slice(0, 16) }, bot?.name ?? nick),
   ...(bot ? [h("small", {}, " ", h("span", { class: "bot" }, "bot"), " via ", h("bdi", {}, nick))] : []),
-  ...(ambiguous ? [h("small", {}, author.slice(0, 8))] : []),
+  ...(ambiguous ? [h("small", {}, shortKey(author))] : []),
 ];
 
 /** @type {<E extends HTMLElement>(element: E, author: string) => E} */
@@ -63,6 +64,7 @@ export function isFor(line, { me, nick, hasInbox }) {
   const { file, reply, concern, mentions: called = [] } = line;
   if (hasInbox) return !!concern;
   if (isBy(line, me)) return false;
+  // A mention without authors is `@all` or `@here`.
   const isCalled = called.some(({ authors }) => authors.length === 0 || authors.includes(me));
   const isReplyToMe = !!reply && isBy(reply, me);
   const text = file ? file.caption : textOf(line);

@@ -58,7 +58,7 @@ const renderBlocks = (blocks, last) =>
   runs(blocks, "kind").flatMap((run) => {
     const [{ kind, spans }] = run;
     if (kind === "code") return run.map(renderCode);
-    // The break makes an empty line visible, and adds nothing to another.
+    // The break makes an empty line visible. After a line with text, it takes no space.
     if (kind === "text") return [...spans.map(renderSpan), run[0] === last ? "" : "\n"];
     // Without this role, Safari does not announce a list whose markers are turned off.
     return [h(kind === "number" ? "ol" : "ul", { role: "list" }, ...run.map(renderItem))];
@@ -73,6 +73,7 @@ function markMentions(parent, names, pattern) {
     if (node instanceof Element && !node.matches("a, code, pre"))
       markMentions(node, node.matches("blockquote") ? [] : names, pattern);
     if (!(node instanceof Text)) continue;
+    // The pattern has two groups, so the parts come in threes: text, the character before a name, the name.
     const parts = node.data.split(pattern);
     node.replaceWith(
       ...parts.map((part, at) => (at % 3 === 2 ? h("bdi", { class: names.includes(part) && "at" }, part) : part)),

@@ -3,6 +3,7 @@
 import { membersOf } from "../composer/vocabulary.js";
 import { openDialog } from "../dialogs.js";
 import { h } from "../dom.js";
+import { shortKey } from "../words.js";
 
 /** @import { Line } from "../types.js" */
 /** @import { Reader } from "./line.js" */
@@ -12,7 +13,7 @@ export async function namesOf(authors, { room, me }) {
   const members = new Map((await membersOf(room)).map((member) => [member.author, member]));
   return authors.map((author) => {
     const member = members.get(author);
-    const digits = author.slice(0, 8);
+    const digits = shortKey(author);
     if (!member) return digits;
     return [member.nick, member.ambiguous && digits, author === me && "(you)"].filter(Boolean).join(" ");
   });

@@ -12,7 +12,7 @@ export class Selection {
   #log;
   #rows;
   #reader;
-  /** @type {{row: Row, toolbar: HTMLElement, tap?: number} | undefined} */
+  /** @type {{row: Row, toolbar: HTMLElement, tapY?: number} | undefined} `tapY` counts from the top of the row. */
   #current;
 
   /**
@@ -39,7 +39,7 @@ export class Selection {
       pointer = "mouse";
       this.#move(event, viewport.visible.at(-1));
     });
-    // Only now: a toolbar that appeared when the finger came down would get this click.
+    // A tap selects only at its click: a toolbar that appeared when the finger came down would get this click.
     on("click", (event) => {
       if (pointer !== "mouse") this.#tapped(event);
     });
@@ -59,12 +59,12 @@ export class Selection {
 
   /** Moves the toolbar to the line's new element, if it was drawn again. */
   refresh() {
-    const { row, toolbar, tap } = this.#current ?? {};
+    const { row, toolbar, tapY } = this.#current ?? {};
     if (!row || toolbar?.isConnected) return;
     this.#current = undefined;
     this.#select(
       this.#rows().find((candidate) => candidate.line.key === row.line.key),
-      tap,
+      tapY,
     );
   }
 
@@ -74,22 +74,23 @@ export class Selection {
     return this.#rows().find((row) => row.element === element);
   }
 
-  /** @type {(row: Row | undefined, tap?: number) => void} */
-  #select(row, tap) {
+  /** @type {(row: Row | undefined, tapY?: number) => void} */
+  #select(row, tapY) {
     if (row === this.#current?.row) return;
     this.#current?.row.element.classList.remove("selected");
     this.#current?.toolbar.remove();
-    this.#current = row && !row.line.deleted ? { row, tap, toolbar: renderToolbar(row.line, this.#reader) } : undefined;
+    this.#current =
+      row && !row.line.deleted ? { row, tapY, toolbar: renderToolbar(row.line, this.#reader) } : undefined;
     if (!this.#current) return;
     const { toolbar } = this.#current;
     const { element } = this.#current.row;
     element.classList.add("selected");
     element.append(toolbar);
-    if (tap === undefined) return;
+    if (tapY === undefined) return;
     toolbar.classList.add("touch");
-    const above = tap - FINGER - toolbar.offsetHeight;
+    const above = tapY - FINGER - toolbar.offsetHeight;
     const fitsAbove = element.offsetTop + above >= this.#log.scrollTop;
-    toolbar.style.top = `${fitsAbove ? above : tap + FINGER}px`;
+    toolbar.style.top = `${fitsAbove ? above : tapY + FINGER}px`;
   }
 
   /** @param {MouseEvent} event */

@@ -49,7 +49,7 @@ export function renderToolbar(line, reader) {
     isOwn && button("Delete", () => reader.askToDelete(line)),
     more,
   );
-  if (!isOwn && !reader.isGuest && reader.kind !== "private" && reader.kind !== "direct")
-    void offerDeletion(toolbar, line, reader.room).catch(tryLater);
+  const mayHaveGuests = reader.kind !== "private" && reader.kind !== "direct";
+  if (!isOwn && !reader.isGuest && mayHaveGuests) void offerDeletion(toolbar, line, reader.room).catch(tryLater);
   return toolbar;
 }

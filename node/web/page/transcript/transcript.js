@@ -8,7 +8,7 @@ import { redrawAroundMedia } from "../files/media.js";
 import { isBy } from "../sender.js";
 import { roomLabel } from "../words.js";
 import { Folding, mayBeLong } from "./folding.js";
-import { isFor, renderLine } from "./line.js";
+import { MINUTE_SECONDS, isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
 import { Viewport } from "./viewport.js";
 
@@ -18,6 +18,7 @@ import { Viewport } from "./viewport.js";
 /** @typedef {{added: Line[], changed: Line[]}} NewLines */
 /** @typedef {{line: string} | "unread" | "newest" | null} LoadTarget With null, the reader stays in place. */
 
+/** It is before all lines. As a reading position, it means that nothing was read yet. */
 const FIRST_KEY = "0".repeat(80);
 const MAX_ROWS = 300;
 /** A room that was never read opens at its end if it has more lines than this. */
@@ -27,6 +28,7 @@ const NEAR = 900;
 /** How long new lines gather, so that typing stays fluid in a busy room. */
 const GATHER_MS = 50;
 const RETRY_MS = 1000;
+const NEXT_LOAD_MS = 1;
 /** With more pushes waiting, the window is loaded again instead. */
 const MAX_PUSHES = 200;
 /** Lines of one author within this time share a heading. */
@@ -46,6 +48,7 @@ export class Transcript {
   #sizes = new ResizeObserver((entries) => this.#resized(entries));
   /** @type {NewLines[]} */
   #pushes = [];
+  /** Whether the window has the room's first line, and its newest. */
   #hasStart = false;
   #hasEnd = true;
   #isStale = true;
@@ -100,10 +103,11 @@ export class Transcript {
   }
 
   /**
-   * Returns the key of the newest line that the reader sees now.
+   * Takes the lines on the screen as read, and returns the key of the newest. Returns nothing while the reader is away, or
+   * has jumped over unread lines.
    * @param {string} read How far the room is read, as far as the program knows.
    */
-  look(read) {
+  readVisible(read) {
     if (read > this.#read) this.#read = read;
     if (this.#hasJumped && (this.#target || this.hasSkipped)) return undefined;
     this.#hasJumped = false;
@@ -156,21 +160,29 @@ export class Transcript {
 
   /** Loads what was missed without a connection, and stops at the first of it. */
   resume() {
-    // A room that was opened without a connection has an outdated count.
-    if (this.#target === "newest" && this.#rows.length === 0 && this.#read > FIRST_KEY) this.#target = null;
+    // A room that was opened without a connection has chosen its target by an outdated count.
+    const wasOpenedOffline = this.#target === "newest" && this.#rows.length === 0;
+    if (wasOpenedOffline && this.#read > FIRST_KEY) this.#target = null;
     if (this.#viewport.isFollowing) this.#target ??= "unread";
     this.reload();
   }
 
-  /** @param {string | null} key Without one, goes to the newest line. */
+  /** @param {string} key */
   jump(key) {
-    this.#hasJumped = key !== null;
-    this.#viewport.isFollowing = key === null;
-    if (key === null && this.#hasEnd && !this.#isStale) {
+    this.#hasJumped = true;
+    this.#viewport.isFollowing = false;
+    this.#target = { line: key };
+    this.reload();
+  }
+
+  jumpToNewest() {
+    this.#hasJumped = false;
+    this.#viewport.isFollowing = true;
+    if (this.#hasEnd && !this.#isStale) {
       this.#viewport.resized();
       return this.#showWayBack();
     }
-    this.#target = key === null ? "newest" : { line: key };
+    this.#target = "newest";
     this.reload();
   }
 
@@ -193,14 +205,14 @@ export class Transcript {
       });
       this.#isBusy = false;
       if (this.#closed.signal.aborted) return;
-      if (nextDelay) this.#schedule(nextDelay);
+      if (nextDelay !== null) this.#schedule(nextDelay);
       else if (this.#isStale || this.#pushes.length) this.#schedule(GATHER_MS);
     }, delay);
   }
 
   /**
-   * Does one thing at a time, so that pushes are applied after the page that they change. Returns when to go on, or 0.
-   * @returns {Promise<number>}
+   * Does one thing at a time, so that pushes are applied after the load that they change.
+   * @returns {Promise<number | null>} The pause before the next step, or null if nothing more has to be loaded.
    */
   async #step() {
     await this.#position;
@@ -219,8 +231,8 @@ export class Transcript {
       const { lines, more } = await this.#load({ after: last });
       this.#hasEnd = !more;
       this.#show([...this.#lines(), ...lines]);
-    } else return 0;
-    return 1;
+    } else return null;
+    return NEXT_LOAD_MS;
   }
 
   /** @param {{before?: string, after?: string}} place */
@@ -257,7 +269,7 @@ export class Transcript {
     this.#isStale = false;
     const older = await this.#load({ before: around || undefined });
     const newer = around ? await this.#load({ after: older.lines.at(-1)?.key ?? FIRST_KEY }) : null;
-    // A failure keeps the target, and so does a jump in the meantime.
+    // The target is cleared only below, so that a failed load is repeated, and a jump during the load is not lost.
     const hasNewTarget = this.#target !== target && this.#target !== null;
     if (hasNewTarget) {
       this.#isStale = true;
@@ -269,8 +281,10 @@ export class Transcript {
     this.#hasEnd = !newer?.more;
     if (target) this.#viewport.isFollowing = !wanted;
     const lines = [...older.lines, ...(newer?.lines ?? [])];
-    if (target && !around && !this.#isWatched()) this.#read = lines.at(-1)?.key ?? this.#read;
-    this.#show(lines, target === "unread" && !!around);
+    // For a reader who is away, only what arrives after this load stops the screen.
+    const goesToNewest = target && !around;
+    if (goesToNewest && !this.#isWatched()) this.#read = lines.at(-1)?.key ?? this.#read;
+    this.#show(lines, { stopsAtUnread: target === "unread" && !!around });
     const row = this.#rows.find((row) => row.line.key === wanted);
     if (row) this.#showFound(row);
     else if (wanted) this.#scrolled();
@@ -279,7 +293,7 @@ export class Transcript {
   /** @param {Row} row */
   #showFound(row) {
     this.#folding.measure(row);
-    if (row.element.querySelector(".cut")) this.#folding.set(row, true);
+    if (row.element.querySelector(".cut")) this.#folding.unfold(row);
     const distance = Math.max(0, this.#log.clientHeight - row.element.offsetHeight) / 2;
     this.#viewport.show(row.element, this.#hasEnd, distance);
     row.element.focus({ preventScroll: true });
@@ -299,19 +313,19 @@ export class Transcript {
       for (const line of changed) if (lines.has(line.key)) lines.set(line.key, line);
     }
     const sorted = [...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-    this.#show(sorted, !this.#isWatched());
+    this.#show(sorted, { stopsAtUnread: !this.#isWatched() });
   }
 
   /**
    * Makes these lines the window, without those that are far from the reader.
    * @param {Line[]} lines
-   * @param {boolean} stopsAtUnread Whether following ends where the first unread line would leave the screen.
+   * @param {{stopsAtUnread?: boolean}} options Whether following ends where the first unread line would leave the screen.
    */
-  #show(lines, stopsAtUnread = false) {
+  #show(lines, { stopsAtUnread = false } = {}) {
     if (this.#closed.signal.aborted) return;
     const viewport = this.#viewport;
     // In a busy room, this may come before the event that reports the reader's scrolling.
-    if (viewport.hasLeft) this.#scrolled();
+    if (viewport.hasScrolledUp) this.#scrolled();
     const unread = stopsAtUnread && viewport.isFollowing ? this.#firstUnread(lines) : undefined;
     const top = viewport.isFollowing ? unread : this.visible[0]?.key;
     const place = top ? lines.findIndex((line) => line.key >= top) : lines.length;
@@ -348,6 +362,7 @@ export class Transcript {
     const counts = (/** @type {Line} */ line) => !isBy(line, this.#reader.me) && !line.muted && !line.deleted;
     const first = lines.find((line) => line.key > this.#read && counts(line));
     if (first) return first.key;
+    // The first unread line may come after the window, so the last line stands in for it.
     return this.#hasEnd ? undefined : lines.at(-1)?.key;
   }
 
@@ -356,7 +371,7 @@ export class Transcript {
     const focused = this.#rows.find((row) => row.element.contains(document.activeElement));
     const kept = new Set(rows);
     const oldPredecessors = new Map(this.#rows.map((row, at) => [row, this.#rows[at - 1]]));
-    const ruled = [this.#firstNew, firstNew];
+    const keysWithNewRule = [this.#firstNew, firstNew];
     this.#firstNew = firstNew;
     for (const { element } of this.#rows.filter((row) => !kept.has(row))) {
       this.#sizes.unobserve(element);
@@ -371,7 +386,7 @@ export class Transcript {
         // Other rows change their height only with the width of the whole.
         if (row.line.file || row.line.muted || mayBeLong(row.line.text)) this.#sizes.observe(row.element);
       }
-      if (!before || oldPredecessors.get(row) !== before || ruled.includes(row.line.key))
+      if (!before || oldPredecessors.get(row) !== before || keysWithNewRule.includes(row.line.key))
         this.#separate(row, before?.line);
     });
     this.#rows = rows;
@@ -395,7 +410,8 @@ export class Transcript {
     if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
     const isSameTalk = before?.author === line.author && !before.bot && !line.bot && line.time - before.time < GROUP_MS;
-    element.classList.toggle("continues", isSameTalk && !rule && !line.action && (line.delay ?? 0) < 60);
+    const showsDelay = (line.delay ?? 0) >= MINUTE_SECONDS;
+    element.classList.toggle("continues", isSameTalk && !rule && !line.action && !showsDelay);
   }
 
   /**
@@ -414,12 +430,12 @@ export class Transcript {
   #resized(entries) {
     const changed = new Set(entries.map((entry) => entry.target));
     for (const row of this.#rows) if (changed.has(row.element)) this.#folding.measure(row);
-    if (this.#viewport.hasLeft) this.#scrolled();
+    if (this.#viewport.hasScrolledUp) this.#scrolled();
     this.#viewport.resized();
   }
 
   #scrolled() {
-    this.#viewport.scrolled(this.#hasEnd);
+    this.#viewport.scrolled({ hasEnd: this.#hasEnd });
     this.#showWayBack();
     this.#schedule(0);
   }

@@ -1,7 +1,7 @@
 // Where the reader is in the transcript. No change of the rows, and no image that loads, moves the text that is being read.
 
 /** @import { Line } from "../types.js" */
-/** @typedef {{line: Line, json: string, element: HTMLElement}} Row */
+/** @typedef {{line: Line, json: string, element: HTMLElement}} Row `json` is what was drawn, to notice a change. */
 
 /** How much of the line before stays visible above one that is put at the top, in pixels. */
 const CONTEXT = 64;
@@ -60,16 +60,16 @@ export class Viewport {
   }
 
   /** Whether the reader has scrolled up, and the event has yet to come. */
-  get hasLeft() {
+  get hasScrolledUp() {
     return this.#log.scrollTop < this.#lastTop;
   }
 
-  /** @param {boolean} hasEnd Whether the rows include the room's newest line. */
-  scrolled(hasEnd) {
+  /** @param {{hasEnd: boolean}} window `hasEnd` says whether the rows include the room's newest line. */
+  scrolled({ hasEnd }) {
     // Growing content also leaves the end behind, but only the reader scrolls up.
-    // Following without the end is a jump that has yet to load it, and no scrolling cancels that.
+    // While a jump to the newest line is still loading, `hasEnd` is false, and scrolling does not cancel the jump.
     if (this.below < END_TOLERANCE) this.isFollowing ||= hasEnd;
-    else if (this.hasLeft && hasEnd) this.isFollowing = false;
+    else if (this.hasScrolledUp && hasEnd) this.isFollowing = false;
     if (this.isFollowing) this.#lastTop = this.#log.scrollTop;
     else this.resized();
   }
@@ -105,7 +105,10 @@ export class Viewport {
     this.#moveBy(0);
   }
 
-  /** @param {number} pixels */
+  /**
+   * Scrolls by this distance, or to the end if that is followed, and notes the new place.
+   * @param {number} pixels
+   */
   #moveBy(pixels) {
     if (this.isFollowing) this.#log.scrollTop = this.#log.scrollHeight;
     // Setting the position ends a fling on a phone.
