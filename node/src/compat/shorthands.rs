@@ -87,7 +87,7 @@ impl Room {
     /// room have their current text already.
     pub async fn revisions(&self, of: &[Key]) -> Result<Vec<Revision>, RoomError> {
         let mut found = BTreeMap::new();
-        for slot in self.holders()? {
+        for slot in self.message_slots()? {
             let kept = of.iter().copied().filter(|key| *key > slot.access.expired_through()).collect();
             found.extend(slot.store.revisions(slot.number, kept, self.info().horizon).await?);
         }

@@ -32,7 +32,7 @@ pub(crate) async fn watch_for_replacement(shared: &RoomContext, poller: &Poller)
 /// Tests a failing disk until it takes writes again, and warns the user. The rooms themselves report when they resume.
 /// Runs until it is stopped.
 pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
-    let mut disk_error = shared.store.disk();
+    let mut disk_error = shared.store.disk_error();
     let mut backoff = Backoff::default();
     loop {
         let failing = tokio::select! {

@@ -99,7 +99,7 @@ impl Node {
         if backlog {
             services.supervise("timer of the backlog", &shared.events, |events| async move {
                 tokio::time::sleep(BACKLOG_LIFETIME).await;
-                events.keep_backlog(false);
+                events.drop_backlog();
             });
         }
     }
@@ -134,7 +134,9 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let (device_requests, device_request_receiver) = mpsc::channel(QUEUE_CAPACITY);
     let (greetings, greeting_receiver) = mpsc::channel(QUEUE_CAPACITY);
     let events = Arc::new(EventHub::new());
-    events.keep_backlog(backlog);
+    if backlog {
+        events.begin_backlog();
+    }
     let verifier = Arc::new(Zip215::new(rand::random()));
     // A history that cannot be read is reported when a room is opened, which also reads its retirements.
     let retirements = Retirements::of(&store.retirements(None).await.unwrap_or_default(), &*verifier);
@@ -439,7 +441,7 @@ fn warn_network_stopped(events: &EventHub, ended: Result<(), JoinError>) {
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.
 async fn watch_disk(shared: Arc<RoomContext>, rooms: OpenRooms, poller: Poller, stop: CancellationToken) {
-    let mut disk_error = shared.store.disk();
+    let mut disk_error = shared.store.disk_error();
     let resume = async {
         while disk_error.changed().await.is_ok() {
             let disk_works = disk_error.borrow_and_update().is_none();

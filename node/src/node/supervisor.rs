@@ -250,7 +250,7 @@ impl Children {
     }
 
     fn is_disk_failing(&self) -> bool {
-        let disk_error = self.shared.store.disk();
+        let disk_error = self.shared.store.disk_error();
         disk_error.borrow().is_some()
     }
 

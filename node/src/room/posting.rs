@@ -91,7 +91,7 @@ impl Room {
         if len > MAX_BATCH {
             return Err(RoomError::TooLong { len, max: MAX_BATCH });
         }
-        let bodies = texts.iter().map(|text| kinds::filled(text.as_ref())).collect::<Result<Vec<_>, _>>()?;
+        let bodies = texts.iter().map(|text| kinds::non_empty_bytes(text.as_ref())).collect::<Result<Vec<_>, _>>()?;
         self.check_writable()?;
         let messages = self.post_for_user(kind::TEXT, bodies, token).await?;
         let stored_bodies = messages.iter().map(Message::body);

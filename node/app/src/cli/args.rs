@@ -267,7 +267,7 @@ pub(crate) fn in_one_line(error: &clap::Error) -> String {
         ErrorKind::InvalidSubcommand => "; to open a room, use --room",
         // Or the user may have typed it after `--room`.
         ErrorKind::MissingRequiredArgument if text.contains("<ROOM>") => ", which is given without --room",
-        _ if secret::has_token(text) && secret::find(text).is_some() => {
+        _ if secret::has_relay_address(text) && secret::find(text).is_some() => {
             "; an invitation with a relay goes to `distchat accept`, and the room is then p/LABEL"
         }
         _ => "",

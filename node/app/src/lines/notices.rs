@@ -83,4 +83,3 @@ async fn hint(node: Client, room: RoomName) -> Option<Report> {
         }
     }
 }
-

@@ -28,6 +28,7 @@ use crate::{
         state::UserState,
         wiring::Wiring,
     },
+    room::GreetPartner,
 };
 
 pub(in crate::node) struct Committer {
@@ -166,7 +167,7 @@ impl Committer {
         let Some(room) = self.rooms.get(alias) else { return Ok(()) };
         room.slot().access.set_standing(standing);
         self.files.watch(room.slot());
-        room.greet(false).await
+        room.greet(GreetPartner::IfNotEmpty).await
     }
 
     async fn leave_relay(&self, room: &SecretName, left: &RelayAddress) -> Result<(), RoomError> {

@@ -97,7 +97,7 @@ impl Poster {
     /// Gives up a task that its room refuses, with a warning. Returns the error if the task is to be tried again.
     fn give_up(&self, task: &IntentKind, error: RoomError) -> Result<(), RoomError> {
         let is_refused = matches!(error, RoomError::Paused { .. } | RoomError::TooLong { .. });
-        let disk_works = self.store.disk().borrow().is_none();
+        let disk_works = self.store.disk_error().borrow().is_none();
         match consequence(task) {
             Some((code, consequence)) if is_refused && disk_works => {
                 self.events.warn(code, format!("{consequence}: {error}"));

@@ -15,7 +15,7 @@ use crate::{
         devices::{DeviceRequest, Request, Response},
     },
     node::{account_file::AccountFile, registry::OpenRooms, wiring::Wiring},
-    room::{OwnPeer, OwnPeers},
+    room::{GreetPartner, OwnPeer, OwnPeers},
 };
 
 /// The pause after a greeting without an answer: at first, and at most. A peer of an older release never answers.
@@ -150,7 +150,7 @@ impl Meeting {
             if slot.access.partner().is_none() {
                 continue;
             }
-            if let Err(error) = self.rooms.handle(slot).greet(false).await {
+            if let Err(error) = self.rooms.handle(slot).greet(GreetPartner::IfNotEmpty).await {
                 tracing::debug!(%error, "a conversation does not greet another device");
             }
         }

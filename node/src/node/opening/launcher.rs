@@ -64,7 +64,7 @@ impl Launcher {
             self.shared.relay_work.notify_one();
         }
         if sleeps {
-            let has_opened = slot.opened();
+            let has_opened = slot.note_opened();
             if has_opened {
                 self.shared.events.emit(slot.event());
             }

@@ -173,7 +173,7 @@ impl Periods {
     }
 
     async fn retry_disk(&self, slot: &Arc<Slot>) {
-        let is_failing = slot.store.disk().borrow().is_some();
+        let is_failing = slot.store.disk_error().borrow().is_some();
         if !is_failing {
             return;
         }

@@ -22,7 +22,7 @@ use crate::{
     model::{private::PrivateError, update::EventHub},
     net::{self, Inbox, NetInput, Network, PinnedAuthor, Pins, RECEPTION, RequestError},
     node::{account_file::AccountFile, registry::OpenRooms, services::Services, wiring::Wiring},
-    room::OwnPeers,
+    room::{GreetPartner, OwnPeers},
     util::time::ticker,
 };
 
@@ -182,7 +182,8 @@ impl Reception {
             let Some(room) = self.rooms.get(&entry.alias) else { return };
             room
         };
-        let greeted = room.greet(wants_conversation).await;
+        let when = if wants_conversation { GreetPartner::Always } else { GreetPartner::IfNotEmpty };
+        let greeted = room.greet(when).await;
         if let Err(error) = greeted {
             tracing::debug!(%error, "a conversation does not greet its peer");
         }

@@ -240,7 +240,7 @@ impl App {
     /// user must have seen which line it refers to.
     fn target(&mut self, post: &Post) -> Result<Key, String> {
         let room = self.room_mut().ok_or(NO_ROOM)?;
-        let DefaultTarget { fits, missing: (what, _), .. } = DefaultTarget::of(post);
+        let DefaultTarget { fits, wanted: what, .. } = DefaultTarget::of(post);
         let entries = room.active_transcript().entries();
         match room.selected {
             Some(selected) if post.is_revision() => {

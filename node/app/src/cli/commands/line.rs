@@ -1,7 +1,7 @@
 //! The commands for single lines: editing, deleting and pinning.
 
 use clap::{Args, Subcommand};
-use distchat_client::command::{Command, Listing, TARGET};
+use distchat_client::command::{Command, KEY_CHOSEN_LATER, Listing};
 use distchat_node::{Post, RoomName};
 
 use super::catch_up::CatchUp;
@@ -70,10 +70,10 @@ impl LineVerb {
     /// The key in each post is a placeholder. The command finds the line when it runs, by `--id` or as the latest.
     pub(super) fn command(&self) -> Command {
         match self {
-            Self::Edit { line, text } => line.change(Post::Edit { to: TARGET, text: text.join(" ") }),
-            Self::Delete(line) => line.change(Post::Retraction { to: TARGET }),
-            Self::Pin(line) => line.change(Post::Pin { to: TARGET, pinned: true }),
-            Self::Unpin(line) => line.change(Post::Pin { to: TARGET, pinned: false }),
+            Self::Edit { line, text } => line.change(Post::Edit { to: KEY_CHOSEN_LATER, text: text.join(" ") }),
+            Self::Delete(line) => line.change(Post::Retraction { to: KEY_CHOSEN_LATER }),
+            Self::Pin(line) => line.change(Post::Pin { to: KEY_CHOSEN_LATER, pinned: true }),
+            Self::Unpin(line) => line.change(Post::Pin { to: KEY_CHOSEN_LATER, pinned: false }),
             Self::Pins(pins) => pins.catch_up.before(Listing::Pins),
         }
     }
