@@ -104,7 +104,7 @@ impl ShareArguments {
 
         let after_dashes = if rest == "--" { Some("") } else { rest.strip_prefix("-- ") };
         if let Some(caption) = after_dashes {
-            let ends_list = self.has_pattern || !possible.is_empty();
+            let ends_list = self.has_pattern || self.paths.len() > 1 || !possible.is_empty();
             // In `a -- look`, no separator is needed. So the dashes are punctuation, and stay in the caption.
             let is_separator = ends_list || next_paths(caption).is_some() || stray_option(caption).is_some();
             self.paths.extend(possible);
@@ -314,6 +314,19 @@ mod tests {
         assert_eq!(split(&format!("{at}/a '{at}'")).0, [&file, folder.path()]);
         assert_eq!(split(&format!("'{at}' all")), (vec![folder.path().to_owned()], "all".to_owned()));
         assert_eq!(split(&at.to_string()).0, [folder.path()]);
+    }
+
+    #[test]
+    fn dashes_end_a_list_of_absolute_paths() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = folder.path().display();
+        let files = ["a", "b"].map(|name| folder.path().join(name));
+        for path in &files {
+            std::fs::write(path, "").unwrap();
+        }
+        assert_eq!(split(&format!("{at}/a {at}/b -- look")), (files.to_vec(), "look".to_owned()));
+        assert_eq!(split(&format!("{at}/a {at}/b --")), (files.to_vec(), String::new()));
+        assert_eq!(split(&format!("{at}/a -- look")).1, "-- look");
     }
 
     #[test]
