@@ -188,14 +188,13 @@ impl Room {
                 let page = slot.store.of_kind(slot.number, kinds::record(kind), after, limit).await?;
                 let may_have_more = page.len() == limit;
                 next = if may_have_more { page.last().map(|last| last.key) } else { None };
-                stored.extend(
-                    page.into_iter().filter(|record| membership.vouches_for(record.author, record.key, record.seq)),
-                );
+                let admitted = page.into_iter().filter(|record| slot.access.admits(&record.author));
+                stored.extend(admitted.filter(|record| membership.vouches_for(record.author, record.key, record.seq)));
             }
         }
         stored.sort_by_key(|stored| stored.key);
-        let admitted = stored.into_iter().take(limit).filter(|stored| self.slot.access.admits(&stored.author));
-        Ok(admitted.map(|stored| Record { key: stored.key, author: stored.author, kind, body: stored.body }).collect())
+        let oldest = stored.into_iter().take(limit);
+        Ok(oldest.map(|stored| Record { key: stored.key, author: stored.author, kind, body: stored.body }).collect())
     }
 
     pub(crate) async fn read_lines(&self, page: &Page, detail: Detail) -> Result<Vec<Line>, RoomError> {
