@@ -602,3 +602,41 @@ async fn parts_are_freed_after_the_shutdown() {
     };
     tokio::time::timeout(Duration::from_secs(60), freed).await.unwrap();
 }
+
+#[tokio::test]
+async fn failed_erasure_is_reported_when_a_later_one_succeeds() {
+    let (node, room) = start("alice").await;
+    room.broadcast("stays").await.unwrap();
+    let store = node.inner.shared.store.clone();
+    store.sql("CREATE TEMP TRIGGER stuck BEFORE DELETE ON message BEGIN SELECT RAISE(ABORT, 'stuck'); END").await;
+    node.inner.account.note(AccountInput::Erase(room.name().clone(), None)).await.unwrap();
+
+    let mut events = node.events();
+    let was_stored = node.forget_room(&"other".parse().unwrap()).await.unwrap();
+    assert!(!was_stored);
+    node.shutdown().await;
+    loop {
+        let event = events.next().await.expect("a warning");
+        if matches!(event, Event::Warning { message, .. } if message.contains("`forget` in general")) {
+            break;
+        }
+    }
+}
+
+#[tokio::test]
+async fn records_of_a_third_author_do_not_count_towards_the_limit() {
+    let node = Node::builder().memory(true).offline(true).conversations(true).start().await.unwrap();
+    let partner = Keypair::from_seed([1; 32]).author();
+    let contact = node.allow(partner).await.unwrap();
+    let room = node.open_room(&contact.room).await.unwrap();
+    let kind = crate::model::kinds::record(0);
+    let draft =
+        Draft { room: room.slot().id, seq: 0, time: Timestamp(1), prev: None, seen: Vec::new(), kind, body: vec![1] };
+    let foreign = draft.sign(&Keypair::from_seed([2; 32])).unwrap();
+    room.import(vec![foreign.bytes().to_vec()]).await.unwrap();
+    let own = room.post(&crate::Post::Record { kind: 0, body: vec![2] }).await.unwrap();
+
+    let records = room.records(0, crate::Key::MIN, 1).await.unwrap();
+    assert_eq!(records.iter().map(|record| record.key).collect::<Vec<_>>(), [own.key]);
+    node.shutdown().await;
+}

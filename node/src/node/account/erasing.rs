@@ -103,10 +103,11 @@ impl Eraser {
         Ok(deleted.max(deleted_first))
     }
 
-    /// Returns the result of the last erasure. An intent that fails is given up, because by a later attempt the room
-    /// may be in use again. Must be called in turn.
+    /// Returns the result of the last erasure, and warns of earlier ones that fail. An intent that fails is given up,
+    /// because by a later attempt the room may be in use again. Must be called in turn.
     async fn carry_out_intents(&self) -> Result<u64, RoomError> {
         let account = self.account.read();
+        let last = account.intents.iter().rfind(|intent| matches!(intent.task, IntentKind::Erase { .. }));
         let mut result = Ok(0);
         for Intent { token, task } in &account.intents {
             let IntentKind::Erase { room, author } = task else { continue };
@@ -117,6 +118,12 @@ impl Eraser {
                 Ok(_) => {}
                 Err(AccountError::Unwritable(cause)) => return Err(NodeError::DeletionUnsaved(cause).into()),
                 Err(error) => return Err(error.into()),
+            }
+            let is_last = last.is_some_and(|last| last.token == *token);
+            if !is_last && let Err(error) = &result {
+                let shown = account.rooms.shown(room.expose());
+                let message = format!("an interrupted `forget` in {shown} is not finished, so repeat it: {error}");
+                self.events.warn(error.code(), message);
             }
         }
         result
