@@ -324,7 +324,7 @@ impl Chat {
             return self.app.set_status(self.node.rooms(), self.node.peers().len(), now);
         }
         let current = self.app.rooms.current_name().and_then(|name| self.node.room_info(name));
-        self.app.set_status(current.into_iter().collect(), self.app.node.peers, now);
+        self.app.update_rooms(current.into_iter().collect(), now);
     }
 
     fn take_result(&mut self, done: Option<EffectResult>) {

@@ -235,11 +235,16 @@ impl App {
         self.rooms.current_mut()
     }
 
-    /// Takes over the current state of rooms and peers from the library. `now` is in milliseconds since 1970.
+    /// Takes over the current state of all rooms and peers from the library. `now` is in milliseconds since 1970.
     pub(super) fn set_status(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
-        self.now = now;
         self.node.peers = peers;
         self.alerts.may_have_other_devices = infos.iter().any(|info| self.node.state.is_notes(&info.name));
+        self.update_rooms(infos, now);
+    }
+
+    /// Takes over the current state of these rooms, which need not be all.
+    pub(super) fn update_rooms(&mut self, infos: Vec<RoomInfo>, now: u64) {
+        self.now = now;
         // There may be thousands of rooms. Both lists nearly always have the same order, so the next index is tried first.
         let mut likely_index = 0;
         let mut due = Vec::new();

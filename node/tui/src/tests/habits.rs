@@ -62,6 +62,17 @@ fn reply_to_the_reader_is_a_mention_and_a_link_is_none() {
 }
 
 #[test]
+fn old_mention_waits_for_other_devices_after_a_partial_update_of_rooms() {
+    let mut scene = Scene::new(100, 24).with_history([message(0, OWN, "question")]);
+    scene.history.entry(room_name("dm/me")).or_default();
+    scene.settle();
+    scene.app.lose_focus();
+    scene.app.update_rooms(Vec::new(), scene.now);
+    scene.arrives(message(1, 2, "me: answer"));
+    assert!(matches!(scene.effects[..], [Effect::WillNotify(_)]), "{:?}", scene.effects);
+}
+
+#[test]
 fn wrapped_link_is_shown_whole() {
     let link = format!("https://example.org/{}", "long/".repeat(30));
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, &format!("see {link}."))]);
