@@ -33,7 +33,7 @@ use libp2p::{
 use tracing::debug;
 
 use super::{
-    GossipTicket, Gossipsub,
+    GossipTicket, Gossipsub, MAX_TOPICS,
     author_limits::AuthorLimits,
     forwarding::Forwarding,
     gossip_topic, gossipsub,
@@ -53,6 +53,8 @@ pub(in crate::net) struct Gossip {
     topics: OwnTopics,
     /// The key with which each topic's frames are encrypted.
     keys: BTreeMap<Topic, GossipKey>,
+    /// Topics from which this node has unsubscribed at some time, at most [`MAX_TOPICS`].
+    once_left: BTreeSet<Topic>,
     /// Filters what peers send, before gossipsub sees it.
     intake: Intake,
     /// How much each author may say.
@@ -166,6 +168,10 @@ impl Gossip {
         self.topics.remove(topic);
         self.keys.remove(topic);
         self.gossipsub.unsubscribe(&gossip_topic(topic));
+        if self.once_left.len() >= MAX_TOPICS {
+            self.once_left.pop_first();
+        }
+        self.once_left.insert(*topic);
     }
 
     fn topic_and_key(&self, message: &Message) -> Option<(Topic, &GossipKey)> {
@@ -193,6 +199,7 @@ impl Gossip {
             gossipsub: gossipsub(topics.clone(), subscriptions.clone())?,
             topics,
             keys: BTreeMap::new(),
+            once_left: BTreeSet::new(),
             intake: Intake::new(gate, subscriptions, counting),
             author_limits: AuthorLimits::new(Instant::now()),
             peer_limits: PeerLimits::new(Instant::now()),
@@ -221,10 +228,15 @@ impl Gossip {
         self.author_limits.set_connected(authors);
     }
 
-    /// Whether a topic's mesh has any peer. Subscribing fills the mesh from the known subscribers, so right after that, this
-    /// tells whether others are in the room, without a look at every peer.
-    pub(in crate::net) fn has_mesh_peer(&self, topic: &Topic) -> bool {
-        self.gossipsub.mesh_peers(&gossip_topic(topic).hash()).next().is_some()
+    /// Whether any peer is in a topic to which this node has just subscribed.
+    pub(in crate::net) fn has_subscriber(&self, topic: &Topic) -> bool {
+        let hash = gossip_topic(topic).hash();
+        if self.once_left.contains(topic) {
+            // After leaving, a back-off keeps the former peers out of the mesh for a while.
+            return self.gossipsub.all_peers().any(|(_, topics)| topics.contains(&&hash));
+        }
+        // Subscribing has filled the mesh from the known subscribers, which saves a look at every topic of every peer.
+        self.gossipsub.mesh_peers(&hash).next().is_some()
     }
 
     /// Returns the connected peers and their topics, as far as these may belong to rooms.

@@ -224,7 +224,7 @@ impl NetworkTask {
         let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
         self.supervised.joined(handle, topic, key, inbox);
         // No event will come for the subscriptions that gossipsub knew before.
-        if self.swarm.behaviour().chat.gossip.has_mesh_peer(&topic) {
+        if self.swarm.behaviour().chat.gossip.has_subscriber(&topic) {
             self.rooms.make_due(&topic);
         }
         handle

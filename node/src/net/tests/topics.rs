@@ -1,11 +1,19 @@
-//! Nodes in as many rooms as are allowed.
+//! Nodes in as many rooms as are allowed, and rooms that are joined again.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use distchat_crdt::{AuthorId, RoomId};
+use distchat_crdt::{
+    AuthorId, RoomId,
+    sync::{Request, Response},
+};
+use libp2p::PeerId;
+use tokio::sync::Notify;
 
 use super::help::{TestNode, TestRoom, quiet, soon};
-use crate::net::{Inputs, MAX_TOPICS, NetInput, sync::inbox::tests::inbox};
+use crate::net::{
+    Inputs, MAX_TOPICS, NetInput,
+    sync::inbox::{Inbox, RoomWaker, inputs, tests::inbox},
+};
 
 fn room(n: usize) -> RoomId {
     let mut room = [0; 32];
@@ -58,6 +66,43 @@ async fn gossip_arrives_in_the_maximum_number_of_topics() {
     let mut joined = join_all(&a, last..MAX_TOPICS).await;
     heard(&a, &mut at_b[last].inputs, last).await;
     heard(&b, &mut joined[0].inputs, last).await;
+    a.shut_down().await;
+    b.shut_down().await;
+}
+
+/// A sleeping room that only reports that it was woken.
+#[derive(Debug, Default)]
+struct Sleeper {
+    woken: Notify,
+}
+
+impl RoomWaker for Sleeper {
+    fn is_awake(&self) -> bool {
+        false
+    }
+
+    fn ring(&self) -> bool {
+        self.woken.notify_one();
+        true
+    }
+
+    fn answer(&self, _: &PeerId, _: &Request) -> Option<Response> {
+        None
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sleeping_room_is_woken_for_a_peer_also_right_after_leaving() {
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
+    let _at_b = join_all(&b, 1..2).await;
+    for what in ["waking after the first join", "waking after the second join"] {
+        let sleeper = Arc::new(Sleeper::default());
+        let (sender, _inputs) = inputs(8);
+        let handle = a.net.join(&room(1), Inbox::new(sender, sleeper.clone())).await.unwrap();
+        soon(what, sleeper.woken.notified()).await;
+        a.net.leave(handle).await;
+    }
     a.shut_down().await;
     b.shut_down().await;
 }
