@@ -24,6 +24,7 @@ use super::profile;
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 use super::session;
+use super::team::mentions::MentionChecks;
 use crate::command::Command;
 
 /// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
@@ -42,6 +43,8 @@ pub enum Finished {
     Command { from: Option<RoomName>, outcome: Outcome },
     /// News of a file that is being shared or saved.
     Transfer(Vec<Report>),
+    /// The mentions in earlier posts are checked. There is a notice for each colleague who has missed one.
+    Mentions(Vec<String>),
 }
 
 enum QueuedJob {
@@ -69,12 +72,14 @@ pub struct Outbox {
     command_runs: bool,
     /// Whether the running post asks the node something first, so that a later one could overtake it.
     slow_post_runs: bool,
+    mentions: MentionChecks,
     pub transfers: Transfers,
 }
 
 impl Outbox {
     pub fn new(node: Client, policy: Policy) -> Self {
         Self {
+            mentions: MentionChecks::new(node.clone()),
             node,
             opens_rooms: false,
             policy,
@@ -121,7 +126,9 @@ impl Outbox {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
+        // A person who quits is not kept waiting for a notice.
+        let awaits_mentions = !self.mentions.is_empty() && !self.policy.is_person_in_chat();
+        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty() && !awaits_mentions
     }
 
     fn is_idle(&self) -> bool {
@@ -150,10 +157,12 @@ impl Outbox {
                 biased;
                 Some(reports) = self.transfers.next(), if !self.transfers.is_empty() => [Finished::Transfer(reports)].into(),
                 Some(finished) = self.running.next() => finished.into(),
+                Some(notices) = self.mentions.next() => [Finished::Mentions(notices)].into(),
                 else => return None,
             };
         }
         let mut finished = self.finished.pop_front()?;
+        self.check_mentions(&finished);
         if matches!(finished, Finished::Post { .. }) {
             self.posts -= 1;
         }
@@ -169,6 +178,16 @@ impl Outbox {
             self.command_runs = false;
         }
         Some(finished)
+    }
+
+    fn check_mentions(&mut self, finished: &Finished) {
+        match finished {
+            Finished::Post { room, result: Ok(Some(line)), .. } => self.mentions.add(room, line.key),
+            Finished::Command { from: Some(room), outcome: Outcome { posted: Some(key), .. } } => {
+                self.mentions.add(room, *key)
+            }
+            _ => {}
+        }
     }
 
     fn start_due(&mut self) {
@@ -314,7 +333,7 @@ mod tests {
         }
         let lines = lines.into_iter().filter_map(|finished| match finished {
             Finished::Post { result, .. } => result.unwrap(),
-            Finished::Command { .. } | Finished::Transfer(_) => None,
+            Finished::Command { .. } | Finished::Transfer(_) | Finished::Mentions(_) => None,
         });
         let stored = node.room(&room).unwrap().lines(distchat_node::Page::Newest(4 * WINDOW)).await.unwrap();
         assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));

@@ -519,6 +519,8 @@ fn effect_result(finished: Finished) -> Option<EffectResult> {
         Finished::Post { room, post, result, .. } => {
             result.err().map(|why| EffectResult::NotPosted { room, post, why: why.message })
         }
+        Finished::Mentions(notices) if notices.is_empty() => None,
+        Finished::Mentions(notices) => Some(EffectResult::Failed(notices.join("; "))),
         Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),
         Finished::Command { from, outcome } => Some(EffectResult::Ran { from, outcome }),
     }

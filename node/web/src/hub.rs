@@ -8,8 +8,9 @@ use axum::extract::ws::Utf8Bytes;
 use distchat_client::private::report::person;
 use distchat_client::report::{self, Report};
 use distchat_client::rpc::{Events, Notification};
+use distchat_client::team::mentions::MentionChecks;
 use distchat_node::{
-    AuthorId, Change, Event, Fingerprint, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
+    AuthorId, Change, Event, Fingerprint, Key, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
 };
 use futures::FutureExt;
 use serde::Serialize;
@@ -25,6 +26,8 @@ use super::{Web, lock, presence};
 
 /// How many pushes a page may fall behind before it loads everything again.
 const MAX_QUEUED_PUSHES: usize = 256;
+/// How many posts may wait to have their mentions checked.
+const MAX_QUEUED_POSTS: usize = 256;
 /// How long updates gather after a batch.
 const GATHER: Duration = Duration::from_millis(15);
 /// How many updates a batch has at most.
@@ -111,6 +114,8 @@ impl Push {
 
 pub(super) struct Hub {
     pushes: broadcast::Sender<(Audience, Utf8Bytes)>,
+    /// The lines that pages have posted.
+    posts: broadcast::Sender<(RoomName, Key)>,
     /// The fingerprint at which each peer was last found equal, in each room.
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
     /// A copy of the node's, which the updates keep current.
@@ -121,6 +126,7 @@ impl Default for Hub {
     fn default() -> Self {
         Self {
             pushes: broadcast::Sender::new(MAX_QUEUED_PUSHES),
+            posts: broadcast::Sender::new(MAX_QUEUED_POSTS),
             synced: Mutex::default(),
             profile_state: Mutex::default(),
         }
@@ -140,6 +146,12 @@ impl Hub {
         lock(&self.profile_state)
     }
 
+    /// Tells the owner later if a mention in this line has not reached a colleague.
+    pub(super) fn check_mentions(&self, room: RoomName, posted: Key) {
+        // This fails only when the server ends.
+        let _ = self.posts.send((room, posted));
+    }
+
     fn push(&self, audience: Audience, push: &Push) {
         // It is no error if no page is open.
         let _ = self.pushes.send((audience, push.encode()));
@@ -151,7 +163,32 @@ impl Hub {
 }
 
 /// Runs until the node has ended for good.
-pub(super) async fn run(web: &Web, mut events: Events) {
+pub(super) async fn run(web: &Web, events: Events) {
+    tokio::select! {
+        () = push_updates(web, events) => {}
+        () = push_missed_mentions(web) => {}
+    }
+}
+
+async fn push_missed_mentions(web: &Web) {
+    let mut posts = web.hub.posts.subscribe();
+    let mut checks = MentionChecks::new(web.node.clone());
+    loop {
+        tokio::select! {
+            post = posts.recv() => match post {
+                Ok((room, key)) => checks.add(&room, key),
+                Err(error) => tracing::warn!(%error, "the mentions in some messages are not checked"),
+            },
+            Some(notices) = checks.next() => {
+                if !notices.is_empty() {
+                    web.hub.notice(&notices.join("; "));
+                }
+            }
+        }
+    }
+}
+
+async fn push_updates(web: &Web, mut events: Events) {
     let mut batch = UpdateBatch::default();
     load_profile_state(web).await;
     while let Some(first) = events.next().await {

@@ -8,7 +8,7 @@ use crate::{
     tui::{click, enter, stop, wait_rings, wait_room},
 };
 
-const LEFT_NOTICE: &str = "you have left acme/general; mentions there do not reach you";
+const UNREACHED: &str = "does not receive acme/general";
 
 /// Opens a window on the node of a chat, and closes `acme/general` in it.
 fn close_in_terminal(machine: &Machine, chat: &Chat) -> Terminal {
@@ -66,7 +66,7 @@ fn mention_in_a_closed_room_reaches_a_second_device_that_was_offline() {
 
 #[test]
 #[ignore = "slow"]
-fn room_forgotten_on_one_device_is_not_reopened_by_the_other() {
+fn room_forgotten_on_one_device_notifies_only_on_the_other() {
     let machine = Machine::loopback();
     let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
     bob.say("hello");
@@ -86,27 +86,63 @@ fn room_forgotten_on_one_device_is_not_reopened_by_the_other() {
     ann.wait_for("the later room", PATIENCE, |event| event["state"] == "open" && event["room"] == "p/later");
     ann.stop();
 
-    let window = Terminal::start(machine.chat("ann").room("lobby"), (120, 24));
-    window.wait_text(LEFT_NOTICE);
-    assert!(!is_received(ann.launch()));
+    let window = Terminal::start(machine.chat("ann").room("lobby").options(["--notify", "bell"]), (120, 24));
+    wait_room(&window, "lobby");
+    bob.say("@ann look");
+    wait_rings(&window, 1);
+    assert!(is_closed(&ann));
+    enter(&window, "/private last");
+    laptop.wait_for("the last room", PATIENCE, |event| event["state"] == "open" && event["room"] == "p/last");
     assert!(!is_received(laptop.launch()));
 }
 
 #[test]
 #[ignore = "slow"]
-fn room_that_a_script_has_left_is_opened_from_the_list_of_rooms() {
+fn daemon_receives_mentions_in_a_left_room() {
     let machine = Machine::loopback();
-    let [ann, _bob] = team_on(&machine, ["ann", "bob"]);
+    let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
     ann.send("/leave acme/general");
     ann.wait_for("the leave", PATIENCE, |event| event["state"] == "left" && event["room"] == GENERAL);
     assert!(!is_closed(&ann));
+    ann.stop();
+    bob.say_and_wait("@ann look");
+
+    let _daemon = machine.chat("ann").env("PATH", "/nowhere").options(["daemon"]).start();
+    ann.restart();
+    eventually("the mention is in the inbox", || inbox(&ann).contains("@ann look"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn sender_is_told_of_a_forgotten_room_until_it_is_opened_from_the_list() {
+    let machine = Machine::loopback();
+    let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
+    let send = |text: &str| run_plain(bob.launch(), &["send", GENERAL, text], "", 0);
+    let is_ann_online = || members(bob.launch(), |member| member["online"] == true).iter().any(|name| name == "ann");
+    run(ann.launch(), &["forget", GENERAL, "--yes"]);
+    // Only a new connection makes it certain that Bob knows which rooms she has now.
+    ann.stop();
+    eventually("Ann is offline", || !is_ann_online());
+    assert!(!send("@ann for later").contains(UNREACHED));
+    ann.restart();
+    eventually("Ann is online", is_ann_online);
+
+    assert!(!send("small talk about `@ann`").contains(UNREACHED));
+    let bobs_window = Terminal::start(machine.chat("bob").room(GENERAL), (160, 24));
+    wait_room(&bobs_window, GENERAL);
+    enter(&bobs_window, "ann, look");
+    bob.say("@ann look");
+    bobs_window.wait_text(UNREACHED);
+    assert_has(&send("@ann please"), UNREACHED);
+    bob.wait_told(UNREACHED, PATIENCE);
 
     let window = Terminal::start(machine.chat("ann").room("lobby"), (120, 24));
     wait_room(&window, "lobby");
-    window.wait_text(LEFT_NOTICE);
     window.key(Key::Ctrl('k'));
     click(&window, "acme/general (left, no mentions arrive)");
     wait_room(&window, GENERAL);
+    window.wait_text("@ann please");
+    assert!(!send("@ann thanks").contains(UNREACHED));
 }
 
 #[test]

@@ -75,6 +75,14 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.click_on(listed);
     bob.wait_line("@all look");
 
+    // A forgotten room says that no mentions arrive.
+    crate::private::run(&lan.host(1).chat("me"), &["forget", "design-team/general", "--yes"]);
+    bob.wait_hidden(listed);
+    bob.click("Browse all rooms");
+    see(&mut bob, "dialog", "left, no mentions arrive");
+    bob.click("Open design-team/general");
+    bob.wait_line("@all look");
+
     // An open dialog follows the user's role.
     bob.click("Invite somebody");
     see(&mut bob, "dialog", "Ask Ann.");

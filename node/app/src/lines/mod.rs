@@ -418,6 +418,11 @@ impl Session {
                         }
                     }
                 }
+                Finished::Mentions(notices) => {
+                    for notice in notices {
+                        self.printer.say(&Report::Notice(notice));
+                    }
+                }
                 Finished::Post { result: Ok(_), .. } => {}
                 Finished::Post { number, result: Err(error), .. } => {
                     self.report_unsent(number, error.code, &error.message);

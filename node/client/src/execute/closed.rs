@@ -33,26 +33,46 @@ pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<bool, Proble
 
 /// Turns the team rooms that were left, by release 0.6 or by a script, into closed ones: the node receives them again.
 ///
-/// If that is not safe, it changes nothing, and returns a notice that names the rooms.
+/// If the node is too old for that, it returns a notice that names them.
 pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem> {
     let left = left_rooms(node).await?;
     if left.is_empty() {
         return Ok(None);
     }
-    // The person may have forgotten the room on another device, which would then fetch it again.
+    // The person may have forgotten the room on another device, which would fetch it again if this one joined.
     let has_linked_devices = node.devices().await?.iter().any(|device| device.kind == DeviceKind::Linked);
-    // Another process decides for itself which rooms it opens.
-    if has_linked_devices || node.is_attached() {
-        let names: Vec<&str> = left.iter().map(RoomName::as_str).collect();
-        let names = names.join(", ");
-        let text = format!("you have left {names}; mentions there do not reach you; `/join ROOM` opens a room again");
-        return Ok(Some(Report::Notice(text)));
-    }
-    for room in left {
-        node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await?;
-        node.open_room(&room).await?;
+    // Another process decides for itself which rooms it keeps.
+    let is_attached = node.is_attached();
+    for room in &left {
+        match visit_closed(node, room).await {
+            Err(problem) if problem.code == "node-too-old" => return Ok(Some(left_notice(&left))),
+            visited => visited?,
+        }
+        if !has_linked_devices && !is_attached {
+            node.open_room(room).await?;
+        }
     }
     Ok(None)
+}
+
+/// Like [`receive_left_rooms`], but only while this program runs. So a daemon does not undo that a script has left a room.
+pub async fn visit_left_rooms(node: &Client) -> Result<(), Problem> {
+    for room in left_rooms(node).await? {
+        visit_closed(node, &room).await?;
+    }
+    Ok(())
+}
+
+async fn visit_closed(node: &Client, room: &RoomName) -> Result<(), Problem> {
+    node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await?;
+    node.visit_room(room).await?;
+    Ok(())
+}
+
+fn left_notice(left: &[RoomName]) -> Report {
+    let names: Vec<&str> = left.iter().map(RoomName::as_str).collect();
+    let names = names.join(", ");
+    Report::Notice(format!("you have left {names}; mentions there do not reach you; `/join ROOM` opens a room again"))
 }
 
 /// Returns the rooms of the person's teams that the node stores, but does not receive.

@@ -25,7 +25,7 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use tokio::sync::mpsc;
 
-pub use self::closed::receive_left_rooms;
+pub use self::closed::{receive_left_rooms, visit_left_rooms};
 pub(crate) use self::rooms::namesake_notice;
 use self::run::Run;
 use crate::command::{Agreed, Command};

@@ -12,6 +12,7 @@ use crate::private::via::mailbox;
 use crate::question::addressee;
 use crate::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
+use crate::team::mentions;
 use crate::{catch_up, clock, profile, text};
 
 /// How many characters are quoted of a message that was edited or deleted.
@@ -111,9 +112,11 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
     }
     let Some(message) = room.post_once(post, token).await? else { return Ok(None) };
     let key = message.key;
-    // A chat gets the line as an event.
+    // A chat gets the line as an event, and checks its mentions in the background.
     if run.policy().is_shell() {
         run.tell(Report::Posted { room: room.name().clone(), line: Box::new(message.into()) }).await;
+        let notices = mentions::check(run.node(), room.name().clone(), key, key).await;
+        run.notices(notices).await;
     }
     Ok(Some(key))
 }

@@ -36,7 +36,7 @@ pub(crate) struct Report<'a> {
 }
 
 impl Report<'_> {
-    fn person(&self, author: AuthorId) -> Person {
+    pub(crate) fn person(&self, author: AuthorId) -> Person {
         let joined_as = || self.record.team().nicks.get(&author).filter(|nick| !nick.is_empty()).cloned();
         Person { author, nick: self.people.person(author).nick.or_else(joined_as) }
     }

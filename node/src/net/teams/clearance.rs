@@ -112,6 +112,11 @@ impl Clearances {
         in_team.map(|(_, (author, _))| *author).collect()
     }
 
+    /// The member as whom a peer is inside.
+    pub(crate) fn author_of(&self, team: TeamId, peer: PeerId) -> Option<AuthorId> {
+        self.0.borrow().inside.get(&(team, peer)).map(|(author, _)| *author)
+    }
+
     pub(crate) fn is_inside(&self, team: TeamId, peer: PeerId) -> bool {
         self.0.borrow().inside.contains_key(&(team, peer))
     }

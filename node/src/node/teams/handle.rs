@@ -1,16 +1,21 @@
 //! What users do with teams.
 
-use std::{sync::Arc, time::Duration};
+use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, RoomName, Timestamp,
+    AuthorId, Key, RoomName, Timestamp,
     private::Lifetime,
     relay::RelayAddress,
     team::{Invitation, Role, TeamId},
 };
 use tokio::time::timeout;
 
-use super::{TeamDriver, links::Links, tips::TipReader};
+use super::{
+    TeamDriver,
+    links::Links,
+    reach::{self, Reach},
+    tips::TipReader,
+};
 use crate::{
     account::{
         Account, AccountInput,
@@ -73,6 +78,7 @@ const JOIN_WAIT: Duration = Duration::from_secs(15);
 pub struct Teams {
     links: Arc<Links>,
     tips: Arc<TipReader>,
+    reach: Reach,
     account: Arc<AccountFile>,
     driver: Arc<AccountDriver>,
     relays: Arc<Relays>,
@@ -104,6 +110,7 @@ impl Teams {
         Self {
             links: teams.links.clone(),
             tips: teams.tips.clone(),
+            reach: Reach::new(wiring),
             account: wiring.account.clone(),
             driver: driver.clone(),
             relays: relays.clone(),
@@ -155,6 +162,31 @@ impl Teams {
         let all = self.list().await?;
         let found = all.into_iter().find(|team| team.name == name);
         Ok(found.ok_or(TeamError::Unknown(name))?)
+    }
+
+    /// Returns the members whom the user's lines with these keys name or answer in vain: they are online, but do not
+    /// receive the room. If there seem to be any, this takes up to 5 s, in which they may yet open it.
+    ///
+    /// # Errors
+    /// If the room is not open, the history cannot be read or the node has shut down.
+    pub async fn unreached(&self, room: &RoomName, keys: RangeInclusive<Key>) -> Result<Vec<Person>, RoomError> {
+        let room = self.rooms.require(room)?;
+        let account = self.account.read();
+        let record = room.slot().access.team().and_then(|team| account.teams.get(team));
+        let Some(record) = record else { return Ok(Vec::new()) };
+        let others = record.team().members.keys().copied().filter(|member| *member != account.me).collect();
+        let absent = self.reach.absent(record.id(), &room, others).await?;
+        if absent.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let people = self.observer.people(None).await?;
+        let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
+        let mut absent: Vec<Person> = absent.into_iter().map(|author| report.person(author)).collect();
+        let addressees = Box::pin(reach::addressees(&room, keys, &absent)).await?;
+        let unreached = self.reach.still_absent(record.id(), &room, addressees).await?;
+        absent.retain(|person| unreached.contains(&person.author));
+        Ok(absent)
     }
 
     /// Founds a team, whose owner the user is. Returns its room `general`, which shows the history of `from`: see [`Teams::create_room`].

@@ -8,6 +8,7 @@ mod exchange;
 mod handle;
 mod links;
 mod news;
+mod reach;
 mod tips;
 
 use std::sync::Arc;

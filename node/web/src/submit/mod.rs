@@ -197,6 +197,11 @@ impl Caller {
         let form = Form::of(&command);
         let outcome = execute::execute(context.clone(), command).await;
         let left = outcome.closed.is_some() && outcome.closed == context.current;
+        if let Some(key) = outcome.posted
+            && let Some(room) = &context.current
+        {
+            self.web.hub.check_mentions(room.clone(), key);
+        }
         let posted = outcome.posted.map(HexKey);
         let mut output = Output { posted, entered: outcome.entered, left, form, ..Output::default() };
         let mut texts = Vec::new();

@@ -6,7 +6,7 @@ use distchat_client::private;
 use distchat_client::private::report::PrivateReport;
 use distchat_client::report::Report;
 use distchat_client::rpc::{Events, Notification};
-use distchat_client::{notify, session};
+use distchat_client::{execute, notify, session};
 use distchat_node::{Event, Update};
 
 /// Runs until a signal ends it, and notifies. Prints only that it runs, and what a person should know.
@@ -23,7 +23,10 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
         rooms.extend(joined.filter(|room| room.is_public() && !context.args.rooms.contains(room)));
     }
     let is_person = false;
-    let outcome = session::open(context.client.clone(), rooms, None, is_person).await;
+    let mut outcome = session::open(context.client.clone(), rooms, None, is_person).await;
+    if let Err(problem) = execute::visit_left_rooms(&context.client).await {
+        outcome.reports.push(problem.into());
+    }
     context
         .say(&Report::Ready {
             author: context.client.author(),

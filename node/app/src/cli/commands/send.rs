@@ -132,19 +132,25 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     }
                 }
             },
-            Some(Finished::Post { number, result, .. }) = outbox.next() => match result {
+            Some(finished) = outbox.next() => match finished {
                 // A line can pass the check above and fail here, since a conversation has a lower limit.
-                Err(problem) if problem.code == "too-long" => {
+                Finished::Post { number, result: Err(problem), .. } if problem.code == "too-long" => {
                     *skipped += 1;
                     let message = format!("line {number} was not sent: {problem}");
                     context.say_if_read(&Report::Error { code: problem.code, message }).await?;
                 }
-                Ok(posted) => last = report_posted(context, room, posted).await?,
-                Err(problem) => {
+                Finished::Post { result: Ok(posted), .. } => last = report_posted(context, room, posted).await?,
+                Finished::Post { result: Err(problem), .. } => {
                     outbox.discard_waiting();
                     reading = false;
                     failure.get_or_insert(problem.into());
                 }
+                Finished::Mentions(notices) => {
+                    for notice in notices {
+                        context.notice(notice).await?;
+                    }
+                }
+                Finished::Command { .. } | Finished::Transfer(_) => {}
             },
             else => break,
         }

@@ -1,6 +1,6 @@
 //! The operations on teams. Each corresponds to a method of [`distchat_node::Teams`].
 
-use distchat_node::{AuthorId, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange};
+use distchat_node::{AuthorId, Key, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange};
 
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
@@ -48,6 +48,11 @@ operations! {
     #[operation("team-change", Once)]
     fn change_team(&self, team: String, change: TeamChange) {
         Ok(self.node.teams().change(&team, change).await?)
+    }
+
+    #[operation("team-unreached", Read, answer = "people")]
+    fn unreached_members(&self, room: RoomName, first: Key, last: Key) -> Vec<Person> {
+        Ok(self.node.teams().unreached(&room, first..=last).await?)
     }
 
     #[operation("rooms-with", Read, answer = "rooms")]

@@ -1,0 +1,112 @@
+//! Finds the members who miss a mention, because they are online but do not receive its room.
+
+use std::{collections::BTreeSet, ops::RangeInclusive, time::Duration};
+
+use distchat_crdt::{AuthorId, Key, team::TeamId};
+use tokio::time::{Instant, sleep};
+
+use crate::{
+    model::{
+        error::RoomError,
+        line::{Line, Page},
+        private::Person,
+        state::preceding,
+        text::address::{addressed, first_name},
+    },
+    net::{Network, teams::clearance::Clearances},
+    node::wiring::Wiring,
+    room::Room,
+};
+
+/// How long a member may take to open a room that is new, or after their start.
+const OPENING_TIME: Duration = Duration::from_secs(5);
+/// How long after its start a node has met the members who are online.
+const MEETING_TIME: Duration = Duration::from_secs(1);
+/// No event reports a peer's subscriptions.
+const POLL: Duration = Duration::from_millis(100);
+/// How many lines are read at once.
+const PAGE: usize = 256;
+
+/// Tells which members receive a room.
+#[derive(Clone)]
+pub(super) struct Reach {
+    network: Network,
+    clearances: Clearances,
+    started: Instant,
+}
+
+impl Reach {
+    pub(super) fn new(wiring: &Wiring) -> Self {
+        let network = wiring.shared.network.clone();
+        let clearances = wiring.account.clearances().clone();
+        Self { network, clearances, started: Instant::now() }
+    }
+
+    /// Returns those of the members who are online, and receive the room on none of their connected devices. Just after
+    /// the start, anybody may be online.
+    pub(super) async fn absent(
+        &self,
+        team: TeamId,
+        room: &Room,
+        mut members: BTreeSet<AuthorId>,
+    ) -> Result<BTreeSet<AuthorId>, RoomError> {
+        if self.started.elapsed() >= MEETING_TIME {
+            let online = self.clearances.authors_inside(team);
+            members.retain(|member| online.contains(member));
+        }
+        let subscribers = self.network.subscribers().await.map_err(|_| RoomError::Closed)?;
+        let room_topic = room.slot().id.topic();
+        let of_room = subscribers.into_iter().filter(|(topic, _)| *topic == room_topic);
+        for peer in of_room.flat_map(|(_, peers)| peers) {
+            if let Some(author) = self.clearances.author_of(team, peer) {
+                members.remove(&author);
+            }
+        }
+        Ok(members)
+    }
+
+    /// Gives absent members time to open the room, and returns those who do not.
+    pub(super) async fn still_absent(
+        &self,
+        team: TeamId,
+        room: &Room,
+        mut members: BTreeSet<AuthorId>,
+    ) -> Result<BTreeSet<AuthorId>, RoomError> {
+        let deadline = Instant::now() + OPENING_TIME;
+        while !members.is_empty() && Instant::now() < deadline {
+            sleep(POLL).await;
+            members = self.absent(team, room, members).await?;
+        }
+        Ok(members)
+    }
+}
+
+/// Returns those of the people whom the user has named or answered in this stretch of a room.
+pub(super) async fn addressees(
+    room: &Room,
+    keys: RangeInclusive<Key>,
+    people: &[Person],
+) -> Result<BTreeSet<AuthorId>, RoomError> {
+    let mut found = BTreeSet::new();
+    let mut position = preceding(*keys.start());
+    while position < *keys.end() {
+        let lines = room.lines_since_move(Page::After(position, PAGE)).await?;
+        for line in &lines {
+            if line.own && keys.contains(&line.key) {
+                found.extend(people.iter().filter(|person| is_for(line, person)).map(|person| person.author));
+            }
+        }
+        let Some(last) = lines.last() else { break };
+        position = last.key;
+    }
+    Ok(found)
+}
+
+fn is_for(line: &Line, person: &Person) -> bool {
+    let is_mentioned = line.mentions.iter().any(|mention| mention.authors.contains(&person.author));
+    let quoted = line.quote.as_ref().and_then(|quote| quote.line.as_ref());
+    let is_answered = quoted.is_some_and(|quoted| quoted.author == person.author);
+    let nick = person.nick.as_deref().unwrap_or_default();
+    let mut names = first_name(nick).into_iter().chain([nick]);
+    is_mentioned || is_answered || names.any(|name| !addressed(line.text(), name).is_empty())
+}
