@@ -12,11 +12,11 @@ use crate::{
     team::{GENERAL, invite},
 };
 
-/// Waits for three old calls and a new one, of which only the new one may be unread.
+/// Waits for four old calls and a new one, of which only the new one may be unread.
 fn assert_one_is_news(chat: &Chat) {
-    eventually("all four are listed, and one is unread", || {
+    eventually("all five are listed, and one is unread", || {
         let items = items(chat);
-        items.len() == 4 && items.iter().filter(|item| item["unread"] == true).count() == 1
+        items.len() == 5 && items.iter().filter(|item| item["unread"] == true).count() == 1
     });
     assert_eq!(items(chat)[0]["line"]["concern"], "mention");
     assert_eq!(ask(chat.launch(), "unread", json!({"room": GENERAL}))["unread"]["mentions"], 1);
@@ -36,10 +36,12 @@ fn only_mentions_since_the_join_are_unread_also_on_a_later_device() {
     }
     ann.stop();
     ann.restart_as(|launch| launch.clock("-1h"));
-    run(ann.launch(), &["send", GENERAL, "@all just before the invitation", "--linger", "0"]);
+    run(ann.launch(), &["send", GENERAL, "@bob just before the invitation", "--linger", "0"]);
+    let invitation = invite(&ann);
+    run(ann.launch(), &["send", GENERAL, "@all just before the join", "--linger", "0"]);
 
     let mut bob = machine.chat("bob").clock("-1h").start();
-    bob.ask(&format!("/accept {}", invite(&ann)), "joined");
+    bob.ask(&format!("/accept {invitation}"), "joined");
     // A window does this when it shows the room before the history has come.
     ask(bob.launch(), "change-state", json!({"change": {"read": {"room": GENERAL, "up_to": Key::MIN}}}));
     run(ann.launch(), &["send", GENERAL, "@bob welcome", "--linger", "0"]);

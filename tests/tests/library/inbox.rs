@@ -196,14 +196,20 @@ async fn burst_notifies_once_at_each_level() {
 #[tokio::test]
 async fn here_does_not_notify_who_was_away() {
     let other = User::new("other").await;
+    let disk = tempfile::tempdir().unwrap();
+    let builder = Node::builder().data_dir(disk.path()).nick("user");
+    let before_leaving = User::with(builder.clone()).await;
+    before_leaving.say("back soon").await;
+    before_leaving.node.shutdown().await;
     other.say("@here then").await;
-    let user = User::new("user").await;
+    let user = User::with(builder).await;
     let mut updates = user.node.subscribe_to_notices();
     user.hear(&other).await;
     assert_eq!(user.inbox().await, ["*@here then"]);
     other.say("@here now").await;
     user.hear(&other).await;
     assert_eq!(notified(&mut updates).await, "@here now");
+    user.node.shutdown().await;
 }
 
 #[tokio::test]

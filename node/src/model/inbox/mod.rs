@@ -88,9 +88,17 @@ pub(crate) struct NewsStart {
 }
 
 impl NewsStart {
-    /// Returns that time by a sender's clock. The clock may be slow, so the time is moved back by [`FUTURE_LIMIT_MS`]. For
+    /// Whether a line is from before the user's time. One that calls the whole room gets no allowance for a slow clock: at
+    /// worst, the user is treated as if they had joined a moment later.
+    pub(crate) fn is_after(&self, line: &Line) -> bool {
+        let calls_room = matches!(line.concern, Some(Concern::All | Concern::Here));
+        let start_ms = if calls_room { self.joined_ms } else { self.ms_for(line.author) };
+        line.key.time.millis() < start_ms
+    }
+
+    /// Returns when the user joined by a sender's clock. The clock may be slow, so the time is moved back by [`FUTURE_LIMIT_MS`]. For
     /// the inviter, the time of the invitation is a closer bound.
-    pub(crate) fn ms_for(&self, sender: AuthorId) -> u64 {
+    fn ms_for(&self, sender: AuthorId) -> u64 {
         let earliest_ms = self.joined_ms.saturating_sub(FUTURE_LIMIT_MS);
         match self.invited {
             Some((inviter, invited_ms)) if inviter == sender => invited_ms.clamp(earliest_ms, self.joined_ms),

@@ -250,7 +250,7 @@ impl Scan<'_> {
             if line.future {
                 continue;
             }
-            let predates_user = line.key.time.millis() < news_start.ms_for(line.author);
+            let predates_user = news_start.is_after(&line);
             let (mut entry, is_unread) = self.entry(&line, candidate, predates_user || is_history(line.key))?;
             if predates_user {
                 entry.mark = Mark::Read;

@@ -164,7 +164,7 @@ impl UserState {
         // Mentions from before the user's time in the room do not count.
         if unread.mentions > 0 {
             let news_start = room.news_start().await?;
-            lines.retain(|line| line.key.time.millis() >= news_start.ms_for(line.author));
+            lines.retain(|line| !news_start.is_after(line));
             unread.mentions = Unread::among(&lines, count_after, &room.info()).mentions;
         }
         Ok(unread)
