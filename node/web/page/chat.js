@@ -22,7 +22,9 @@ import { renderWaiting } from "./people/waiting.js";
 import { isBy, senderOf, textOf } from "./sender.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
 import { followTeams, isListed, loadTeams, siblingRoom, teamNameOf } from "./teams/list.js";
+import { uniqueFirstName } from "./transcript/address.js";
 import { isFor } from "./transcript/line.js";
+import { calledName } from "./transcript/markup.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
@@ -346,6 +348,13 @@ export class Chat {
     return isPrivate && (!info || info.lifetime !== null);
   }
 
+  #firstName(room = this.room) {
+    if (this.hasInbox) return "";
+    const members = room === this.room ? (this.#members ?? []) : [];
+    const others = members.filter(({ author }) => author !== this.me).map(({ nick }) => nick);
+    return uniqueFirstName(calledName(this.#info(room)?.nick ?? ""), others);
+  }
+
   /** @returns {Reader} */
   reader(room = this.room) {
     const chat = this;
@@ -365,6 +374,9 @@ export class Chat {
       },
       get hasInbox() {
         return chat.hasInbox;
+      },
+      get firstName() {
+        return chat.#firstName(room);
       },
       get hasThreads() {
         return !chat.state.old_node;
@@ -444,7 +456,9 @@ export class Chat {
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showHint(this.room, hint, this.command);
     this.typing.setMembers(members);
+    const firstNameBefore = this.#firstName();
     this.#members = members;
+    if (this.#firstName() !== firstNameBefore) this.#transcript?.reload();
     showMembers(this, members);
     showOnline(members.filter(({ author, online }) => online && author !== this.me).length);
   }

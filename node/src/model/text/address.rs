@@ -15,7 +15,7 @@ use super::{
 pub(crate) const SILENT_AT: &str = "@\u{2060}";
 /// Names that are often plain words, even with a capital: "Will it rain?"
 const EVERYDAY_WORDS: &str = "will may can hope an do he so me you";
-/// Names that are often plain words in lower case.
+/// Names that are often plain words in lower case, or as the first word: "Max retries exceeded".
 const LOWER_CASE_WORDS: &str = "mark bill grant chase drew sue pat rob art max min";
 /// Words after which those names are plain words: "the bill", "in May".
 const ARTICLES_AND_PREPOSITIONS: &str = "the a my your in at of";
@@ -24,6 +24,8 @@ const GREETINGS: &str = "hi hey hello morning welcome bye thanks thx ty cheers c
 const INTERJECTIONS: &str = "ok okay yes yeah yep no nope oh ah well so sorry lol you and";
 /// Words with which a request begins, as in "Will can you look".
 const REQUESTS: &str = "please can could would are did what where when why how";
+/// Further words with which a sentence begins, as in "Max the build is red".
+const SENTENCE_STARTS: &str = "i we you it this that the there is do does have any look see try check come let thanks";
 
 /// Returns where a text addresses somebody by this name, in bytes: with an `@`, or as in "Will, look" and "hi Will". Unlike
 /// [`mentioned`], it leaves out code, quotes and the middle of a sentence. The name may include its `@`.
@@ -94,6 +96,14 @@ fn is_address_in_clause(before: &str, name: &str, after: &str) -> bool {
     let has_capital = name.starts_with(char::is_uppercase);
     let is_lower_case_word = !has_capital && is_among(name, LOWER_CASE_WORDS);
 
+    // A first word has a capital anyway, also behind a log's "ERROR" or time. So only what follows can tell.
+    let follows_label = !follows_opener && word_before.chars().skip(1).any(|c| c.is_uppercase() || c.is_numeric());
+    let is_first_word = (begins_clause || follows_label) && !ends_clause;
+    if is_first_word && has_capital && is_among(name, LOWER_CASE_WORDS) {
+        let is_question = after.trim_end().ends_with('?');
+        return precedes_request || is_question || is_among(word_after, SENTENCE_STARTS);
+    }
+
     let may_be_word = is_lower_case_word || is_among(name, EVERYDAY_WORDS);
     if !may_be_word {
         // The first word may be a greeting in any language.
@@ -140,6 +150,7 @@ mod tests {
         check("ann", &["ann try this", "try this ann", "ok ann try this", "danke ann 🎉", "请ann看"], 1);
         check("Max", &["Max do you have a minute?", "are you there max?", "danke max", "hi max can you look"], 1);
         check("Max", &["hey max the build is red", "cc max for review"], 1);
+        check("Max", &["Max the build is red", "Max look", "Max kommst du?", "Hallo Max schau mal", "OK Max go on"], 1);
         check("Will", &["over to Will"], 1);
         check("ann", &["Hallo Ann kannst du schauen", "good afternoon Ann can you look", "btw ann it is red"], 1);
         check("小明", &["小明你好", "请小明看一下"], 1);
@@ -151,6 +162,8 @@ mod tests {
         check("Will", &["it will rain", "Will it rain?", "ok, will do", "yes, I will.", "it *will* rain"], 0);
         check("Will", &["`@will`", "> will: hi", "she wrote \"hi Will\"", "me@will.org", "will@example.org"], 0);
         check("Will", &["thanks will do", "hey will it rain?"], 0);
+        check("Max", &["Max retries exceeded", "pool: Max size is 5", "ERROR Max retries exceeded", "Max 5 users"], 0);
+        check("Mark", &["Mark as read"], 0);
         check("May", &["due in May", "it may work"], 0);
         check("Bill", &["pay the bill", "bill them for it"], 0);
         check("ann", &["I saw ann at lunch", "ann's car", "https://example.org/ann"], 0);

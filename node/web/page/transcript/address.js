@@ -12,13 +12,14 @@ const BLOCK = /```[^]*?```|^> .*/gmu;
 const PAIRS = ["``", '""', "“”", "„“", "«»", "»«", "「」", "『』"].map((pair) => `${pair[0]}[^${pair}\n]+${pair[1]}`);
 const QUOTATION = new RegExp(`(^|${GAP.source})(?:${PAIRS.join("|")}|['‘][^'‘’ \n]*['’])(?!${LETTER})`, "gu");
 
-/** Names that are also words: in any case, or only in lower case. */
+/** Names that are also words: in any case, or only in lower case and as the first word. */
 const EVERYDAY_WORD = /^(will|may|can|hope|an|do|he|so|me|you)$/i;
 const LOWER_CASE_WORD = /^(mark|bill|grant|chase|drew|sue|pat|rob|art|max|min)$/;
 const ARTICLE_OR_PREPOSITION = /^(the|a|my|your|in|at|of)$/i;
 const GREETING = /^(hi|hey|hello|morning|welcome|bye|thanks|thx|ty|cheers|congrats|dear|ping|cc)$/i;
 const INTERJECTION = /^(ok|okay|yes|yeah|yep|no|nope|oh|ah|well|so|sorry|lol|you|and)$/i;
 const REQUEST = /^(please|can|could|would|are|did|what|where|when|why|how)$/i;
+const SENTENCE_START = /^(i|we|you|it|this|that|the|there|is|do|does|have|any|look|see|try|check|come|let|thanks)$/i;
 /** How many characters are looked at on each side of a name. */
 const CONTEXT = 32;
 
@@ -31,10 +32,11 @@ const firstWord = (text) => text.split(GAP)[0] ?? "";
 /** @type {(text: string) => string} */
 const lastWord = (text) => text.split(GAP).at(-1) ?? "";
 
-/** @type {(before: string, name: string, after: string) => boolean} */
-function isAddress(before, name, after) {
+/** @type {(before: string, name: string, after: string, isQuestion: boolean) => boolean} */
+function isAddress(before, name, after, isQuestion) {
   const isWithinWord = (lastWord(before) && firstWord(name)) || (lastWord(name) && firstWord(after));
-  if (isWithinWord) return false;
+  const isSilencedByHook = before.endsWith("@\u2060");
+  if (isWithinWord || isSilencedByHook) return false;
   if (before.endsWith("@")) return !lastWord(before.slice(0, -1));
   if (HAS_UNSPACED.test(before.slice(-1) + name + after.slice(0, 1))) return true;
   if (/^['’@]/.test(after) && firstWord(after.slice(1))) return false;
@@ -52,6 +54,11 @@ function isAddress(before, name, after) {
   const hasCapital = /^\p{Lu}/u.test(name);
   const isLowerCaseWord = LOWER_CASE_WORD.test(name);
 
+  const followsLabel = !followsOpener && /.[\p{Lu}\p{N}]/u.test(wordBefore);
+  const isFirstWord = (beginsClause || followsLabel) && !endsClause;
+  if (isFirstWord && hasCapital && LOWER_CASE_WORD.test(name.toLowerCase()))
+    return precedesRequest || isQuestion || SENTENCE_START.test(wordAfter);
+
   const mayBeWord = isLowerCaseWord || EVERYDAY_WORD.test(name);
   if (!mayBeWord) {
     const earlier = start.slice(0, start.length - wordBefore.length).replace(/ +$/, "");
@@ -68,10 +75,22 @@ function isAddress(before, name, after) {
 export function addresses(text, name) {
   if (!name || !text.toLowerCase().includes(name.toLowerCase())) return false;
   const said = text.replace(BLOCK, "…").replace(QUOTATION, "$1…").replace(LINK, "…");
+  const isQuestion = text.trimEnd().endsWith("?");
   return [...said.matchAll(new RegExp(literal(name), "giu"))].some((match) => {
     const [typed] = match;
     const end = match.index + typed.length;
     const before = said.slice(0, match.index).slice(-CONTEXT);
-    return isAddress(before, typed, said.slice(end, end + CONTEXT));
+    return isAddress(before, typed, said.slice(end, end + CONTEXT), isQuestion);
   });
+}
+
+/**
+ * Returns the first word of a longer name. It is empty for an initial, a title, an article, or a word in one of the other names.
+ * @type {(name: string, others: string[]) => string}
+ */
+export function uniqueFirstName(name, others) {
+  const first = /^(\p{L}\S+)\s/u.exec(name)?.[1] ?? "";
+  const isName = !first.endsWith(".") && !ARTICLE_OR_PREPOSITION.test(first);
+  const takenWords = others.flatMap((other) => other.toLowerCase().split(/[\s,.]+/));
+  return isName && !takenWords.includes(first.toLowerCase()) ? first : "";
 }

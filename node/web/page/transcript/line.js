@@ -19,6 +19,7 @@ import { renderReactions } from "./reactions.js";
  * @property {string | undefined} partner The other author of a conversation.
  * @property {string} me
  * @property {string | null} nick
+ * @property {string} firstName Empty if somebody else in the room has it, or if the node finds the mentions.
  * @property {boolean} isGuest
  * @property {boolean} hasInbox Whether the node says what concerns the reader.
  * @property {boolean} hasThreads
@@ -60,7 +61,7 @@ export function coloured(element, author) {
  * Whether a line concerns the reader.
  * @type {(line: Line, reader: Reader) => boolean}
  */
-export function isFor(line, { me, nick, hasInbox }) {
+export function isFor(line, { me, nick, firstName, hasInbox }) {
   const { file, reply, concern, mentions: called = [] } = line;
   if (hasInbox) return !!concern;
   if (isBy(line, me)) return false;
@@ -68,7 +69,7 @@ export function isFor(line, { me, nick, hasInbox }) {
   const isCalled = called.some(({ authors }) => authors.length === 0 || authors.includes(me));
   const isReplyToMe = !!reply && isBy(reply, me);
   const text = file ? file.caption : textOf(line);
-  return isCalled || isReplyToMe || addresses(text, calledName(nick ?? ""));
+  return isCalled || isReplyToMe || addresses(text, calledName(nick ?? "")) || addresses(text, firstName);
 }
 
 /** @type {(count: number) => string} */
