@@ -2,11 +2,11 @@
 
 use std::{env, fs, process::Command};
 
-use distchat_tests::{Machine, PATIENCE};
+use distchat_tests::{Machine, PATIENCE, clock::Clock, skip};
 use serde_json::json;
 
 use super::{ask, wait_lines};
-use crate::private::greet;
+use crate::{files::eventually, private::greet};
 
 /// Stands for `notify-send`. It fails until the file `ready` exists. Its first call lasts until the file `go` does.
 const LATE_DESKTOP: &str = r#"#!/bin/sh
@@ -17,16 +17,21 @@ while [ ! -e go ] && kill -0 $PPID; do sleep 0.05; done
 exit 1
 "#;
 
+/// Returns a `PATH` that has the stand-in.
+fn install_late_desktop(machine: &Machine) -> String {
+    // A shell writes the stand-in: a file that a child of another test has open for writing cannot be executed.
+    let mut write = Command::new("sh");
+    write.args(["-c", "printf %s \"$0\" > notify-send && chmod +x notify-send", LATE_DESKTOP]);
+    assert!(write.current_dir(machine.directory()).status().unwrap().success());
+    format!("{}:{}", machine.directory().display(), env::var("PATH").unwrap())
+}
+
 #[test]
 #[ignore = "slow"]
 fn late_desktop_shows_once_what_is_still_unread() {
     let machine = Machine::loopback();
     let file = |name: &str| machine.directory().join(name);
-    // A shell writes the stand-in: a file that a child of another test has open for writing cannot be executed.
-    let mut write = Command::new("sh");
-    write.args(["-c", "printf %s \"$0\" > notify-send && chmod +x notify-send", LATE_DESKTOP]);
-    assert!(write.current_dir(machine.directory()).status().unwrap().success());
-    let path = format!("{}:{}", machine.directory().display(), env::var("PATH").unwrap());
+    let path = install_late_desktop(&machine);
     let command = format!("cat >> {:?}", file("events"));
     let launch = machine.chat("ann").env("PATH", &path).env("DISTCHAT_NOTIFY_COMMAND", &command);
     let _daemon = launch.clone().options(["daemon"]).start();
@@ -48,6 +53,44 @@ fn late_desktop_shows_once_what_is_still_unread() {
     wait_lines(&file("shown"), 1);
     bob.say("@ann the last one");
     assert_eq!(wait_lines(&file("shown"), 2), ["cem in general", "bob in general"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn notification_outlasts_a_restart_and_the_senders_limit() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let file = |name: &str| machine.directory().join(name);
+    let clock = Clock::new(machine.directory());
+    let launch = machine.chat("ann").env("PATH", &install_late_desktop(&machine));
+    let spooled = || fs::read_dir(launch.profile_dir().join("notifications")).unwrap().count();
+    let mut daemon = launch.clone().set_by(&clock).options(["daemon"]).start();
+    let mut ann = launch.clone().room("general").start();
+    let bob = machine.chat("bob").room("general").start();
+    greet(&[&ann, &bob]);
+    ask(&launch, "change-state", json!({"change": {"joined": "general"}}));
+
+    fs::write(file("go"), "").unwrap();
+    bob.say("@ann number 1");
+    wait_lines(&file("refused"), 1);
+    ann.stop();
+    daemon.stop();
+    daemon.restart();
+    fs::write(file("ready"), "").unwrap();
+    assert_eq!(wait_lines(&file("shown"), 1), ["bob in general"]);
+
+    for number in 2..=3 {
+        bob.say(&format!("@ann number {number}"));
+        wait_lines(&file("shown"), number);
+    }
+    eventually("a restart would repeat nothing", || spooled() == 0);
+    bob.say("@ann number 4");
+    // On a slow machine, the minute may be over already.
+    eventually("the fourth has come", || spooled() == 1 || wait_lines(&file("shown"), 3).len() == 4);
+    clock.set("+1m");
+    assert_eq!(wait_lines(&file("shown"), 4), ["bob in general"; 4]);
 }
 
 #[test]

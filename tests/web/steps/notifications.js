@@ -13,6 +13,18 @@ export async function unfocusOnTouchScreen(userAgent) {
   }, userAgent);
 }
 
+export async function skipMinute() {
+  await page.evaluate(() => {
+    const now = performance.now.bind(performance);
+    performance.now = () => now() + 60_000;
+  });
+}
+
+/** Returns the highlighted messages. */
+export async function mentions() {
+  return page.locator("#log .line.mentions .text").allTextContents();
+}
+
 export async function banners() {
   return page.evaluate(() => window.notifications.filter(({ hasBanner }) => hasBanner).map(({ body }) => body));
 }

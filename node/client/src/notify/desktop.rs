@@ -86,7 +86,7 @@ pub(super) fn advice(system: System) -> Option<&'static str> {
 }
 
 /// Stands for the text where that would be on a command line, which every user of the machine can read.
-const PLACEHOLDER_BODY: &str = "Open the chat to read it.";
+pub const PLACEHOLDER_BODY: &str = "Open the chat to read it.";
 
 const APPLESCRIPT: [&str; 3] =
     ["on run argv", "display notification (item 2 of argv) with title (item 1 of argv)", "end run"];

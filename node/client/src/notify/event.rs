@@ -3,6 +3,7 @@
 use distchat_node::{AuthorId, BotName, Key, RoomName, Update};
 use serde_json::{Value, json};
 
+use super::throttle::Source;
 use crate::escape::{visible, visible_start};
 use crate::private::secret;
 use crate::text::with_bot;
@@ -77,6 +78,11 @@ impl NotifyEvent {
             }
             _ => None,
         }
+    }
+
+    pub(super) fn source(&self) -> Source {
+        let room = self.is_line.then(|| self.room.clone());
+        Source { author: self.author, is_bot: self.bot.is_some(), room }
     }
 
     pub(super) fn excerpt(&self) -> String {

@@ -3,19 +3,24 @@
 mod command;
 pub mod desktop;
 mod event;
+mod resume;
 mod retry;
+mod spool;
 pub mod throttle;
 
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
+use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use tokio::sync::{Mutex, Semaphore};
 
 use self::desktop::ShowError;
 use self::event::NotifyEvent;
+use self::resume::Search;
 use self::retry::Retry;
-use self::throttle::Throttle;
+use self::spool::Spool;
+use self::throttle::{Throttle, Turn};
 use super::clock::now_millis;
 use super::rpc::{Client, Events, Notification};
 use super::system::System;
@@ -25,6 +30,8 @@ const OPEN_WINDOW_DELAY: Duration = Duration::from_secs(1);
 /// A message older than `OLD_MS` waits this long: another device may yet say that it was read there.
 const OTHER_DEVICE_DELAY: Duration = Duration::from_secs(5);
 const OLD_MS: u64 = 30_000;
+/// How often a notification beyond its sender's limit asks for its turn.
+const THROTTLE_INTERVAL: Duration = Duration::from_secs(1);
 /// How many notifications may wait, and how many commands run at once.
 const MAX_WAITING: usize = 256;
 const MAX_RUNNING: usize = 4;
@@ -48,6 +55,7 @@ struct Notifier {
     /// Notifications take turns, so that only one keeps trying a desktop that is not ready.
     desktop_turn: Semaphore,
     throttle: Mutex<Throttle>,
+    spool: Spool,
     running: Semaphore,
 }
 
@@ -65,6 +73,7 @@ pub async fn beside<T>(node: Client, options: NotifyOptions, mut front_end: impl
     }
     let events = node.more_notices().await;
     let notifier = Notifier {
+        spool: Spool::new(node.directory()),
         node,
         options,
         desktop_places: Semaphore::new(MAX_WAITING_FOR_DESKTOP),
@@ -79,7 +88,34 @@ pub async fn beside<T>(node: Client, options: NotifyOptions, mut front_end: impl
 }
 
 impl Notifier {
-    async fn run(&self, mut events: Events) {
+    async fn run(&self, events: Events) {
+        tokio::join!(Box::pin(self.resume()), Box::pin(self.follow(events)));
+    }
+
+    /// Shows the notifications that were still waiting when an earlier run ended.
+    async fn resume(&self) {
+        if !self.options.desktop {
+            return;
+        }
+        let mut search = Search::new(self.spool.keys().await);
+        while let Some(events) = search.more(&self.node).await {
+            join_all(events.iter().map(|event| self.resume_one(event))).await;
+        }
+        for key in search.into_missing() {
+            tracing::debug!("a notification from before the start is left out: no open room has its message");
+            self.spool.remove(key).await;
+        }
+    }
+
+    async fn resume_one(&self, event: &NotifyEvent) {
+        if self.is_news_after_delay(event).await {
+            self.on_desktop(event).await;
+        } else {
+            self.spool.remove(event.key).await;
+        }
+    }
+
+    async fn follow(&self, mut events: Events) {
         self.start().await;
         let mut waiting = FuturesUnordered::new();
         loop {
@@ -109,12 +145,17 @@ impl Notifier {
     }
 
     async fn notify(&self, event: NotifyEvent) {
+        if self.is_news_after_delay(&event).await {
+            tokio::join!(self.on_desktop(&event), self.by_command(&event));
+        }
+    }
+
+    /// Gives an open window, or another device, time to say that the user has read the message.
+    async fn is_news_after_delay(&self, event: &NotifyEvent) -> bool {
         let is_old = event.time + OLD_MS < now_millis();
         let delay = if is_old { OTHER_DEVICE_DELAY } else { OPEN_WINDOW_DELAY };
         tokio::time::sleep(delay).await;
-        if !self.is_obsolete(&event).await {
-            tokio::join!(self.on_desktop(&event), self.by_command(&event));
-        }
+        !self.is_obsolete(event).await
     }
 
     /// Whether the message has been read, deleted or silenced meanwhile, or the invitation answered. False if the
@@ -125,9 +166,12 @@ impl Notifier {
             return pending.is_ok_and(|pending| !pending.iter().any(|invitation| invitation.key == *key));
         }
         let Some(open) = self.node.room(room) else { return false };
+        // This comes first, because it waits for the names of a room that has just opened. Mentions depend on them.
+        if open.is_unread(*key).await == Ok(false) {
+            return true;
+        }
         let lines = open.lines(distchat_node::Page::These(vec![*key])).await;
-        let no_longer_notifies = lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies));
-        no_longer_notifies || open.is_unread(*key).await == Ok(false)
+        lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies))
     }
 
     async fn on_desktop(&self, event: &NotifyEvent) {
@@ -138,28 +182,41 @@ impl Notifier {
         if !is_first {
             return;
         }
-        let is_admitted = self.throttle.lock().await.admits(event.author, event.bot.is_some(), now_millis());
-        if !is_admitted {
-            return;
-        }
         let Ok(_place) = self.desktop_places.try_acquire() else {
             tracing::warn!("too many notifications wait for the desktop, so one is left out: see the inbox");
             return;
         };
-        let Err(failure) = Box::pin(self.show_when_ready(event)).await else { return };
+        self.spool.add(event.key).await;
+        let shown = Box::pin(self.show_when_ready(event)).await;
+        self.spool.remove(event.key).await;
+        let Err(failure) = shown else { return };
         let is_server = failure.is_permanent && !self.options.expects_desktop;
         if !is_server {
             tracing::warn!("{failure}; giving up on it: see the inbox");
         }
     }
 
+    /// Waits until the sender may notify. Returns the title, or `None` if a later notification stands for this one.
+    async fn pass_throttle(&self, event: &NotifyEvent) -> Option<String> {
+        self.throttle.lock().await.enqueue(event.source(), event.key, event.title.clone());
+        loop {
+            let turn = self.throttle.lock().await.poll(event.key, now_millis());
+            match turn {
+                Turn::Show(title) => return Some(title),
+                Turn::Wait => tokio::time::sleep(THROTTLE_INTERVAL).await,
+                Turn::Superseded => return None,
+            }
+        }
+    }
+
     /// Tries until the desktop takes the notification, or it is obsolete. Returns the last failure if it gives up.
     async fn show_when_ready(&self, event: &NotifyEvent) -> Result<(), ShowError> {
+        let Some(title) = self.pass_throttle(event).await else { return Ok(()) };
         let retry = Retry::new(Instant::now());
         let excerpt = event.excerpt();
         let _turn = self.desktop_turn.acquire().await;
         while !self.is_obsolete(event).await {
-            let Err(failure) = desktop::show_once(&event.title, &excerpt).await else { break };
+            let Err(failure) = desktop::show_once(&title, &excerpt).await else { break };
             let Some(pause) = retry.pause_after(&failure, Instant::now()) else { return Err(failure) };
             tracing::debug!("{failure}; trying again");
             tokio::time::sleep(pause).await;

@@ -1,8 +1,10 @@
 //! Limits notifications for each author, so that a bot does not flood the user, and hides nobody else.
+//!
+//! A notification beyond the limit waits. A later one from the same source takes its place, and stands for both.
 
 use std::collections::VecDeque;
 
-use distchat_node::AuthorId;
+use distchat_node::{AuthorId, Key, RoomName};
 
 /// How many notifications an author causes within how many milliseconds. The page has the same limit.
 const BURST: usize = 3;
@@ -10,10 +12,39 @@ const WINDOW_MS: u64 = 60_000;
 /// How many notifications are remembered.
 const REMEMBERED: usize = 1024;
 
-/// The recent notifications, oldest first.
+/// Who causes a notification, and where.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Source {
+    pub author: AuthorId,
+    pub is_bot: bool,
+    /// `None` for an invitation.
+    pub room: Option<RoomName>,
+}
+
+/// What to do with a notification.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Turn {
+    /// Show it with this title.
+    Show(String),
+    /// Ask again later.
+    Wait,
+    /// Forget it: a later one stands for it, or the user has come to look.
+    Superseded,
+}
+
 #[derive(Debug, Default)]
 pub struct Throttle {
+    /// Oldest first.
     recent: VecDeque<ShownNotification>,
+    /// At most one for each source. Callers limit how many they let wait.
+    queued: Vec<QueuedNotification>,
+}
+
+#[derive(Debug)]
+struct QueuedNotification {
+    source: Source,
+    key: Key,
+    title: String,
 }
 
 #[derive(Debug)]
@@ -24,8 +55,31 @@ struct ShownNotification {
 }
 
 impl Throttle {
+    /// Queues the notification of a message. Call [`Self::poll`] until it no longer has to wait.
+    pub fn enqueue(&mut self, source: Source, key: Key, title: String) {
+        match self.queued.iter_mut().find(|queued| queued.source == source) {
+            Some(earlier) => {
+                earlier.key = key;
+                earlier.title = format!("{title} (several messages)");
+            }
+            None => self.queued.push(QueuedNotification { source, key, title }),
+        }
+    }
+
+    /// Takes a notification out of the queue if its turn has come.
+    pub fn poll(&mut self, key: Key, now: u64) -> Turn {
+        let Some(index) = self.queued.iter().position(|queued| queued.key == key) else { return Turn::Superseded };
+        let queued = self.queued.swap_remove(index);
+        let is_admitted = self.admits(queued.source.author, queued.source.is_bot, now);
+        if is_admitted {
+            return Turn::Show(queued.title);
+        }
+        self.queued.push(queued);
+        Turn::Wait
+    }
+
     /// Whether an author may notify the user at this time. If so, counts that. Their bots share a limit of their own.
-    pub fn admits(&mut self, author: AuthorId, is_bot: bool, now: u64) -> bool {
+    fn admits(&mut self, author: AuthorId, is_bot: bool, now: u64) -> bool {
         // The clock may have been set back.
         self.recent.retain(|shown| shown.time.abs_diff(now) < WINDOW_MS);
         let of_sender = self.recent.iter().filter(|shown| shown.author == author && shown.is_bot == is_bot);
@@ -42,12 +96,28 @@ impl Throttle {
     /// The user has come to look, so whatever comes next is news.
     pub fn reset(&mut self) {
         self.recent.clear();
+        self.queued.clear();
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn notifications_beyond_the_limit_are_summarised_for_each_room() {
+        let mut throttle = Throttle::default();
+        let key = |number: u8| Key::from_bytes(&[number; distchat_crdt::KEY_LEN]);
+        for (number, name) in (0..).zip(["dev", "dev", "dev", "dev", "ops", "dev"]) {
+            let room = Some(distchat_samples::room_name(name));
+            throttle.enqueue(Source { author: AuthorId([1; 32]), is_bot: false, room }, key(number), name.to_owned());
+            let expected = if number < 3 { Turn::Show(name.to_owned()) } else { Turn::Wait };
+            assert_eq!(throttle.poll(key(number), 0), expected);
+        }
+        assert_eq!(throttle.poll(key(3), WINDOW_MS), Turn::Superseded);
+        assert_eq!(throttle.poll(key(4), WINDOW_MS), Turn::Show("ops".to_owned()));
+        assert_eq!(throttle.poll(key(5), WINDOW_MS), Turn::Show("dev (several messages)".to_owned()));
+    }
 
     #[test]
     fn author_notifies_again_after_a_minute() {

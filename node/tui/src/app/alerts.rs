@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use distchat_client::command::Command;
 use distchat_client::escape::{visible, visible_start};
-use distchat_client::notify::throttle::Throttle;
+use distchat_client::notify::desktop::PLACEHOLDER_BODY;
+use distchat_client::notify::throttle::{Source, Throttle, Turn};
 use distchat_client::question::Question;
 use distchat_client::question::alert::{self, Alert};
 use distchat_node::{AuthorId, Key, Line, RoomName};
@@ -18,6 +19,8 @@ const OLD_MS: u64 = 5_000;
 const DEFERRAL_MS: u64 = 5_000;
 /// How many notifications can be deferred. The oldest is dropped first.
 const MAX_DEFERRED: usize = 64;
+/// How many notifications can wait for the throttle.
+const MAX_THROTTLED: usize = 256;
 /// How many characters of a message a notification shows.
 pub(super) const NOTIFICATION_CHARS: usize = 200;
 
@@ -30,6 +33,15 @@ pub(crate) struct Alerts {
     /// Whether the own room is open, through which linked devices exchange reading positions.
     pub(super) may_have_other_devices: bool,
     deferred: VecDeque<DeferredNotification>,
+    throttled: Vec<ThrottledNotification>,
+}
+
+/// A notification that waits, because its author has just caused several.
+#[derive(Debug)]
+struct ThrottledNotification {
+    key: Key,
+    /// `None` for an invitation.
+    line: Option<(RoomName, Arc<Line>)>,
 }
 
 /// A line of which the user is notified later, unless they have read it by then.
@@ -64,11 +76,44 @@ fn is_obsolete(question: &Question, alerts: &[Alert]) -> bool {
 }
 
 impl App {
-    /// Notifies the user, unless this author has just caused several notifications.
+    /// Notifies the user of an invitation.
     pub(super) fn notify(&mut self, author: AuthorId, key: Key, title: String, text: String) {
-        let is_bot = false;
-        if self.alerts.throttle.admits(author, is_bot, self.now) {
+        let source = Source { author, is_bot: false, room: None };
+        self.notify_in_turn(source, title, text, ThrottledNotification { key, line: None });
+    }
+
+    /// Notifies the user at once, or later if this author has just caused several notifications.
+    fn notify_in_turn(&mut self, source: Source, title: String, text: String, notification: ThrottledNotification) {
+        if self.alerts.throttled.len() >= MAX_THROTTLED {
+            tracing::warn!("too many notifications wait, so one is left out: see the inbox");
+            return;
+        }
+        let key = notification.key;
+        self.alerts.throttle.enqueue(source, key, title);
+        if let Turn::Show(title) = self.alerts.throttle.poll(key, self.now) {
             self.effects.push(Effect::Notify { key, title, text });
+        } else {
+            self.effects.push(Effect::WillNotify(key));
+            self.alerts.throttled.push(notification);
+            // This forgets the one that it supersedes.
+            self.notify_of_throttled();
+        }
+    }
+
+    fn notify_of_throttled(&mut self) {
+        for notification in std::mem::take(&mut self.alerts.throttled) {
+            match self.alerts.throttle.poll(notification.key, self.now) {
+                Turn::Show(title) => {
+                    let ThrottledNotification { key, line } = notification;
+                    // The message may have been edited or deleted meanwhile.
+                    let text = PLACEHOLDER_BODY.to_owned();
+                    if line.is_none_or(|(room, line)| self.is_still_unread(&room, &line)) {
+                        self.effects.push(Effect::Notify { key, title, text });
+                    }
+                }
+                Turn::Wait => self.alerts.throttled.push(notification),
+                Turn::Superseded => {}
+            }
         }
     }
 
@@ -76,7 +121,7 @@ impl App {
     pub(super) fn notify_of(&mut self, room: &RoomName, line: Arc<Line>) {
         let may_be_read_elsewhere = self.alerts.may_have_other_devices && line.key.time.millis() + OLD_MS <= self.now;
         if !may_be_read_elsewhere {
-            return self.notify_of_now(room, &line);
+            return self.notify_of_now(room, line);
         }
         self.effects.push(Effect::WillNotify(line.key));
         let deferred = &mut self.alerts.deferred;
@@ -89,24 +134,28 @@ impl App {
     pub(super) fn notify_of_deferred(&mut self) {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
-            let DeferredNotification { room: name, line, .. } = due;
-            let is_unread_in_room = self.rooms.named_mut(&name).is_some_and(|room| {
-                let is_late_and_unread = line.delay.is_some() && room.unread > 0;
-                room.read < Some(line.key) || is_late_and_unread
-            });
-            if self.inbox.is_unread(line.key).unwrap_or(is_unread_in_room) {
-                self.notify_of_now(&name, &line);
+            if self.is_still_unread(&due.room, &due.line) {
+                self.notify_of_now(&due.room, due.line);
             }
         }
+        self.notify_of_throttled();
     }
 
-    fn notify_of_now(&mut self, name: &RoomName, line: &Line) {
+    fn is_still_unread(&mut self, name: &RoomName, line: &Line) -> bool {
+        let is_unread_in_room = self.rooms.named_mut(name).is_some_and(|room| {
+            let is_late_and_unread = line.delay.is_some() && room.unread > 0;
+            room.read < Some(line.key) || is_late_and_unread
+        });
+        self.inbox.is_unread(line.key).unwrap_or(is_unread_in_room)
+    }
+
+    fn notify_of_now(&mut self, name: &RoomName, line: Arc<Line>) {
         let Some(room) = self.rooms.named_mut(name) else { return };
-        let title = format!("{} in {}", room.names.called(line), visible(name.as_str()));
-        if self.alerts.throttle.admits(line.author, line.bot.is_some(), self.now) {
-            let text = visible_start(&line.display_text(), NOTIFICATION_CHARS);
-            self.effects.push(Effect::Notify { key: line.key, title, text });
-        }
+        let title = format!("{} in {}", room.names.called(&line), visible(name.as_str()));
+        let text = visible_start(&line.display_text(), NOTIFICATION_CHARS);
+        let source = Source { author: line.author, is_bot: line.bot.is_some(), room: Some(name.clone()) };
+        let key = line.key;
+        self.notify_in_turn(source, title, text, ThrottledNotification { key, line: Some((name.clone(), line)) });
     }
 
     pub(super) fn set_alerts(&mut self, alerts: Vec<Alert>) {

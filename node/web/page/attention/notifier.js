@@ -28,12 +28,8 @@ const sourceOf = ({ author, bot }) => (bot ? `${author} bot` : author);
  */
 const claim = (key) => void call("notified", { key }).catch(tryLater);
 
-/**
- * A line that arrives late may have been read on another device, whose position comes a moment later.
- * @type {(chat: Chat, room: string, line: Line) => Promise<boolean>}
- */
-async function staysUnread(chat, room, line) {
-  await sleep(POSITION_MS);
+/** @type {(chat: Chat, room: string, line: Line) => Promise<boolean>} */
+async function isStillUnread(chat, room, line) {
   const item = chat.inbox.items.find((item) => item.line.key === line.key);
   if (item) return item.unread;
   const { read, unread } = (await chat.positions.update(room)) ?? {};
@@ -47,7 +43,9 @@ async function tell(chat, room, line) {
   const author = sourceOf(line);
   const mayBeReadElsewhere = !chat.state.guest && Date.now() - time > OLD_MS;
   if (mayBeReadElsewhere) {
-    const isUnread = await staysUnread(chat, room, line);
+    // The other device's position comes a moment later.
+    await sleep(POSITION_MS);
+    const isUnread = await isStillUnread(chat, room, line);
     if (!isUnread) return;
   }
   notify({
@@ -57,6 +55,7 @@ async function tell(chat, room, line) {
     title: `${senderOf(line)} in ${roomLabel(room)}`,
     body: textOf(line),
     open: () => chat.open(room, key),
+    isUnread: () => isStillUnread(chat, room, line),
   });
 }
 

@@ -1,15 +1,24 @@
 // Notifications and the sound. Each author causes only a few, so that a bot does not flood the user, and hides nobody else.
 
-import { settings } from "../dom.js";
+import { settings, sleep } from "../dom.js";
 
 /**
  * `key` identifies the message. A notice takes the place of the previous one of its `group`.
- * @typedef {{author: string, key: string, group: string, title: string, body: string, open: () => unknown}} Notice
+ * @typedef {object} Notice
+ * @property {string} author
+ * @property {string} key
+ * @property {string} group
+ * @property {string} title
+ * @property {string} body
+ * @property {() => unknown} open
+ * @property {() => Promise<boolean>} [isUnread] Asked if the notice has had to wait.
  */
 
 /** How many notifications an author causes within how many milliseconds. The terminal has the same limit. */
 const BURST = 3;
 const WINDOW_MS = 60_000;
+/** How often a notice beyond that limit asks for its turn. */
+const TURN_MS = 1000;
 /** Of how many groups the newest notification is remembered. */
 const MAX_GROUPS = 100;
 const BODY_LENGTH = 200;
@@ -21,6 +30,8 @@ const MAX_SOUND_DELAY_MS = 2000;
 let shown = [];
 /** @type {{author: string, at: number}[]} */
 let recent = [];
+/** @type {Map<string, Notice>} The newest notice of each group that is beyond its limit. */
+const waiting = new Map();
 /** @type {AudioContext | undefined} */
 let audio;
 
@@ -41,7 +52,10 @@ export const canAskToNotify = () => isSecureContext && window.Notification?.perm
 
 export function prepareNotifications() {
   // The user has come to look, so whatever comes next is news.
-  window.addEventListener("focus", () => (recent = []));
+  window.addEventListener("focus", () => {
+    recent = [];
+    waiting.clear();
+  });
 
   // Safari plays only through a context that has begun at a click or a key.
   let isUnlocked = false;
@@ -112,10 +126,50 @@ function showNotification({ title, body, key, group, open }) {
 }
 
 /** @param {Notice} notice */
+function isBeyondLimit(notice) {
+  const now = performance.now();
+  const ofAuthor = recent.filter(({ author, at }) => author === notice.author && now - at < WINDOW_MS);
+  return ofAuthor.length >= BURST;
+}
+
+/**
+ * Waits until the author may notify again. A later notice of the group takes the place of this one, and stands for both.
+ * @param {Notice} notice
+ */
+async function notifyLater(notice) {
+  const { group } = notice;
+  const title = waiting.has(group) ? `${notice.title} (several messages)` : notice.title;
+  waiting.set(group, notice);
+  const isNewest = () => waiting.get(group) === notice;
+  while (isNewest()) {
+    await sleep(TURN_MS);
+    if (isBeyondLimit(notice)) continue;
+    const isUnread = (await notice.isUnread?.().catch(() => true)) ?? true;
+    // Another notice may have taken the turn meanwhile.
+    if (!isNewest() || isBeyondLimit(notice)) continue;
+    waiting.delete(group);
+    // The message may have been edited or deleted by now.
+    if (isUnread) notifyNow({ ...notice, title, body: "Open the chat to read it." });
+  }
+}
+
+/** @param {Notice} notice */
 export function notify(notice) {
+  const hasPlace = waiting.has(notice.group) || waiting.size < MAX_GROUPS;
+  if (!isBeyondLimit(notice)) {
+    waiting.delete(notice.group);
+    notifyNow(notice);
+  } else if (hasPlace) {
+    void notifyLater(notice);
+  } else {
+    console.warn("Too many notifications wait, so one is left out.");
+  }
+}
+
+/** @param {Notice} notice */
+function notifyNow(notice) {
   const now = performance.now();
   recent = recent.filter(({ at }) => now - at < WINDOW_MS);
-  if (recent.filter(({ author }) => author === notice.author).length >= BURST) return;
   const hasJustSounded = recent.some(({ at }) => now - at < SAME_SOUND_MS);
   recent.push({ author: notice.author, at: now });
   const wasShown = showNotification(notice);

@@ -31,3 +31,32 @@ fn unfocused_touch_laptop_notifies_of_each_message_and_a_phone_reads_it() {
         ann.wait_hidden("#inbox-count");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn guest_is_notified_by_first_name_also_beyond_the_limit() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let bob = machine.chat("bob").room("general").start();
+    let mut max = Browser::open(&machine, &server.guest_url, LAPTOP);
+    join(&mut max, "Max Roth");
+    max.say("hello");
+    bob.wait_text("hello");
+    max.run("common.collectNotifications");
+    max.run_with("notifications.unfocusOnTouchScreen", json!(["X11; Linux x86_64"]));
+
+    bob.say("Max retries exceeded");
+    let texts = ["hi Max", "Max look at this", "Max, lunch", "thanks Max"];
+    for (index, text) in texts.into_iter().enumerate() {
+        bob.say(text);
+        max.expect("notifications.mentions", json!(texts[..=index]));
+    }
+    max.run("notifications.skipMinute");
+    max.run_with("common.waitForNotifications", json!([4]));
+
+    bob.say("/nick Max Berg");
+    max.expect("notifications.mentions", json!([]));
+}
