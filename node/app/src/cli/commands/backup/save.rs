@@ -253,7 +253,7 @@ fn is_left_out(name: &Path) -> bool {
         return shared == Path::new("uploads") || ends_in(&["part", "wanted"]);
     }
     let name = name.to_string_lossy();
-    matches!(&*name, "lock" | "socket")
+    matches!(&*name, "lock" | "socket" | "notifications")
         || ["history.", "history-", "search.sqlite3", "distchat.log"].iter().any(|start| name.starts_with(start))
         || ends_in(&["tmp", "lock"])
 }
