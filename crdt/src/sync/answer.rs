@@ -1,4 +1,8 @@
 //! The answering side: pure functions of the set and the request.
+//!
+//! An answer with messages takes two steps. A *plan* lists their keys. Once the store has read them, `finish` makes the answer.
+//! The messages are a *page* in the answer to a fetch, and a *tail* in the answer to a hello. *Cuts* are keys that divide
+//! what did not fit. (`Blob::cut` and `List::cut` are unrelated: they truncate to the wire's limits.)
 
 use std::collections::BTreeSet;
 
@@ -42,9 +46,9 @@ pub(super) fn last_key(upper: Timestamp) -> Key {
 
 /// Answers a hello. If a tail belongs to the answer, also returns a plan with the keys to read for it, newest first.
 ///
-/// While the answerer `is_serving`, its link is shared, so the tail is shorter. A long one could arrive so late
-/// that the asker repeats its hello.
-pub(super) fn greet(index: &Index, hello: &RoomHello, is_serving: bool) -> (RoomGreeting, Option<TailPlan>) {
+/// While the answerer `is_serving` other requests, its link is shared, so the tail is shorter. A long one could arrive so
+/// late that the asker repeats its hello.
+pub(super) fn greeting(index: &Index, hello: &RoomHello, is_serving: bool) -> (RoomGreeting, Option<TailPlan>) {
     let last = last_key(hello.upper);
     let (count, root) = index.root_to(&last);
     let later = index.len() - count;
@@ -52,6 +56,7 @@ pub(super) fn greet(index: &Index, hello: &RoomHello, is_serving: bool) -> (Room
         return (RoomGreeting::Equal(later), None);
     }
     let difference = Difference { count, root, later, tail: None };
+    // Does the asker hold exactly the oldest messages of this side? Then it lacks just the rest.
     let is_prefix = hello.count < count && index.root_of_first(hello.count) == hello.root;
     if !is_prefix {
         return (RoomGreeting::Differs(difference), None);
@@ -75,19 +80,19 @@ pub(super) struct TailPlan {
 
 impl TailPlan {
     /// Completes the greeting with the messages that were read, which belong to the first keys of the plan.
-    pub(super) fn finish(mut self, index: &Index, mut bodies: Vec<Vec<u8>>) -> RoomGreeting {
-        let bytes = bodies.iter().map(Vec::len).sum();
+    pub(super) fn finish(mut self, index: &Index, mut encoded: Vec<Vec<u8>>) -> RoomGreeting {
+        let bytes = encoded.iter().map(Vec::len).sum();
         // The rest lies below the last message that was read. If none was, the cuts still tell the asker what to fetch.
-        let cut = match bodies.len() {
+        let cut = match encoded.len() {
             0 => self.keys.first().map(Key::next),
             read => self.keys.get(read - 1).copied(),
         };
         let cuts = match cut {
-            Some(cut) => cuts(index, self.from, cut, bodies.len(), bytes, MAX_PAGE),
+            Some(cut) => cuts(index, self.from, cut, encoded.len(), bytes, MAX_PAGE),
             None => Vec::new(),
         };
-        bodies.reverse();
-        self.difference.tail = Some(Tail { messages: Blob::cut(bodies.concat()), cuts: List::cut(cuts) });
+        encoded.reverse();
+        self.difference.tail = Some(Tail { messages: Blob::cut(encoded.concat()), cuts: List::cut(cuts) });
         RoomGreeting::Differs(self.difference)
     }
 }
@@ -137,6 +142,7 @@ pub(super) fn summarize(index: &Index, nodes: &Nodes, max_bytes: usize) -> Resul
         }
         done += 1;
         match index.part(&item.region, &last) {
+            // Both sides have a node at the same prefix, so the answer can go one level down, to the children that differ.
             Part::Inner { prefix, children } if prefix == item.branch.prefix => {
                 let hashes = short.each_hash(children.iter().map(|(_, hash)| hash));
                 for digit in 0..MAX_CHILDREN {
@@ -172,9 +178,9 @@ pub(super) fn branch(short: Shortener, prefix: Prefix, children: &[(u8, [u8; 32]
 
 /// Returns the digits and short hashes of an inner node from the wire.
 pub(super) fn children(branch: &Branch) -> Result<Vec<(u8, Short)>, Malformed> {
-    let hashes = branch.children.count_ones() as usize;
+    let child_count = branch.children.count_ones() as usize;
     let is_whole_key = branch.prefix.digits::<DIGIT_BITS>() >= 8 * KEY_LEN / DIGIT_BITS;
-    if branch.hashes.len() != hashes * super::SHORT_LEN || is_whole_key {
+    if branch.hashes.len() != child_count * super::SHORT_LEN || is_whole_key {
         return Err(Malformed);
     }
     let digits = (0..MAX_CHILDREN).filter(|digit| branch.children >> digit & 1 == 1);
@@ -196,7 +202,7 @@ struct PlannedItem {
     /// How many of the plan's keys belong to this item.
     key_count: usize,
     /// Whether these are all keys of the item.
-    whole: bool,
+    is_complete: bool,
     /// Where the item begins.
     from: Key,
     /// For each exception that the asker listed, whether this side lacks it.
@@ -214,7 +220,7 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
         let (keys, item) = match wanted {
             Wanted::Key(key) => {
                 let keys: Vec<Key> = if index.contains(key) { vec![*key] } else { Vec::new() };
-                let item = PlannedItem { key_count: keys.len(), whole: true, from: *key, lacks: Vec::new() };
+                let item = PlannedItem { key_count: keys.len(), is_complete: true, from: *key, lacks: Vec::new() };
                 (keys, item)
             }
             Wanted::Range(range) => plan_range(index, short, last_key(fetch.upper), range, space, &mut hash_budget)?,
@@ -227,10 +233,10 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
         {
             break;
         }
-        let whole = item.whole;
+        let is_complete = item.is_complete;
         plan.keys.extend(keys);
         plan.items.push(item);
-        if !whole || plan.keys.len() >= max_keys || hash_budget == 0 {
+        if !is_complete || plan.keys.len() >= max_keys || hash_budget == 0 {
             break;
         }
     }
@@ -257,8 +263,8 @@ fn plan_range(
     if lists_exceptions && (filter.is_empty() || count > MAX_FILTERED) {
         // The exceptions of a large range are ignored. Sending messages that the asker has is not wrong, only wasteful.
         let keys = index.newest(&from, &below, space);
-        let whole = keys.len() as u64 == count;
-        let item = PlannedItem { key_count: keys.len(), whole, from, lacks: vec![false; filter.len()] };
+        let is_complete = keys.len() as u64 == count;
+        let item = PlannedItem { key_count: keys.len(), is_complete, from, lacks: vec![false; filter.len()] };
         return Ok((keys, item));
     }
     let mine: Vec<(Short, Key)> = if count > MAX_FILTERED {
@@ -272,32 +278,32 @@ fn plan_range(
     let listed: BTreeSet<Short> = filter.iter().copied().collect();
     let is_wanted = |short: &Short| if lists_exceptions { !listed.contains(short) } else { listed.contains(short) };
     let mut keys: Vec<Key> = mine.iter().filter(|(short, _)| is_wanted(short)).map(|(_, key)| *key).collect();
-    let whole = keys.len() <= space;
+    let is_complete = keys.len() <= space;
     keys.truncate(space);
     let held: BTreeSet<Short> = mine.iter().map(|(short, _)| *short).collect();
     let lacks = if lists_exceptions { filter.iter().map(|short| !held.contains(short)).collect() } else { Vec::new() };
-    let item = PlannedItem { key_count: keys.len(), whole, from, lacks };
+    let item = PlannedItem { key_count: keys.len(), is_complete, from, lacks };
     Ok((keys, item))
 }
 
 impl PagePlan {
     /// Completes the page with the messages that were read, which belong to the first keys of the plan.
-    pub(super) fn finish(self, index: &Index, bodies: Vec<Vec<u8>>) -> Page {
-        let read = bodies.len();
-        let bytes = bodies.iter().map(Vec::len).sum();
-        let mut bodies = bodies.into_iter();
+    pub(super) fn finish(self, index: &Index, encoded: Vec<Vec<u8>>) -> Page {
+        let read = encoded.len();
+        let bytes = encoded.iter().map(Vec::len).sum();
+        let mut encoded = encoded.into_iter();
         let mut page = Page { done: 0, messages: Blob::default(), cuts: List::default(), lacks: Blob::default() };
         let mut messages = Vec::with_capacity(bytes);
         let mut lacks = Vec::new();
         let mut at = 0;
         for item in self.items {
-            let item_bodies: Vec<Vec<u8>> = bodies.by_ref().take(item.key_count).collect();
-            let got = item_bodies.len();
+            let of_item: Vec<Vec<u8>> = encoded.by_ref().take(item.key_count).collect();
+            let got = of_item.len();
             let wanted = item.key_count;
-            for body in item_bodies.iter().rev() {
-                messages.extend_from_slice(body);
+            for message in of_item.iter().rev() {
+                messages.extend_from_slice(message);
             }
-            if got < wanted || !item.whole {
+            if got < wanted || !item.is_complete {
                 // The rest of the item lies below the last of its messages that were read, if any.
                 if got > 0
                     && let Some(&cut) = self.keys.get(at + got - 1)

@@ -1,4 +1,6 @@
 //! The inputs and outputs of a replica.
+//!
+//! The *driver* is the code around a replica that does the I/O: a room's task, or the simulator.
 
 use super::{Imported, Peer, Request, Response};
 use crate::{AuthorId, Commit, DecodeError, Fingerprint, Key, Message};
@@ -19,7 +21,7 @@ pub enum Input {
         peer: Peer,
         /// The ticket for the answer.
         ticket: Ticket,
-        /// The request. A hello must contain this room only: the driver splits a hello for several rooms.
+        /// The request. A [`Request::Hello`] must contain this room only: the driver splits one for several rooms.
         request: Request,
     },
     /// A peer answered, or it is certain that it will not.
@@ -192,7 +194,8 @@ pub enum Output {
     Synced {
         /// The peer.
         peer: Peer,
-        /// How many messages this side received in the session, from helpers too.
+        /// How many messages this side received in the session. A large difference is fetched from several peers at
+        /// once, and what the others have delivered counts, too.
         received: u64,
         /// How many offered messages were new to the peer.
         sent: u64,

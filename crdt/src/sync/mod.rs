@@ -21,6 +21,8 @@
 //! - A session's *upper end* is the latest message time that it covers.
 //! - A *region* is all keys with one prefix, and a *range* all keys between two keys.
 //! - A *page* is the messages of one answer. Its *cuts* are keys that divide what did not fit into *pieces*.
+//! - A *transfer* moves the missing messages. Its *leader* is the peer that is asked what differs. Other peers, the
+//!   *helpers*, only deliver pieces.
 //! - A peer's *debt* is the bytes that it has sent without bringing anything new.
 //! - A range is *overtaken* if gossip or other peers deliver its messages first.
 //!

@@ -8,8 +8,8 @@ use crate::{Key, MAX_MESSAGE, MIN_MESSAGE, Room, plant::Bug};
 /// How many keys one offer covers at most.
 pub(super) const MAX_OFFER_KEYS: usize = MAX_PAGE / MAX_MESSAGE * 64;
 /// After how many bytes offers are judged: if the peer has taken less than half of their messages, nothing more is
-/// offered. Fewer messages may all have reached the peer by gossip in the meantime.
-const LARGE_OFFER: usize = 64 * 1024;
+/// offered. A smaller sample would prove nothing, because gossip may just have brought the peer all of it.
+const SAMPLE_BYTES: usize = 64 * 1024;
 
 /// A range of which all messages are to be offered, from its end downwards.
 #[derive(Clone, Copy, Debug)]
@@ -116,13 +116,15 @@ impl Offers {
         self.unjudged.offered_bytes += offered.bytes;
         self.unjudged.offered_messages += offered.messages;
         self.unjudged.taken_messages += messages;
-        if self.unjudged.offered_bytes > LARGE_OFFER {
+        if self.unjudged.offered_bytes > SAMPLE_BYTES {
             let uptake = std::mem::take(&mut self.unjudged);
             if uptake.taken_messages < uptake.offered_messages / 2 {
                 self.stop();
             }
         }
-        Ok(Gain { messages, bytes: offered.bytes * messages / offered.messages.max(1), unvouched: 0 })
+        // The peer does not say which messages it took, so their size is estimated.
+        let bytes = offered.bytes * messages / offered.messages.max(1);
+        Ok(Gain { messages, bytes, unvouched_bytes: 0 })
     }
 
     fn stop(&mut self) {

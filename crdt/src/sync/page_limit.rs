@@ -61,6 +61,7 @@ impl Fetch {
         Some(Trailer { limit: read(LIMIT_AT)?, numbers })
     }
 
+    /// Creates a fetch whose page has at most `limit` bytes. A full page needs no trailer.
     pub(super) fn limited(handle: u32, upper: Timestamp, nonce: u64, mut items: Vec<Wanted>, limit: usize) -> Self {
         if limit < MAX_PAGE {
             let mut key = Key::MIN;

@@ -23,6 +23,7 @@ impl Peer {
 impl fmt::Debug for Peer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Peer(")?;
+        // The first bytes of a libp2p id are the same for all peers.
         for byte in self.0.iter().rev().take(4) {
             write!(f, "{byte:02x}")?;
         }

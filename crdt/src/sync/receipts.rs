@@ -95,7 +95,7 @@ impl Receipts {
         self.confirmed = counted.collect();
     }
 
-    pub(super) fn posted(&mut self, key: Key) {
+    pub(super) fn note_said(&mut self, key: Key) {
         if self.said.len() < MAX_RECEIPTS {
             self.places.insert(key, self.said.len());
             self.said.push(key);
@@ -105,7 +105,7 @@ impl Receipts {
     }
 
     /// Notes that `messages` more of the messages written here are on disk, and on their way to the peers.
-    pub(super) fn stored(&mut self, now: Duration, messages: usize) {
+    pub(super) fn note_stored(&mut self, now: Duration, messages: usize) {
         self.stored = (self.stored + messages).min(self.said.len());
         self.fruitless_rounds = 0;
         self.next_round = self.next_round.min(now + RETRY_DELAY);
@@ -187,14 +187,14 @@ impl Receipts {
     /// Whether the author's node could still confirm anything.
     fn can_confirm_more(&self, author: &AuthorId) -> bool {
         let confirmed_lookups = self.confirmed_lookups.get(author).copied().unwrap_or_default();
-        self.settled(author) < self.stored || confirmed_lookups < self.looked_up.len()
+        self.first_to_ask(author) < self.stored || confirmed_lookups < self.looked_up.len()
     }
 
-    /// How many messages of `said`, counted from the first, the author's node need not be asked about: those that it
-    /// has confirmed. If there is no space for another author's receipts, a new author is not asked about any.
-    fn settled(&self, author: &AuthorId) -> usize {
-        let of_new = if self.confirmed.len() < MAX_HOLDERS { 0 } else { self.stored };
-        self.confirmed.get(author).copied().unwrap_or(of_new)
+    /// The position in `said` from which on the author's node is asked: behind what it has confirmed. If there is no space
+    /// for another author's receipts, a new author starts at the end, and so is asked about nothing.
+    fn first_to_ask(&self, author: &AuthorId) -> usize {
+        let of_new_author = if self.confirmed.len() < MAX_HOLDERS { 0 } else { self.stored };
+        self.confirmed.get(author).copied().unwrap_or(of_new_author)
     }
 
     /// When to ask again. `None` if nobody wants to know, or none of these peers could confirm anything more. No peer is
@@ -218,12 +218,17 @@ impl Receipts {
         self.fruitless_rounds += 1;
     }
 
-    /// Returns the keys to ask a peer about, if there are any. Its last answer confirmed `confirmed` messages.
-    pub(super) fn ask(&mut self, peer: &Peer, author: AuthorId, confirmed: usize) -> Option<(AskedReceipts, Vec<Key>)> {
-        let from = self.settled(&author);
+    /// Returns the keys to ask a peer about, if there are any. Its last answer confirmed `last_confirmed` messages.
+    pub(super) fn ask(
+        &mut self,
+        peer: &Peer,
+        author: AuthorId,
+        last_confirmed: usize,
+    ) -> Option<(AskedReceipts, Vec<Key>)> {
+        let from = self.first_to_ask(&author);
         let waiting = self.said.iter().take(self.stored).skip(from);
         // The list grows fourfold with each answer that confirms all of it.
-        let limit = (4 * confirmed).clamp(MIN_ASKED_KEYS, MAX_HAVE_KEYS);
+        let limit = (4 * last_confirmed).clamp(MIN_ASKED_KEYS, MAX_HAVE_KEYS);
         let mut keys: Vec<Key> = waiting.take(limit).copied().collect();
         let count = keys.len();
         let looked_up = self.looked_up.iter().filter(|(_, looked_up)| looked_up.awaits(&author));
@@ -252,13 +257,14 @@ impl Receipts {
         let held = (0..count).take_while(|at| bit(bits, *at)).count();
         let through = from + held;
         // Another process of the same author may already have confirmed as much.
-        if through > self.settled(&author)
+        if through > self.first_to_ask(&author)
             && let Some(key) = self.said.get(through - 1).copied()
         {
             self.confirmed.insert(author, through);
             self.fruitless_rounds = 0;
             out.push(Output::Receipt { author, through: key });
         }
+        // The bits of the messages that were looked up by key come after those of `said`.
         let others = others.iter().enumerate().filter(|(at, _)| bit(bits, count + at)).map(|(_, key)| *key);
         // Answers about messages that have been dropped in the meantime do not count.
         let keys = self.record_holder(author, others);

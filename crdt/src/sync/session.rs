@@ -1,5 +1,8 @@
 //! The asking side: one session with one peer, from the first hello to equal sets.
 //!
+//! A *region* is all keys with one prefix, and the *search* narrows down the regions in which the two sets differ. A
+//! session covers the messages up to a time, its *upper end*. [`crate::sync`] has the steps and the other terms.
+//!
 //! # Termination
 //! A session has three kinds of work: ranges to fetch, messages to offer, and regions known to differ. Processing a
 //! region replaces it by strictly smaller regions, ranges and offers. Processing a range finishes it or replaces it by
@@ -39,7 +42,7 @@ use crate::{
 const MAX_DEBT: usize = super::MAX_PAGE + 512 * 1024;
 /// What each answer adds to the debt besides its length, in bytes.
 pub(super) const ANSWER_COST: usize = 1024;
-/// How many bytes of tree nodes a peer may send before they lead to a new message, counted in the same way.
+/// How many bytes of tree nodes a peer may send before they lead to a new message, with [`ANSWER_COST`] for each answer.
 ///
 /// Until then only [`REGIONS_ON_TRUST`] regions are asked about at once, the newest first. This is enough for the tree
 /// of a correct peer: two levels of it cost a fifth of this limit, however much differs there.
@@ -88,8 +91,8 @@ fn debt_after(before: usize, bytes: usize, gain: Gain) -> usize {
     (before + bytes + ANSWER_COST).saturating_sub(gain.bytes.saturating_mul(CREDIT_PER_NEW_BYTE))
 }
 
-pub(super) fn exceeds_debt_limit(owed: usize) -> bool {
-    owed > MAX_DEBT && !Bug::LiarNeverLeft.is_planted()
+pub(super) fn exceeds_debt_limit(debt: usize) -> bool {
+    debt > MAX_DEBT && !Bug::LiarNeverLeft.is_planted()
 }
 
 /// Why a session must end before the sets are equal.
@@ -100,7 +103,7 @@ pub(super) enum Abort {
     /// Too many bytes, or too much time, brought nothing new.
     Fruitless,
     /// The peer's tree keeps differing, but has led to nothing new.
-    Nowhere,
+    SearchExhausted,
 }
 
 /// What to do after a greeting.
@@ -113,7 +116,7 @@ pub(super) enum AfterGreeting {
     /// Another hello is needed, with a later upper end.
     Again,
     /// The peer lacks messages, but will ask for them itself.
-    Leave,
+    LeaveToPeer,
 }
 
 /// A request in flight, and what it asked for.
@@ -128,6 +131,7 @@ pub(super) enum SessionRequest {
 
 #[derive(Debug)]
 pub(super) struct Session {
+    /// The peer's number for the room.
     pub(super) handle: u32,
     short: Shortener,
     pub(super) upper: Timestamp,
@@ -146,7 +150,9 @@ pub(super) struct Session {
     pub(super) offers: Offers,
     /// The regions that are known to differ and have yet to be asked about, by their first key.
     regions: BTreeMap<Key, Prefix>,
+    /// How many requests are open. An offer counts from when its messages are read from the store.
     pub(super) in_flight: usize,
+    /// How many new messages the peer has delivered.
     pub(super) received: u64,
     /// How many messages had moved in either direction at the last hello.
     moved_at_hello: u64,
@@ -155,7 +161,7 @@ pub(super) struct Session {
     /// The peer's debt: the bytes it has cost without anything new, less the credit for new messages.
     pub(super) debt: usize,
     /// How much of the debt comes from messages that were neither validly signed nor vouched for when they arrived.
-    pub(super) unvouched: usize,
+    pub(super) unvouched_bytes: usize,
     /// Whether to send one request at a time, strictly newest first, so that each message arrives after the one that
     /// vouches for it.
     pub(super) careful: bool,
@@ -168,8 +174,8 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// Starts a session with a peer that still owes `owed` bytes from earlier sessions.
-    pub(super) fn new(handle: u32, nonce: u64, upper: Timestamp, owed: usize, now: Duration) -> Self {
+    /// Starts a session with a peer that still has this debt from earlier sessions.
+    pub(super) fn new(handle: u32, nonce: u64, upper: Timestamp, debt: usize, now: Duration) -> Self {
         Self {
             handle,
             short: Shortener { nonce },
@@ -187,8 +193,8 @@ impl Session {
             received: 0,
             moved_at_hello: 0,
             overtaken: false,
-            debt: owed,
-            unvouched: 0,
+            debt,
+            unvouched_bytes: 0,
             careful: false,
             search_budget: MAX_SEARCH,
             regions_in_flight: 0,
@@ -224,7 +230,7 @@ impl Session {
     }
 
     /// Handles the answer to a hello, except for the messages of its tail.
-    pub(super) fn greeted(&mut self, room: &Room, greeting: &RoomGreeting) -> Result<AfterGreeting, Abort> {
+    pub(super) fn on_greeting(&mut self, room: &Room, greeting: &RoomGreeting) -> Result<AfterGreeting, Abort> {
         let last = last_key(self.upper);
         let (own_count, own_root) = room.index().root_to(&last);
         let difference = match greeting {
@@ -237,7 +243,8 @@ impl Session {
                     AfterGreeting::Equal
                 });
             }
-            RoomGreeting::Refused(_) => return Ok(AfterGreeting::Leave),
+            // The caller has dealt with refusals already.
+            RoomGreeting::Refused(_) => return Ok(AfterGreeting::LeaveToPeer),
             RoomGreeting::Differs(difference) => difference,
         };
         if let Some(tail) = &difference.tail {
@@ -245,19 +252,21 @@ impl Session {
             return Ok(AfterGreeting::Differs);
         }
         if (difference.count, difference.root) == (own_count, own_root) {
-            // The sets differed when the hello was sent, but are equal by now. The peer did not say whether it holds
-            // later messages.
+            // The sets differed when the hello was sent, but are equal by now. Another hello compares any
+            // messages beyond the upper end.
             self.told = (own_count, own_root);
             return Ok(if self.upper < Timestamp::MAX { AfterGreeting::Again } else { AfterGreeting::Equal });
         }
         let peer_holds_prefix =
             difference.count < own_count && room.index().root_of_first(difference.count) == difference.root;
         if !peer_holds_prefix {
+            // The search begins with the region of all keys.
             self.regions.insert(Key::MIN, Prefix::EMPTY);
             return Ok(AfterGreeting::Differs);
         }
+        // The peer lacks only the newest messages. If its own hello is about to come, the answer to that brings them.
         if self.has_just_met {
-            return Ok(AfterGreeting::Leave);
+            return Ok(AfterGreeting::LeaveToPeer);
         }
         let from = room.index().select(difference.count).unwrap_or(last);
         self.offer(from, last.next());
@@ -302,9 +311,11 @@ impl Session {
         self.wants.last_key_value().map(|((from, _), _)| *from)
     }
 
-    /// Whether a region to ask about is newer than all wanted ranges and than the given piece.
-    pub(super) fn is_newest_a_region(&self, piece: Option<Key>) -> bool {
-        self.regions.last_key_value().map(|(from, _)| *from) > self.newest_want().max(piece)
+    /// Whether a region to ask about is newer than all wanted ranges, and than the piece that starts at `piece_start`.
+    pub(super) fn is_newest_a_region(&self, piece_start: Option<Key>) -> bool {
+        let newest_region = self.regions.last_key_value().map(|(from, _)| *from);
+        // `None` is less than any key.
+        newest_region > self.newest_want().max(piece_start)
     }
 
     fn want_region(&mut self, region: Prefix, filter: Filter, excepted: Vec<Key>) {
@@ -355,8 +366,8 @@ impl Session {
         // The regions on trust, and as many more as the peer has earned.
         let paid = self.search_budget.saturating_sub(MAX_SEARCH) / REGION_COST;
         let affordable = (REGIONS_ON_TRUST + paid).saturating_sub(self.regions_in_flight);
-        let fit = (limit / REGION_COST).max(REGIONS_ON_TRUST);
-        let max_regions = REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(affordable).min(fit);
+        let fitting_page = (limit / REGION_COST).max(REGIONS_ON_TRUST);
+        let max_regions = REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(affordable).min(fitting_page);
 
         let mut items = Vec::new();
         while items.len() < max_regions {
@@ -387,7 +398,7 @@ impl Session {
     }
 
     /// Handles the answer to a nodes request.
-    pub(super) fn summarized(&mut self, room: &Room, asked: Vec<Prefix>, answer: &Summaries) -> Result<(), Abort> {
+    pub(super) fn on_summaries(&mut self, room: &Room, asked: Vec<Prefix>, answer: &Summaries) -> Result<(), Abort> {
         let done = usize::try_from(answer.done).unwrap_or(usize::MAX);
         self.regions_in_flight = self.regions_in_flight.saturating_sub(asked.len());
         if done == 0 || done > asked.len() {
@@ -410,6 +421,7 @@ impl Session {
         self.charge_for_search(bytes.sum())
     }
 
+    /// Compares a leaf of the peer, given as short hashes, with the keys here. Offers and wants what either side lacks.
     fn compare_keys(&mut self, room: &Room, region: &Prefix, list: &[u8]) -> Result<(), Abort> {
         if !list.len().is_multiple_of(SHORT_LEN) || list.len() > LEAF_KEYS * SHORT_LEN {
             return Err(Abort::Offence("a list that is no leaf's"));
@@ -425,32 +437,34 @@ impl Session {
             return Ok(());
         }
         let theirs: BTreeSet<Short> = shorts(list).collect();
-        let mut unknown = theirs.clone();
-        // The peer holds few keys here. So the messages that it lacks form few runs.
-        let mut below_run = below;
+        let mut missing_here = theirs.clone();
+        // Walk down this side's keys. Between two that the peer has lies a run that it lacks, which is offered as one range.
+        let mut run_end = below;
         let mut run_start = None;
         room.index().descend(&from, &below, &mut |key| {
             let short = self.short.key(&key);
             if theirs.contains(&short) {
-                unknown.remove(&short);
+                missing_here.remove(&short);
                 if let Some(from) = run_start.take() {
-                    self.offers.add(from, below_run);
+                    self.offers.add(from, run_end);
                 }
-                below_run = key;
+                run_end = key;
             } else {
                 run_start = Some(key);
             }
             true
         });
         if let Some(from) = run_start {
-            self.offers.add(from, below_run);
+            self.offers.add(from, run_end);
         }
-        if !unknown.is_empty() {
-            self.want_region(*region, Filter::Only(Blob::cut(unknown.into_iter().flatten().collect())), Vec::new());
+        if !missing_here.is_empty() {
+            let wanted: Vec<u8> = missing_here.into_iter().flatten().collect();
+            self.want_region(*region, Filter::Only(Blob::cut(wanted)), Vec::new());
         }
         Ok(())
     }
 
+    /// Compares an inner node of the peer with this side's tree. Children that differ become regions to ask about.
     fn compare_branch(&mut self, room: &Room, region: &Prefix, branch: &Branch) -> Result<(), Abort> {
         let theirs = answer::children(branch).map_err(|_| Abort::Offence("a node with missing hashes"))?;
         // An inner node has at least two children and lies in its region. Otherwise the search might never end.
@@ -488,7 +502,7 @@ impl Session {
 
     /// Handles a page, except for its messages. `cuts` are those by which the rest of a range is to be divided. Returns
     /// the ranges that the page has answered.
-    pub(super) fn paged(&mut self, mut asked: Vec<Want>, page: &Page, cuts: &[Key]) -> Result<Vec<Want>, Abort> {
+    pub(super) fn on_page(&mut self, mut asked: Vec<Want>, page: &Page, cuts: &[Key]) -> Result<Vec<Want>, Abort> {
         let done = usize::try_from(page.done).unwrap_or(usize::MAX);
         // The fetch may have had its page limit as one more item.
         let max_done = asked.len() + 1;
@@ -502,6 +516,7 @@ impl Session {
             self.offers.add(key, key.next());
         }
         if let Some(cut) = cuts.first() {
+            // The next range was answered only from the first cut upwards.
             let mut partial = rest.next().ok_or(Abort::Offence("cuts of nothing"))?;
             self.want_rest(&partial, cuts)?;
             partial.range.from = partial.range.from.max(Some(*cut));
@@ -523,7 +538,7 @@ impl Session {
             return Err(Abort::Fruitless);
         }
         if is_over_budget && !Bug::LiarNeverLeft.is_planted() {
-            return Err(Abort::Nowhere);
+            return Err(Abort::SearchExhausted);
         }
         Ok(())
     }
@@ -541,7 +556,7 @@ impl Session {
     /// Charges the peer for a page of `bytes` bytes, of which `gain` was new.
     pub(super) fn charge_for_page(&mut self, now: Duration, bytes: usize, gain: Gain) -> Result<(), Abort> {
         self.debt = debt_after(self.debt, bytes, gain);
-        self.unvouched += gain.unvouched;
+        self.unvouched_bytes += gain.unvouched_bytes;
         self.received += gain.messages as u64;
         self.note_progress(now, gain);
         if exceeds_debt_limit(self.debt) { Err(Abort::Fruitless) } else { Ok(()) }
@@ -577,7 +592,7 @@ impl Session {
 
     /// Returns the fingerprint sent in the last hello, and whether it still matches this side's set. If the greeting
     /// said "equal", the peer holds the same.
-    pub(super) fn agreed(&self, room: &Room) -> (Fingerprint, bool) {
+    pub(super) fn told_fingerprint(&self, room: &Room) -> (Fingerprint, bool) {
         let (_, fingerprint) = self.told;
         let is_unchanged = room.index().root_to(&last_key(self.upper)) == self.told;
         (fingerprint, is_unchanged)

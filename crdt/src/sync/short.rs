@@ -8,7 +8,7 @@ const TAG: &[u8] = b"distchat/1/short\0";
 /// A hash cut to 6 bytes.
 pub(super) type Short = [u8; SHORT_LEN];
 
-fn cut([a, b, c, d, e, f, ..]: [u8; 32]) -> Short {
+fn truncate([a, b, c, d, e, f, ..]: [u8; 32]) -> Short {
     [a, b, c, d, e, f]
 }
 
@@ -46,7 +46,7 @@ impl Shortener {
     }
 
     fn shorten(self, bytes: &[u8]) -> Short {
-        cut(sha256(&[TAG, &self.nonce.to_be_bytes(), bytes]))
+        truncate(sha256(&[TAG, &self.nonce.to_be_bytes(), bytes]))
     }
 
     /// Like [`Self::shorten`] for many inputs of the same length, which are hashed in parallel lanes.
@@ -58,7 +58,7 @@ impl Shortener {
             inputs.extend_from_slice(&item);
         }
         let inputs: Vec<&[u8]> = inputs.chunks_exact(TAG.len() + 8 + N).collect();
-        sha256_all(&inputs).into_iter().map(cut).collect()
+        sha256_all(&inputs).into_iter().map(truncate).collect()
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{
     Blob, Filter, Range,
-    replica::transfer::{OVERTAKEN, Piece},
+    replica::transfer::{OVERTAKEN_MESSAGES, Piece},
     session::{Session, last_key},
     short::{Shortener, shorts},
 };
@@ -44,7 +44,7 @@ impl Want {
     /// next hello finds what is still missing.
     pub(super) fn is_overtaken(&self, room: &Room, upper: Timestamp) -> bool {
         let held = self.piece(upper).held(room);
-        matches!(self.range.filter, Filter::Except(_)) && held >= self.excepted.len() as u64 + OVERTAKEN
+        matches!(self.range.filter, Filter::Except(_)) && held >= self.excepted.len() as u64 + OVERTAKEN_MESSAGES
     }
 
     fn includes(&self, key: &Key, short: Shortener, upper: Timestamp) -> bool {
@@ -68,7 +68,9 @@ impl Session {
     /// part once more, now with all its keys as exceptions.
     pub(super) fn ask_what_peer_lacks(&mut self, room: &Room, answered: &Want) {
         let Piece { from, below } = answered.piece(self.upper);
-        if answered.excepted.iter().any(|key| (from..below).contains(key)) {
+        // The peer can lack only what this side held before the page.
+        let held_any_before = answered.excepted.iter().any(|key| (from..below).contains(key));
+        if held_any_before {
             let excepted = room.index().newest(&from, &below, MAX_EXCEPTED + 1);
             if excepted.len() <= MAX_EXCEPTED {
                 let filter = Filter::Except(Blob::cut(Shortener { nonce: self.nonce() }.keys(&excepted)));

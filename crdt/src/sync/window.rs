@@ -11,7 +11,7 @@ use crate::MAX_MESSAGE;
 
 /// The shortest page. A request and its framing cost some 500 bytes.
 pub(super) const MIN_PAGE: usize = 8 * 1024;
-/// The longest page on a long link. A stream delivers only 256 KiB in a round trip.
+/// The longest page on a long link. The transport lets one answer deliver only 256 KiB in a round trip.
 const LONG_LINK_PAGE: usize = 240 * 1024;
 /// The round trip from which a link counts as long.
 const LONG_LINK: Duration = Duration::from_millis(20);
@@ -21,7 +21,8 @@ const PAGES_PER_WINDOW: usize = 4;
 pub(super) const MAX_WINDOW: usize = 6 * MAX_PAGE;
 /// How many requests may be in flight on a long link.
 const MAX_REQUESTS: usize = 24;
-/// How many bytes the window may grow for each byte delivered. A short burst can pass a slow link at full speed.
+/// How many bytes the window may grow for each byte delivered. Growth is limited because a short burst can pass even a
+/// slow link at full speed.
 const GROWTH: usize = 3;
 /// How long data may queue on the link.
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(250);
@@ -67,10 +68,12 @@ struct Sample {
 #[derive(Debug)]
 struct SentRequest {
     id: u64,
+    /// See [`FetchNumbers::own`].
     number: u32,
     at: Duration,
+    /// The bytes of messages in the request. Only an offer has any.
     offered: usize,
-    limit: usize,
+    page_limit: usize,
     window: usize,
     delivered: usize,
 }
@@ -122,7 +125,7 @@ impl Window {
             number: self.numbers.own,
             at: now,
             offered,
-            limit: self.page(),
+            page_limit: self.page(),
             window: self.bytes,
             delivered: self.delivered,
         });
@@ -138,12 +141,12 @@ impl Window {
         let took = now.saturating_sub(sent.at);
         self.round_trip = Some(self.round_trip.map_or(took, |shortest| shortest.min(took)));
         let bytes = sent.offered + length(response);
-        if matches!(response, Response::Page(_)) && bytes > sent.limit.max(MAX_MESSAGE) {
+        if matches!(response, Response::Page(_)) && bytes > sent.page_limit.max(MAX_MESSAGE) {
             self.oversize = bytes;
         }
         // A page ends before its limit if the next message is long. That must not keep the window from growing.
         let is_full = matches!(response, Response::Page(page) if !page.cuts.is_empty());
-        let unused = if is_full { sent.limit.saturating_sub(bytes).min(MAX_MESSAGE) } else { 0 };
+        let unused = if is_full { sent.page_limit.saturating_sub(bytes).min(MAX_MESSAGE) } else { 0 };
         let bytes = bytes + unused;
         self.delivered = self.delivered.wrapping_add(bytes);
         // What was delivered while this request was open has shared the link with it.

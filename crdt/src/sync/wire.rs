@@ -3,6 +3,9 @@
 //! A struct travels as an array of its fields in order, an enum as a map with one entry from the variant's name to its
 //! content. Besides the limit on the whole frame, every list and byte string has its own limit, so that no frame makes
 //! its reader allocate much more than the frame's length.
+//!
+//! A *handle* is a number by which a node wants a room to be named in requests. A *short hash* stands for a key or a
+//! subtree. It depends on the session's random *nonce*, so that nobody can prepare collisions.
 
 use std::{fmt, marker::PhantomData, ops::Deref};
 

@@ -1,4 +1,7 @@
 //! What a replica knows about its peers, and how it handles their answers.
+//!
+//! To *greet* a peer is to send it a hello, which begins a *session*. If the sets differ, a [transfer](super::transfer) moves
+//! the messages, and that peer *leads* it. [`crate::sync`] has the steps and the other terms.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -46,12 +49,12 @@ pub(super) struct PeerState {
     /// Whether the peer has answered as if this node had not entered. Either its room was restarted, or it has left. The
     /// answer to another enter shows which.
     pub(super) forgot: bool,
-    /// How often that happened, or an enter was refused or not answered, since the peer last answered a hello.
+    /// How often the peer forgot this node, or an enter was refused or not answered, since the peer last answered a hello.
     pub(super) failed_enters: u32,
     pub(super) session: Option<Session>,
     /// When to say hello next, apart from the [rounds](super::schedule).
     pub(super) greet_at: Option<Duration>,
-    /// Whether the next hello is the first one.
+    /// Whether the next hello is the first since the peer entered, or since this replica resumed.
     pub(super) has_just_met: bool,
     /// Rounds skip the peer until then, because a session led nowhere or because it has had its turn.
     pub(super) avoid_until: Duration,
@@ -59,8 +62,8 @@ pub(super) struct PeerState {
     pub(super) futile_sessions: u32,
     /// Until then, the peer is asked for one thing at a time, strictly newest first.
     ///
-    /// This is set after much of what it sent was neither validly signed nor vouched for. That can happen with a correct
-    /// peer, too, but not in this order.
+    /// This is set after much of what it sent was neither validly signed nor vouched for. A correct peer can send
+    /// such messages too, before those that vouch for them. Asked newest first, it never does.
     pub(super) careful_until: Duration,
     /// How many offered messages the peer says were new to it.
     offers_taken: u64,
@@ -89,9 +92,9 @@ pub(super) struct PeerState {
     pub(super) turn_at: Duration,
     /// The longest answer to send to the peer, in bytes.
     pub(super) answer_limit: Option<usize>,
-    /// The peer's debt in bytes at the time `owed_at`. A session in progress keeps its own count.
-    pub(super) owed: usize,
-    pub(super) owed_at: Duration,
+    /// The peer's debt in bytes at the time `debt_at`. A session in progress keeps its own count.
+    pub(super) debt: usize,
+    pub(super) debt_at: Duration,
 }
 
 impl PeerState {
@@ -200,11 +203,11 @@ impl Replica {
             transfer.add(*piece);
         }
         let result = match (asked, response) {
-            (SessionRequest::Hello, Some(Response::Hello(greeting))) => self.greeted(peer, greeting),
+            (SessionRequest::Hello, Some(Response::Hello(greeting))) => self.on_greeting(peer, greeting),
             (SessionRequest::Nodes(regions), Some(Response::Nodes(answer))) => {
-                self.with_session(peer, |session, room| session.summarized(room, regions, &answer))
+                self.with_session(peer, |session, room| session.on_summaries(room, regions, &answer))
             }
-            (SessionRequest::Fetch(wants), Some(Response::Page(page))) => self.paged(peer, wants, &page),
+            (SessionRequest::Fetch(wants), Some(Response::Page(page))) => self.on_page(peer, wants, &page),
             (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.on_piece_page(peer, piece, &page),
             (SessionRequest::Offer(offered), Some(Response::Offered(taken))) => {
                 let credible = self.count_taken(peer, taken);
@@ -219,13 +222,13 @@ impl Replica {
             }
             (_, None | Some(Response::Refused(Refusal::Busy))) => {
                 self.put_off(peer);
-                return self.pump();
+                return self.advance_transfer();
             }
             (_, Some(Response::Refused(Refusal::Unknown))) => return self.enter_again(peer),
             (_, Some(_)) => Err(Abort::Offence("an answer of another kind than the question")),
         };
         match result {
-            Ok(()) => self.pump(),
+            Ok(()) => self.advance_transfer(),
             Err(abort) => self.abort(peer, abort),
         }
     }
@@ -254,7 +257,7 @@ impl Replica {
     }
 
     /// Handles a peer's answer to a hello.
-    fn greeted(&mut self, peer: &Peer, greeting: Greeting) -> Result<(), Abort> {
+    fn on_greeting(&mut self, peer: &Peer, greeting: Greeting) -> Result<(), Abort> {
         self.clocks.heard(self.now, peer, greeting.clock);
         let [greeting] = &*greeting.rooms else { return Err(Abort::Offence("a greeting for other rooms")) };
         let (peer_count, tail) = match greeting {
@@ -278,7 +281,7 @@ impl Replica {
         let Some(turn) = self.decide_turn(peer, is_merely_behind) else { return Ok(()) };
 
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
-        let next_step = session.greeted(&self.room, greeting)?;
+        let next_step = session.on_greeting(&self.room, greeting)?;
         if let Some(tail) = tail {
             let answered = Want::all(session.tail_range());
             self.take_page(peer, &tail.messages, &[answered])?;
@@ -287,7 +290,7 @@ impl Replica {
         match next_step {
             AfterGreeting::Equal => self.synced(peer),
             AfterGreeting::Again => self.send_hello(peer, Timestamp::MAX),
-            AfterGreeting::Leave => {
+            AfterGreeting::LeaveToPeer => {
                 self.end_session(peer);
                 self.greet_later(peer, SOON);
             }
@@ -326,8 +329,8 @@ impl Replica {
             // The peer continues. If this side has begun as well, the lower id does.
             session.is_at_first_hello() || *peer < self.me
         } else {
-            // When they have just met, the one that holds less goes first. A side that is merely behind does not wait,
-            // because only it has work to do.
+            // When they have just met, the one that holds less goes first, or else the lower id. A side that is merely
+            // behind does not wait, because only it has work to do.
             let peer_holds_less = (state.count, peer) < (own_count, &self.me);
             session.has_just_met && !is_merely_behind && peer_holds_less
         };
@@ -354,13 +357,14 @@ impl Replica {
         }
     }
 
-    fn paged(&mut self, peer: &Peer, wants: Vec<Want>, page: &Page) -> Result<(), Abort> {
-        let cuts = self.cuts(page);
+    fn on_page(&mut self, peer: &Peer, wants: Vec<Want>, page: &Page) -> Result<(), Abort> {
+        let cuts = self.usable_cuts(page);
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
-        let answered = session.paged(wants, page, cuts)?;
+        let answered = session.on_page(wants, page, cuts)?;
         self.collect_pieces(peer);
         self.take_page(peer, &page.messages, &answered)?;
         self.with_session(peer, |session, room| {
+            // A page with cuts has answered its last range only in part.
             if !cuts.is_empty()
                 && let Some(partial) = answered.last()
             {
@@ -377,13 +381,15 @@ impl Replica {
     /// well. That happens only once, because an answered range is not asked for again.
     pub(super) fn take_page(&mut self, peer: &Peer, bytes: &[u8], answered: &[Want]) -> Result<(), Abort> {
         let messages = decode(bytes)?;
-        let excused = self.session(peer).map_or(0, |session| session.overtaken_bytes(&self.room, answered, &messages));
+        let excused_bytes =
+            self.session(peer).map_or(0, |session| session.overtaken_bytes(&self.room, answered, &messages));
         let gain = self
             .merge(messages, Origin::Fetched(peer.clone()))
             .map_err(|Foreign| Abort::Offence("a page of another room's messages"))?;
         // An `Only` list may name messages that were held all along, so it does not show that others delivered anything.
         // If it counted as progress, a peer that takes nothing would be offered the same again and again.
-        let overtaken = excused > 0 && answered.iter().any(|want| matches!(want.range.filter, Filter::Except(_)));
+        let was_all_missing = |want: &Want| matches!(want.range.filter, Filter::Except(_));
+        let overtaken = excused_bytes > 0 && answered.iter().any(was_all_missing);
         if overtaken {
             self.note_overtaken();
         }
@@ -394,7 +400,7 @@ impl Replica {
                 session.overtaken = true;
                 session.excuse_delay(now);
             }
-            session.charge_for_page(now, bytes.len().saturating_sub(excused), gain)
+            session.charge_for_page(now, bytes.len().saturating_sub(excused_bytes), gain)
         })
     }
 
@@ -419,8 +425,8 @@ impl Replica {
         if wasted > 0
             && let Some(state) = self.peers.get_mut(peer)
         {
-            state.owe(now, wasted + session::ANSWER_COST);
-            if session::exceeds_debt_limit(state.owed) {
+            state.add_debt(now, wasted + session::ANSWER_COST);
+            if session::exceeds_debt_limit(state.debt) {
                 state.penalize(now);
             }
         }
@@ -429,19 +435,19 @@ impl Replica {
     /// Ends a session that found both sides to hold the same messages.
     fn synced(&mut self, peer: &Peer) {
         let root = self.room.fingerprint();
-        let helped = match &self.asking.transfer {
-            Some(transfer) if transfer.leader == *peer => transfer.helped,
+        let from_helpers = match &self.asking.transfer {
+            Some(transfer) if transfer.leader == *peer => transfer.from_helpers,
             _ => 0,
         };
         if let Some(state) = self.peers.get_mut(peer) {
             state.futile_sessions = 0;
             if let Some(session) = &state.session {
-                let (fingerprint, unchanged) = session.agreed(&self.room);
+                let (fingerprint, unchanged) = session.told_fingerprint(&self.room);
                 if unchanged {
                     state.agreed = Some(root);
                     state.agreed_through = Some(self.last_number);
                 }
-                let received = session.received + helped;
+                let received = session.received + from_helpers;
                 let sent = session.offers.taken;
                 self.out.push(Output::Synced { peer: peer.clone(), received, sent, fingerprint });
             }
@@ -450,20 +456,21 @@ impl Replica {
     }
 
     /// Offers messages that have been read from the store: as many as fit into a page.
-    pub(super) fn send_offer(&mut self, peer: &Peer, nonce: u64, keys: &[Key], bodies: Vec<Vec<u8>>) {
+    pub(super) fn send_offer(&mut self, peer: &Peer, nonce: u64, keys: &[Key], encoded: Vec<Vec<u8>>) {
         let session = self.peers.get_mut(peer).and_then(|state| state.session.as_mut());
         // The session that wanted to offer them may be over, and another one may have begun.
         let Some(session) = session.filter(|session| session.nonce() == nonce) else { return };
         let handle = session.handle;
-        let (fit, rest) = keys.split_at(bodies.len().min(keys.len()));
+        let (fit, rest) = keys.split_at(encoded.len().min(keys.len()));
         if fit.is_empty() {
             // The store could not read them.
             self.end_session(peer);
             return self.greet_later(peer, SOON);
         }
         session.offers.put_back(rest);
-        let offered = Gain { messages: fit.len(), bytes: bodies.iter().map(Vec::len).sum(), unvouched: 0 };
-        let messages = Blob::cut(bodies.into_iter().rev().collect::<Vec<_>>().concat());
+        let offered = Gain { messages: fit.len(), bytes: encoded.iter().map(Vec::len).sum(), unvouched_bytes: 0 };
+        let oldest_first: Vec<Vec<u8>> = encoded.into_iter().rev().collect();
+        let messages = Blob::cut(oldest_first.concat());
         let request = Request::Offer(Offer { handle, messages });
         self.ask(peer, InFlight::Session(SessionRequest::Offer(offered)), request);
     }

@@ -1,7 +1,7 @@
 //! The commits on their way to the store.
 //!
-//! The invariant: the bytes and keys are those of the queued commits, and no read of such a key leaves before its commit
-//! is on disk.
+//! The invariant: `bytes` and `keys` describe the messages of the queued commits. The store is not asked to read such a
+//! message before its commit is on disk.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -14,7 +14,7 @@ pub(super) struct Commits {
     bytes: usize,
     keys: BTreeSet<Key>,
     /// Reads that wait until the commit with this number is on disk.
-    held: VecDeque<(u64, Output)>,
+    waiting_reads: VecDeque<(u64, Output)>,
 }
 
 struct PendingCommit {
@@ -65,12 +65,14 @@ impl Commits {
 
     /// Holds a read back until all commits so far are on disk.
     pub(super) fn hold(&mut self, read: Output) {
-        self.held.push_back((self.last(), read));
+        self.waiting_reads.push_back((self.last(), read));
     }
 
     /// Returns the reads that waited for commits up to this one.
     pub(super) fn release(&mut self, through: u64) -> impl Iterator<Item = Output> {
-        std::iter::from_fn(move || self.held.pop_front_if(|(number, _)| *number <= through).map(|(_, read)| read))
+        std::iter::from_fn(move || {
+            self.waiting_reads.pop_front_if(|(number, _)| *number <= through).map(|(_, read)| read)
+        })
     }
 }
 

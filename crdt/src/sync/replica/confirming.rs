@@ -13,7 +13,7 @@ use crate::{
 
 impl Replica {
     pub(super) fn receipts_deadline(&self) -> Option<Duration> {
-        self.receipts.deadline(self.now.mono, self.peers(), |peer| self.crowd.asks_from(peer))
+        self.receipts.deadline(self.now.mono, self.peers(), |peer| self.crowd.earliest_receipt_request(peer))
     }
 
     pub(super) fn watch_receipts(&mut self, of: &[Key]) {
@@ -33,7 +33,7 @@ impl Replica {
         let mut questions = Vec::new();
         for (peer, state) in &self.peers {
             if let Some(entered) = &state.entered
-                && self.crowd.asks_from(peer) <= self.now.mono
+                && self.crowd.earliest_receipt_request(peer) <= self.now.mono
             {
                 let Some((asked, keys)) = self.receipts.ask(peer, entered.author, state.last_confirmed) else {
                     continue;
@@ -54,6 +54,7 @@ impl Replica {
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.last_confirmed = held;
         if lacking == 0 && held > 0 {
+            // The peer had all that it was asked about, so go on with the next messages.
             self.ask_receipts();
         } else if lacking > 0 && state.agreed != Some(self.room.fingerprint()) {
             // Gossip did not deliver the messages there, so do not wait for the next round. (If both sides agreed, the

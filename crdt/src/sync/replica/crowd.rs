@@ -30,8 +30,8 @@ pub(super) struct Crowd {
     /// This replica's neighbours in the ring, and the other peers of the crowd.
     neighbours: Vec<Peer>,
     distant: BTreeSet<Peer>,
-    /// The messages that sync has brought before gossip did: when, and in which commit.
-    unheard: BTreeMap<Key, (Duration, u64)>,
+    /// The messages that sync has brought before gossip did.
+    unheard: BTreeMap<Key, Unheard>,
     /// The last commit with a message that gossip has not brought, and the last one with an own message.
     last_missed_commit: u64,
     last_own_commit: u64,
@@ -39,6 +39,12 @@ pub(super) struct Crowd {
     spreading_until: Duration,
     /// When a peer was last greeted without a reason to think that it holds something else.
     pub(super) sampled_at: Duration,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Unheard {
+    synced_at: Duration,
+    commit: u64,
 }
 
 impl Crowd {
@@ -73,10 +79,12 @@ impl Crowd {
             Origin::Gossip(_) => {}
             Origin::Posted(..) => self.last_own_commit = number,
             Origin::Fetched(_) | Origin::Offer(..) if gossip_may_follow => {
-                self.unheard.extend(messages.iter().map(|message| (message.key(), (now, number))));
+                let unheard = Unheard { synced_at: now, commit: number };
+                self.unheard.extend(messages.iter().map(|message| (message.key(), unheard)));
             }
             Origin::Fetched(_) | Origin::Offer(..) | Origin::Import => {
                 self.last_missed_commit = number;
+                // All peers are greeted now, which covers the earlier commits too.
                 self.unheard.clear();
             }
         }
@@ -97,8 +105,9 @@ impl Crowd {
 
     /// Stops waiting for gossip that is overdue.
     pub(super) fn expire(&mut self, now: Duration) {
-        for (_, (_, number)) in self.unheard.extract_if(.., |_, (at, _)| *at + GRACE <= now) {
-            self.last_missed_commit = self.last_missed_commit.max(number);
+        let overdue = self.unheard.extract_if(.., |_, unheard| unheard.synced_at + GRACE <= now);
+        for (_, unheard) in overdue {
+            self.last_missed_commit = self.last_missed_commit.max(unheard.commit);
         }
     }
 
@@ -113,15 +122,14 @@ impl Crowd {
     /// Notes that own messages are published now.
     pub(super) fn published(&mut self, now: Duration) {
         let time = SPREAD_TIME_PER_PEER * u32::try_from(self.distant.len()).unwrap_or(u32::MAX);
-        // After each wait, the peers may be asked for as long again. Otherwise an author who keeps posting would get no
-        // receipts.
+        // Between two waits lies a gap of the same length. Otherwise an author who keeps posting would never get to ask.
         if now >= self.spreading_until + time {
             self.spreading_until = now + time;
         }
     }
 
     /// From when on a peer may be asked for receipts.
-    pub(super) fn asks_from(&self, peer: &Peer) -> Duration {
+    pub(super) fn earliest_receipt_request(&self, peer: &Peer) -> Duration {
         if self.distant.contains(peer) { self.spreading_until } else { Duration::ZERO }
     }
 }

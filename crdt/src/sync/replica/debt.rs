@@ -1,4 +1,6 @@
 //! When to leave a peer alone, for how long, and how much debt it keeps.
+//!
+//! A peer's *debt* is the bytes that it has sent without bringing anything new. Too much of it ends the session.
 
 use std::time::Duration;
 
@@ -18,39 +20,40 @@ const FORGIVEN_BYTES_PER_MS: usize = 26;
 impl PeerState {
     /// Takes what is left of the debt, so that a new session continues the count.
     pub(super) fn take_debt(&mut self, now: Duration) -> usize {
-        let forgiven = FORGIVEN_BYTES_PER_MS.saturating_mul(now.saturating_sub(self.owed_at).as_millis() as usize);
-        std::mem::take(&mut self.owed).saturating_sub(forgiven)
+        let forgiven = FORGIVEN_BYTES_PER_MS.saturating_mul(now.saturating_sub(self.debt_at).as_millis() as usize);
+        std::mem::take(&mut self.debt).saturating_sub(forgiven)
     }
 
-    pub(super) fn owe(&mut self, now: Duration, bytes: usize) {
-        self.owed = self.take_debt(now).saturating_add(bytes);
-        self.owed_at = now;
+    pub(super) fn add_debt(&mut self, now: Duration, bytes: usize) {
+        self.debt = self.take_debt(now).saturating_add(bytes);
+        self.debt_at = now;
     }
 
     /// How much of the debt may only be due to the order in which the peer was asked, because even valid messages can
     /// arrive before those that vouch for them.
     ///
-    /// This is excused only once. The careful session that follows excuses nothing, or a liar would never owe anything.
+    /// This is excused only once, or a liar would never owe anything. The next session is *careful*: it asks strictly newest
+    /// first, and excuses nothing.
     fn excusable(&self, abort: Abort) -> usize {
         let Some(session) = &self.session else { return 0 };
         if abort != Abort::Fruitless || session.careful {
             return 0;
         }
-        let other_debt = session.debt.saturating_sub(session.unvouched);
+        let other_debt = session.debt.saturating_sub(session.unvouched_bytes);
         let is_due_to_unvouched = session::exceeds_debt_limit(session.debt) && !session::exceeds_debt_limit(other_debt);
-        if is_due_to_unvouched { session.unvouched } else { 0 }
+        if is_due_to_unvouched { session.unvouched_bytes } else { 0 }
     }
 
     /// Ends the session, and keeps the peer's debt.
     fn take_session(&mut self, now: Duration) -> Option<Session> {
         let session = self.session.take()?;
-        self.owe(now, session.debt);
+        self.add_debt(now, session.debt);
         Some(session)
     }
 
     /// Avoids a peer for a while because it has cost too much. This settles its debt.
     pub(super) fn penalize(&mut self, now: Duration) {
-        self.owed = 0;
+        self.debt = 0;
         self.futile_sessions = self.futile_sessions.saturating_add(1);
         self.avoid_until = now + PENALTY_TIME;
     }
@@ -60,11 +63,11 @@ impl Replica {
     /// Puts off a peer that is busy or does not answer. It is greeted again after those that wait for their turn.
     pub(super) fn put_off(&mut self, peer: &Peer) {
         let led = self.is_leader(peer);
-        let waiting = if led { self.waiting() } else { Vec::new() };
+        let waiting = if led { self.waiting_peers() } else { Vec::new() };
         self.end_session(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.no_help_until = state.no_help_until.max(self.now.mono + SOON);
-            // If both were fetching, each would wait for the other.
+            // Stop waiting for the peer to finish its fetching: it may be waiting for this side in the same way.
             state.fetching_until = Duration::ZERO;
         }
         self.greet_later(peer, SOON);
@@ -75,9 +78,9 @@ impl Replica {
 
     /// Ends a session before the sets are equal, and decides for how long the peer is left alone.
     pub(super) fn abort(&mut self, peer: &Peer, abort: Abort) {
-        if abort == Abort::Nowhere {
-            self.led_nowhere(peer);
-            return self.pump();
+        if abort == Abort::SearchExhausted {
+            self.give_up_search(peer);
+            return self.advance_transfer();
         }
         let now = self.now.mono;
         let is_helper = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader != *peer);
@@ -85,11 +88,11 @@ impl Replica {
         self.end_turn(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.no_help_until = now + PENALTY_TIME;
-            // A helper that merely lacks the requested messages is not avoided.
+            // A peer that only helped with another's transfer, and merely lacks the messages, is not avoided.
             let is_to_blame =
-                !is_helper || matches!(abort, Abort::Offence(_)) || session::exceeds_debt_limit(state.owed);
+                !is_helper || matches!(abort, Abort::Offence(_)) || session::exceeds_debt_limit(state.debt);
             if excused > 0 {
-                state.owed = state.owed.saturating_sub(excused);
+                state.debt = state.debt.saturating_sub(excused);
                 state.careful_until = now + PENALTY_TIME;
                 self.greet_later(peer, SOON);
             } else if is_to_blame {
@@ -99,7 +102,7 @@ impl Replica {
         if let Abort::Offence(why) = abort {
             self.offence(peer, why);
         }
-        self.pump();
+        self.advance_transfer();
     }
 
     pub(super) fn end_session(&mut self, peer: &Peer) {
@@ -126,15 +129,16 @@ impl Replica {
         self.back_off(peer, exchanged);
     }
 
-    /// Backs off from a peer whose tree has used up its limit without leading to anything new.
-    fn led_nowhere(&mut self, peer: &Peer) {
+    /// Backs off from a peer that has sent too many tree nodes without leading to a new message.
+    fn give_up_search(&mut self, peer: &Peer) {
         let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::take_was_helped);
         let session = self.session(peer);
         let exchanged = helped || session.is_some_and(Session::exchanged);
         self.back_off(peer, exchanged);
     }
 
-    /// Backs off from a peer that claimed a difference but showed none, or that gets the same messages from others.
+    /// Backs off from a peer that claimed a difference but showed none, or that gets the same messages from others. Unless
+    /// any messages were `exchanged`, the wait doubles each time.
     fn back_off(&mut self, peer: &Peer, exchanged: bool) {
         let Some(state) = self.peers.get_mut(peer) else { return };
         let futile_sessions = if exchanged { 0 } else { state.futile_sessions.saturating_add(1) };

@@ -23,7 +23,7 @@ impl Replica {
     pub(super) fn peer_down(&mut self, peer: &Peer) {
         self.end_session(peer);
         self.peers.remove(peer);
-        self.pump();
+        self.advance_transfer();
         self.clocks.forget(peer);
         self.asking.hole_asks.retain(|ask| ask.peer != *peer);
         for what in self.asking.in_flight.cancel(|asked, _| asked == peer) {
@@ -47,9 +47,9 @@ impl Replica {
 
     /// Notes that the peer has proven that it belongs to the room. It makes no difference whether it did so as asker or
     /// answerer.
-    pub(super) fn entered(&mut self, peer: &Peer, handle: u32, author: AuthorId) {
-        // One enter is enough for both directions. This side's own may still be refused, if it came before the peer had
-        // opened the room, so its answer is ignored.
+    pub(super) fn note_entered(&mut self, peer: &Peer, handle: u32, author: AuthorId) {
+        // One enter is enough for both directions. So ignore the answer to this side's enter: it may be a refusal from
+        // before the peer opened the room.
         self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Enter));
         let state = self.peers.entry(peer.clone()).or_default();
         let new = state.entered.as_ref().is_none_or(|entered| (entered.handle, entered.author) != (handle, author));
@@ -74,7 +74,7 @@ impl Replica {
                 let proven = answer.proof == proof(&self.room_id(), peer, &self.me)
                     && verify_peer(self.room.verifier(), &answer.author, peer, &answer.signature);
                 if proven {
-                    self.entered(peer, answer.handle, answer.author);
+                    self.note_entered(peer, answer.handle, answer.author);
                 } else {
                     self.offence(peer, "an answer to an enter without proof");
                 }
@@ -83,6 +83,7 @@ impl Replica {
             None | Some(Response::Refused(_)) => {
                 let Some(state) = self.peers.get_mut(peer) else { return };
                 state.failed_enters = state.failed_enters.saturating_add(1);
+                // For a peer that has not entered, `greet_later` schedules another enter.
                 let wait = SOON * state.failed_enters.min(MAX_ENTER_WAIT);
                 self.greet_later(peer, wait);
             }

@@ -43,7 +43,7 @@ pub(super) const MAX_UNCOMMITTED: usize = 8 * 1024 * 1024;
 pub struct ReplicaConfig {
     /// This node's transport identity.
     pub me: Peer,
-    /// This node's handle for the room, which peers use in their requests.
+    /// The number by which peers name this room in their requests to this node.
     pub handle: u32,
     /// Signs messages with this node's author key.
     pub signer: Arc<dyn Signer>,
@@ -68,6 +68,7 @@ pub struct Replica {
     clocks: Clocks,
     rng: StdRng,
     now: Now,
+    /// What [`Self::handle`] is going to return.
     out: Vec<Output>,
     /// Boxed, because a map allocates space for eleven entries, and most rooms have one peer.
     peers: BTreeMap<Peer, Box<PeerState>>,
@@ -76,6 +77,7 @@ pub struct Replica {
     reading: BTreeMap<u64, (Peer, Reading)>,
     receipts: Receipts,
     crowd: Crowd,
+    /// See [`Self::set_rhythm`].
     rhythm: Option<Rhythm>,
     /// Whether the replica currently accepts no messages. See [`Input::Pause`].
     paused: bool,
@@ -118,6 +120,7 @@ impl Replica {
             asking: Asking::new(now, &mut rng),
             paused: false,
             // Starting at a random number keeps late answers to an earlier replica's requests from matching this one's.
+            // The shift leaves space for counting up.
             last_number: rng.random::<u64>() >> 1,
             new_in_frame: 0,
             rng,
@@ -137,10 +140,10 @@ impl Replica {
             Input::PeerDown(peer) => self.peer_down(&peer),
             Input::Asked { peer, ticket, request } => self.asked(peer, ticket, request),
             Input::Answered { peer, id, response } => self.answered(&peer, id, response),
-            Input::Frame { peer, ticket, bytes } => self.frame(peer, ticket, &bytes),
+            Input::Frame { peer, ticket, bytes } => self.on_frame(peer, ticket, &bytes),
             Input::Say { ticket, said } => self.post(ticket, said),
             Input::Import { ticket, messages } => self.import(ticket, &messages),
-            Input::Read { id, bodies } => self.read(id, bodies),
+            Input::Read { id, bodies } => self.on_read(id, bodies),
             Input::Committed { through } => self.committed(through),
             Input::WatchReceipts { of } => self.watch_receipts(&of),
             Input::Pause(paused) => self.pause(paused),
@@ -231,8 +234,9 @@ impl Replica {
 
     /// Lets all replicas with this random seed hold their quiet rounds at the same moments, and with the same peer if they can.
     ///
-    /// A driver of many rooms then wakes once for all of them, and can merge their hellos. With `None`, as at first, the
-    /// replica chooses for itself.
+    /// A *quiet round* is the occasional hello of a replica that agrees with all its peers.
+    /// A driver of many rooms with one seed wakes once for all of them, and can merge their hellos. With `None`, as at
+    /// first, the replica chooses for itself.
     pub fn set_rhythm(&mut self, seed: Option<u64>) {
         self.rhythm = seed.map(|seed| Rhythm { seed });
     }
@@ -263,12 +267,12 @@ impl Replica {
             return;
         }
         for message in &commit.messages {
-            self.receipts.posted(message.key());
+            self.receipts.note_said(message.key());
         }
         self.commit(commit, Origin::Posted(ticket, result.err()));
     }
 
-    fn frame(&mut self, peer: Peer, ticket: Ticket, bytes: &[u8]) {
+    fn on_frame(&mut self, peer: Peer, ticket: Ticket, bytes: &[u8]) {
         self.new_in_frame = 0;
         let verdict = if self.paused { Verdict::Ignore } else { self.merge_frame(&peer, bytes) };
         self.out.push(Output::Verdict { ticket, verdict });
@@ -305,7 +309,7 @@ impl Replica {
         if is_mostly_new { Verdict::Accept } else { Verdict::Ignore }
     }
 
-    /// Merges messages from a peer, and returns how much was new.
+    /// Merges messages from a peer, and returns how much was new. If some are of another room, the others are still merged.
     pub(super) fn merge(&mut self, messages: Vec<Message>, origin: Origin) -> Result<Gain, Foreign> {
         let merged = self.merge_any(messages, origin);
         if merged.foreign > 0 { Err(Foreign) } else { Ok(merged.gain) }
@@ -316,7 +320,7 @@ impl Replica {
         let merge = self.room.merge(messages);
         let new = &merge.commit.messages;
         let bytes = new.iter().map(|message| message.bytes().len()).sum();
-        let gain = Gain { messages: new.len(), bytes, unvouched: merge.unauthentic_bytes };
+        let gain = Gain { messages: new.len(), bytes, unvouched_bytes: merge.unauthentic_bytes };
         if let Origin::Gossip(peer) | Origin::Fetched(peer) = &origin
             && !merge.commit.claims_added.is_empty()
         {
@@ -349,7 +353,7 @@ impl Replica {
             let from = match origin {
                 Origin::Posted(ticket, error) => {
                     own.extend_from_slice(&messages);
-                    self.receipts.stored(self.now.mono, messages.len());
+                    self.receipts.note_stored(self.now.mono, messages.len());
                     self.crowd.published(self.now.mono);
                     self.out.push(Output::Said { ticket, messages: messages.clone(), error });
                     None
@@ -366,7 +370,7 @@ impl Replica {
         }
         self.publish(&own);
         self.out.extend(self.commits.release(through));
-        self.pump();
+        self.advance_transfer();
     }
 
     /// Publishes own messages in as few frames as possible. The signature of a frame's last message vouches for the
@@ -395,7 +399,7 @@ pub(super) struct Gain {
     pub(super) messages: usize,
     pub(super) bytes: usize,
     /// How many bytes were not accepted, because the messages were neither validly signed nor vouched for.
-    pub(super) unvouched: usize,
+    pub(super) unvouched_bytes: usize,
 }
 
 /// The outcome of merging messages.

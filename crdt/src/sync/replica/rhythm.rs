@@ -1,4 +1,5 @@
-//! Quiet rounds that the rooms of one node have in common.
+//! Quiet rounds that the rooms of one node have in common. In a *quiet round*, a replica that agrees with all its peers
+//! greets one of them as a spot check.
 //!
 //! Replicas with the same seed and clock choose the same moments, and the same peer as far as they have the same peers. The
 //! choice is still random, and cannot be foreseen without the seed.

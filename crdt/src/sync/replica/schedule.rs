@@ -73,7 +73,7 @@ impl Replica {
     pub(super) fn note_room_changed(&mut self) {
         if !self.asking.may_differ {
             self.asking.may_differ = true;
-            // In a crowd, this replica may be the only one that knows that gossip has failed.
+            // If sync has brought a message before gossip did, look soon: nobody else in a crowd may notice that gossip failed.
             let wait = if self.crowd.awaits_gossip() { GRACE } else { jittered(BUSY_ROUND, &mut self.rng) };
             self.asking.next_round = self.asking.next_round.min(self.now.mono + wait);
         }
@@ -83,13 +83,13 @@ impl Replica {
     pub(super) fn presumes(&self, peer: &Peer, state: &PeerState) -> bool {
         // A receipt names an author, who may have several nodes.
         let has_one_node = |author| self.peers().filter(|(_, other)| *other == author).count() == 1;
-        let has_own = || {
+        let has_confirmed_own_messages = || {
             state
                 .entered
                 .as_ref()
                 .is_some_and(|entered| self.receipts.has_all(&entered.author) && has_one_node(entered.author))
         };
-        state.agreed_through.is_some_and(|agreed| self.crowd.presumes(peer, agreed, has_own))
+        state.agreed_through.is_some_and(|agreed| self.crowd.presumes(peer, agreed, has_confirmed_own_messages))
     }
 
     /// Says hello to a peer as soon as [`PeerState::next_hello_at`] allows, which may be now.
@@ -135,7 +135,7 @@ impl Replica {
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.greet_at = None;
         state.greeted_at = self.now.mono;
-        // Whatever made this hello necessary holds until the two are found equal.
+        // Nothing is presumed of the peer until the two are found equal again, even if this session breaks off.
         state.agreed_through = None;
         // Future-dated messages come last, unless sessions lead nowhere without them: they may vouch for others.
         let careful = state.careful_until > self.now.mono;
@@ -146,8 +146,8 @@ impl Replica {
             return;
         }
         let has_just_met = std::mem::take(&mut state.has_just_met);
-        let owed = state.take_debt(self.now.mono);
-        let mut session = Session::new(handle, nonce, upper, owed, self.now.mono);
+        let debt = state.take_debt(self.now.mono);
+        let mut session = Session::new(handle, nonce, upper, debt, self.now.mono);
         session.has_just_met = has_just_met;
         session.careful = careful;
         state.session = Some(session);
@@ -157,6 +157,7 @@ impl Replica {
     pub(super) fn send_hello(&mut self, peer: &Peer, upper: Timestamp) {
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
         match session.hello(&self.room, upper) {
+            // The session has used up its hellos. A later round goes on.
             None => self.end_session(peer),
             Some(hello) => {
                 session.in_flight += 1;
@@ -299,15 +300,16 @@ impl Replica {
         seniors_only: bool,
         waiting_since: impl Fn(&PeerState) -> Duration,
     ) -> usize {
-        let chance = self.random_position(peers);
+        let random_offset = self.random_position(peers);
         let mut places: Vec<usize> = (0..peers.len()).collect();
         let state = |at: &usize| peers.get(*at).and_then(|peer| self.peers.get(peer));
         if seniors_only {
-            // The peer breaks ties, so that the same peers are considered each time even if many arrived at once.
+            // The peer's id breaks ties, so that the same peers are considered each time even if many arrived at once.
             places.sort_by_key(|at| state(at).map(|state| (state.entered_at, peers.get(*at))));
             places.truncate(LONGEST_HERE);
         }
-        let start = chance % places.len().max(1);
+        // `min_by_key` takes the first of equals, so a random rotation breaks ties.
+        let start = random_offset % places.len().max(1);
         places.rotate_left(start);
         places.into_iter().min_by_key(|at| state(at).map(|state| waiting_since(state))).unwrap_or_default()
     }

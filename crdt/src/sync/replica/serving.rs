@@ -32,6 +32,7 @@ pub(super) enum Reading {
 }
 
 impl Reading {
+    /// How many bytes the read counts towards [`MAX_READING`].
     fn reserved(&self) -> usize {
         match self {
             Self::Page(_, plan) => plan.limit.max(LEAST_READING),
@@ -109,7 +110,7 @@ impl Replica {
             signature: self.peer_signature,
         };
         self.answer(ticket, Response::Entered(entered));
-        self.entered(&peer, enter.handle, enter.author);
+        self.note_entered(&peer, enter.handle, enter.author);
     }
 
     fn asked_hello(&mut self, peer: &Peer, ticket: Ticket, hello: &Hello) {
@@ -119,10 +120,11 @@ impl Replica {
         };
         let is_serving =
             !self.reading.is_empty() || self.peers.values().any(|state| state.fetching_until > self.now.mono);
-        let (greeting, tail) = answer::greet(self.room.index(), room, is_serving);
+        let (greeting, tail) = answer::greeting(self.room.index(), room, is_serving);
         let root = self.room.fingerprint();
         if let Some(state) = self.peers.get_mut(peer) {
             state.count = room.count;
+            // A new hello shows that the peer has finished fetching.
             state.fetching_until = Duration::ZERO;
             if let RoomGreeting::Equal(later_messages) = greeting
                 && later_messages == 0
@@ -212,16 +214,16 @@ impl Replica {
         }
     }
 
-    pub(super) fn read(&mut self, id: u64, bodies: Vec<(Key, Vec<u8>)>) {
+    pub(super) fn on_read(&mut self, id: u64, encoded: Vec<(Key, Vec<u8>)>) {
         let Some((peer, reading)) = self.reading.remove(&id) else { return };
         match reading {
             Reading::Offer(nonce, keys) => {
-                let bodies = in_order(&keys, bodies);
-                self.send_offer(&peer, nonce, &keys, bodies);
+                let encoded = in_order(&keys, encoded);
+                self.send_offer(&peer, nonce, &keys, encoded);
             }
             Reading::Tail(ticket, tail) => {
-                let bodies = in_order(&tail.keys, bodies);
-                let greeting = tail.finish(self.room.index(), bodies);
+                let encoded = in_order(&tail.keys, encoded);
+                let greeting = tail.finish(self.room.index(), encoded);
                 if let RoomGreeting::Differs(Difference { tail: Some(tail), .. }) = &greeting
                     && !tail.cuts.is_empty()
                 {
@@ -230,13 +232,12 @@ impl Replica {
                 self.answer_hello(ticket, greeting);
             }
             Reading::Page(ticket, plan) => {
-                let bodies = in_order(&plan.keys, bodies);
-                // An empty page would claim that nothing was requested. It is up to the store to notice messages that
-                // it cannot read.
-                let response = if bodies.is_empty() {
+                let encoded = in_order(&plan.keys, encoded);
+                // If the store could read nothing, refuse: the asker would take an empty page for a fault of this node.
+                let response = if encoded.is_empty() {
                     Response::Refused(Refusal::Busy)
                 } else {
-                    Response::Page(plan.finish(self.room.index(), bodies))
+                    Response::Page(plan.finish(self.room.index(), encoded))
                 };
                 if matches!(&response, Response::Page(page) if !page.cuts.is_empty()) {
                     self.note_fetching(&peer);
@@ -247,19 +248,19 @@ impl Replica {
     }
 }
 
-/// Brings the bodies into the order of `keys`, and ends before the first one that was not read.
-fn in_order(keys: &[Key], mut bodies: Vec<(Key, Vec<u8>)>) -> Vec<Vec<u8>> {
+/// Brings encoded messages into the order of `keys`, and ends before the first one that was not read.
+fn in_order(keys: &[Key], mut encoded: Vec<(Key, Vec<u8>)>) -> Vec<Vec<u8>> {
     // The store returns them in the requested order, so they are usually sorted already.
-    bodies.sort_unstable_by(|(a, _), (b, _)| b.cmp(a));
+    encoded.sort_unstable_by(|(a, _), (b, _)| b.cmp(a));
     let mut ordered = Vec::new();
     for key in keys {
-        let Ok(at) = bodies.binary_search_by(|(held, _)| key.cmp(held)) else { break };
-        let (_, body) = &mut bodies[at];
-        // The body was taken already if its key occurs twice.
-        if body.is_empty() {
+        let Ok(at) = encoded.binary_search_by(|(held, _)| key.cmp(held)) else { break };
+        let (_, message) = &mut encoded[at];
+        // The message was taken already if its key occurs twice.
+        if message.is_empty() {
             break;
         }
-        ordered.push(std::mem::take(body));
+        ordered.push(std::mem::take(message));
     }
     ordered
 }

@@ -56,7 +56,7 @@ const OFFERED_WHILE_TALKING: usize = 2 * 1024 * 1024;
 /// All peers together fetch far fewer at a time. Without the limit, a peer could name ever more pieces within pieces.
 const MAX_PIECES: usize = 64;
 /// A range is no longer fetched as a whole once others have delivered this many of its messages since it was found.
-pub(crate) const OVERTAKEN: u64 = 64;
+pub(crate) const OVERTAKEN_MESSAGES: u64 = 64;
 
 /// A range of about one page, of which all messages are to be fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,14 +83,22 @@ pub(super) struct ActiveTransfer {
     /// Pieces that no peer has been asked for yet. Maps the start of each to its end.
     pieces: BTreeMap<Key, Key>,
     /// How many messages came from helpers that have finished.
-    pub(super) helped: u64,
-    /// The value of `helped` at the last hello.
-    helped_before: u64,
+    pub(super) from_helpers: u64,
+    /// The value of `from_helpers` at the last hello.
+    from_helpers_at_hello: u64,
 }
 
 impl ActiveTransfer {
     fn new(leader: Peer, upper: Timestamp, since: Duration) -> Self {
-        Self { leader, helpers: BTreeSet::new(), since, upper, pieces: BTreeMap::new(), helped: 0, helped_before: 0 }
+        Self {
+            leader,
+            helpers: BTreeSet::new(),
+            since,
+            upper,
+            pieces: BTreeMap::new(),
+            from_helpers: 0,
+            from_helpers_at_hello: 0,
+        }
     }
 
     pub(super) fn includes(&self, peer: &Peer) -> bool {
@@ -109,8 +117,8 @@ impl ActiveTransfer {
 
     /// Whether finished helpers have delivered anything since the last call.
     pub(super) fn take_was_helped(&mut self) -> bool {
-        let was_helped = self.helped > self.helped_before;
-        self.helped_before = self.helped;
+        let was_helped = self.from_helpers > self.from_helpers_at_hello;
+        self.from_helpers_at_hello = self.from_helpers;
         was_helped
     }
 
@@ -153,8 +161,8 @@ impl Replica {
         }
     }
 
-    /// The cuts of a page by which the rest of a range is to be divided.
-    pub(super) fn cuts<'a>(&self, page: &'a Page) -> &'a [Key] {
+    /// A page's *cuts* are keys that divide the rest of its range into pieces. Returns those to use: see [`MAX_PIECES`].
+    pub(super) fn usable_cuts<'a>(&self, page: &'a Page) -> &'a [Key] {
         let many = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.pieces.len() >= MAX_PIECES);
         if many { undivided(&page.cuts) } else { &page.cuts }
     }
@@ -162,7 +170,7 @@ impl Replica {
     /// Handles a page of a piece. What remains of the piece goes back into the transfer.
     pub(super) fn on_piece_page(&mut self, peer: &Peer, piece: Piece, page: &Page) -> Result<(), Abort> {
         let leads = self.is_leader(peer);
-        let (rest, result) = match remaining(piece, page, self.cuts(page), leads) {
+        let (rest, result) = match remaining(piece, page, self.usable_cuts(page), leads) {
             Ok(rest) => {
                 // The page has answered the part of the piece above the rest.
                 let from = rest.first().map_or(piece.from, |newest| newest.below);
@@ -180,14 +188,14 @@ impl Replica {
     }
 
     /// Sends the next requests of the transfer, as far as the store keeps up.
-    pub(super) fn pump(&mut self) {
+    pub(super) fn advance_transfer(&mut self) {
         let Some(transfer) = &self.asking.transfer else { return };
         let leader = transfer.leader.clone();
-        self.pump_leader(&leader);
+        self.ask_leader(&leader);
         self.recruit();
         let Some(transfer) = &self.asking.transfer else { return };
         for helper in transfer.helpers.clone() {
-            self.pump_helper(&helper);
+            self.ask_helper(&helper);
         }
         self.finish_transfer();
     }
@@ -201,15 +209,15 @@ impl Replica {
     fn may_ask(&self, peer: &Peer) -> bool {
         let Some(transfer) = &self.asking.transfer else { return false };
         let Some(state) = self.peers.get(peer) else { return false };
-        let bytes =
+        let bytes_in_flight =
             |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.expected()) * self.in_flight_to(peer);
         let peers = transfer.peers();
         let window = &state.window;
-        let bytes_of_peer = bytes(peer);
-        let bytes_of_all: usize = peers.iter().map(bytes).sum();
-        let requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
+        let bytes_of_peer = bytes_in_flight(peer);
+        let bytes_of_all: usize = peers.iter().map(bytes_in_flight).sum();
+        let max_requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
         let max_bytes = if self.is_talking() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
-        self.in_flight_to(peer) < requests
+        self.in_flight_to(peer) < max_requests
             && bytes_of_peer + window.expected() <= MAX_WINDOW / peers.len()
             && bytes_of_all + window.expected() <= max_bytes
             && !self.is_behind()
@@ -246,7 +254,7 @@ impl Replica {
     }
 
     /// Sends the leader as many requests as its window allows: fetches first, then offers, then questions about the tree.
-    fn pump_leader(&mut self, peer: &Peer) {
+    fn ask_leader(&mut self, peer: &Peer) {
         while self.may_ask(peer) {
             let Some(state) = self.peers.get_mut(peer) else { return };
             let page = state.window.page();
@@ -254,6 +262,7 @@ impl Replica {
             let transfer = self.asking.transfer.as_ref();
             let newest_piece = transfer.and_then(|transfer| transfer.pieces.keys().next_back()).copied();
 
+            // A careful session goes strictly newest first, even if that means asking about the tree before fetching.
             let must_search_first = session.careful && session.is_newest_a_region(newest_piece);
             if must_search_first && let Some((asked, request)) = session.next_nodes(&self.room, page) {
                 session.in_flight += 1;
@@ -261,7 +270,7 @@ impl Replica {
                 continue;
             }
 
-            // The newer of the two comes first. `None` is less than any key.
+            // Fetch a piece of the transfer or the session's own ranges, whichever is newer. `None` is less than any key.
             let is_piece_next = newest_piece > session.newest_want();
             if is_piece_next {
                 self.ask_piece(peer);
@@ -297,12 +306,12 @@ impl Replica {
         }
     }
 
-    fn pump_helper(&mut self, peer: &Peer) {
+    fn ask_helper(&mut self, peer: &Peer) {
         while self.may_ask(peer) && self.asking.transfer.as_ref().is_some_and(|transfer| !transfer.pieces.is_empty()) {
             self.ask_piece(peer);
         }
+        // Release an idle helper, unless it is idle only because the store's queue is full.
         if self.in_flight_to(peer) == 0 && self.commits.bytes() < MAX_UNCOMMITTED {
-            // The helper has no open request and gets no further one: release it.
             self.end_session(peer);
         }
     }
@@ -312,7 +321,7 @@ impl Replica {
         let Some(piece) = transfer.take() else { return };
         // None of the piece was held when it was found, so others have delivered part of it. The next hello finds what
         // is still missing.
-        if piece.held(&self.room) >= OVERTAKEN {
+        if piece.held(&self.room) >= OVERTAKEN_MESSAGES {
             return self.note_overtaken();
         }
         let Some(state) = self.peers.get_mut(peer) else { return };
@@ -361,8 +370,8 @@ impl Replica {
                 && let Some(handle) = state.handle()
                 && let Some(transfer) = &mut self.asking.transfer
             {
-                let owed = state.take_debt(now);
-                state.session = Some(Session::new(handle, nonce, upper, owed, now));
+                let debt = state.take_debt(now);
+                state.session = Some(Session::new(handle, nonce, upper, debt, now));
                 transfer.helpers.insert(helper);
             }
         }
@@ -392,7 +401,7 @@ impl Replica {
             transfer.add(piece);
         }
         if transfer.helpers.remove(peer) {
-            transfer.helped += received;
+            transfer.from_helpers += received;
             return;
         }
         match transfer.helpers.pop_first() {
@@ -411,7 +420,7 @@ impl Replica {
             return;
         }
         let peers = transfer.peers();
-        let waiting = self.waiting();
+        let waiting = self.waiting_peers();
         let many = waiting.len() > PEERS_PER_HELLO;
         let turn = if many { (ALL_TURNS_TIME / waiting.len() as u32).max(SHORT_TURN) } else { TURN };
         if waiting.is_empty() || now < since + turn {
@@ -424,7 +433,7 @@ impl Replica {
     }
 
     /// The peers without a session that may hold something else.
-    pub(super) fn waiting(&self) -> Vec<Peer> {
+    pub(super) fn waiting_peers(&self) -> Vec<Peer> {
         let now = self.now.mono;
         let root = self.room.fingerprint();
         let candidates = self.peers.iter().filter(|(_, state)| state.is_available(now));
@@ -461,7 +470,7 @@ impl Replica {
         let was_leader = self.is_leader(peer);
         self.end_session(peer);
         if was_leader && self.asking.transfer.is_none() {
-            let mut waiting = self.waiting();
+            let mut waiting = self.waiting_peers();
             waiting.retain(|other| other != peer);
             if waiting.len() > PEERS_PER_HELLO {
                 self.pass_turn(&[], waiting);
@@ -501,7 +510,8 @@ fn remaining(piece: Piece, page: &Page, cuts: &[Key], leads: bool) -> Result<Vec
         // anyway.
         return if leads { Ok(Vec::new()) } else { Err(Abort::Fruitless) };
     }
-    match page.done {
+    let finished_items = page.done;
+    match finished_items {
         0 if cuts.is_empty() => Ok(vec![piece]),
         0 => pieces(piece, cuts),
         // The piece is done. The fetch may have had its page limit as a second item.
