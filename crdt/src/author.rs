@@ -1,4 +1,6 @@
 //! Which of an author's sequence numbers are held, and whether two messages share one.
+//!
+//! An author numbers their messages in a room from 0, and each names the one before. Together they are the author's *chain*.
 
 use crate::ranges::Ranges;
 
@@ -88,7 +90,8 @@ impl AuthorLog {
         let one = match &mut self.ranges {
             SeqRanges::One(one) => one,
             SeqRanges::Many(many) => {
-                self.forked |= many.insert(seq);
+                let was_held = many.insert(seq);
+                self.forked |= was_held;
                 return;
             }
         };

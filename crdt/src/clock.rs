@@ -35,8 +35,8 @@ pub const FUTURE_LIMIT_MS: u64 = 2 * 60 * 1000;
 ///
 /// A node dates its next message after all messages it follows. If it followed everything up to the limit, a stranger's
 /// message dated exactly at the limit would push the node's next message beyond the limit. The message after that would
-/// not follow it, and so start a branch. So other authors' messages must stay one second below the limit. Half of that
-/// second is left for the node's own messages that follow them.
+/// not follow it, and so reuse its sequence number: it would start a *branch*. So other authors' messages must stay one
+/// second below the limit. Half of that second is left for the node's own messages that follow them.
 const OTHERS_MARGIN_MS: u64 = 1000;
 /// The same for a message of the node's own author.
 const OWN_MARGIN_MS: u64 = 500;
@@ -71,8 +71,8 @@ pub struct Clock {
     pub horizon: Timestamp,
     /// The time up to which messages of other authors are followed. It is earlier than the horizon.
     pub follow: Timestamp,
-    /// The time up to which messages of the node's own author are followed. It lies between `follow` and the horizon,
-    /// because an own message is dated after the messages that it follows, and must still be continued.
+    /// The time up to which messages of the node's own author are followed. It lies between `follow` and the horizon:
+    /// an own message may be dated just past `follow`, and must still become the `prev` of the next one.
     pub follow_own: Timestamp,
     /// How far the node's own clock is ahead of the right time, in milliseconds, if it is off by more than [`CLOCK_OFF_MS`].
     pub off_ms: Option<i64>,
@@ -138,12 +138,12 @@ impl Clocks {
     /// Returns the peers whose clocks are plainly wrong: those before 2020, and one of two peers if the other agrees
     /// with this node.
     pub fn left_out(&self, now: Now) -> impl Iterator<Item = &Peer> {
-        let is_wrong = self.is_wrong(now);
+        let is_wrong = self.wrong_clock_test(now);
         self.peer_clocks(now).filter(move |(_, clock)| is_wrong(*clock)).map(|(peer, _)| peer)
     }
 
     /// Returns the test for [`Self::left_out`], which takes a peer's clock in milliseconds.
-    fn is_wrong(&self, now: Now) -> impl Fn(u64) -> bool {
+    fn wrong_clock_test(&self, now: Now) -> impl Fn(u64) -> bool {
         let set_clocks = || self.peer_clocks(now).map(|(_, clock)| clock).filter(|clock| *clock >= EARLIEST_MS);
         let is_backed_by_one_of_two = set_clocks().count() == 2 && set_clocks().any(|clock| agree(clock, now.wall_ms));
         move |clock| clock < EARLIEST_MS || (is_backed_by_one_of_two && !agree(clock, now.wall_ms))
@@ -157,7 +157,7 @@ impl Clocks {
     /// `newest_own` returns the milliseconds of the author's newest message up to a time.
     fn estimate(&self, now: Now, newest_own: impl Fn(Timestamp) -> Option<u64>) -> Clock {
         let system = now.wall_ms.min(Timestamp::MAX.millis());
-        let is_wrong = self.is_wrong(now);
+        let is_wrong = self.wrong_clock_test(now);
         let mut clocks: Vec<u64> = self.peer_clocks(now).map(|(_, clock)| clock).collect();
         clocks.sort_unstable();
         let counted: Vec<u64> = clocks.iter().copied().filter(|clock| !is_wrong(*clock)).collect();
@@ -169,7 +169,7 @@ impl Clocks {
         } else {
             median(&counted, system)
         };
-        // Wrong clocks are left out only if there is a time to go by. Clocks that were never set still keep messages in order.
+        // If nobody knows the time, the clocks that were never set count after all: they still keep messages in order.
         if own >= EARLIEST_MS {
             clocks = counted;
         }

@@ -109,6 +109,7 @@ fn in_lanes(level: Level, inputs: &[&[u8]]) -> Vec<[u8; 32]> {
     let mut hashes = vec![[0; 32]; inputs.len()];
     let mut waiting = inputs.iter().enumerate();
     let mut lanes: [Option<Job<'_>>; LANES] = [const { None }; LANES];
+    // Column n has the hash state and the current block of lane n.
     let mut state = [[0; LANES]; 8];
     let mut words = [[0; LANES]; 16];
     loop {
@@ -166,9 +167,10 @@ fn compress<S: Simd>(simd: S, state: &mut [Row; 8], block: &[Row; 16]) {
             let mut words: [u32x8<S>; 16] = std::array::from_fn(|at| u32x8::from_slice(simd, &block[at]));
             let before: [u32x8<S>; 8] = std::array::from_fn(|at| u32x8::from_slice(simd, &state[at]));
             let [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h] = before;
-            for (round, constants) in ROUND_CONSTANTS.as_chunks::<16>().0.iter().enumerate() {
+            // The 64 rounds run in four passes. The first uses the block's words, and each later one derives new ones.
+            for (pass, constants) in ROUND_CONSTANTS.as_chunks::<16>().0.iter().enumerate() {
                 for (at, constant) in constants.iter().enumerate() {
-                    if round > 0 {
+                    if pass > 0 {
                         let early = words[(at + 1) % 16];
                         let late = words[(at + 14) % 16];
                         let early = rotate(early, 7) ^ rotate(early, 18) ^ (early >> 3);

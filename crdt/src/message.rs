@@ -148,12 +148,11 @@ impl<'a> Parsed<'a> {
             return Err(DecodeError::TimeOfRef);
         }
         let kind = u32::try_from(reader.uint()?).map_err(|_| DecodeError::Limit("kind"))?;
-        let body_len = reader.bytes_len()?;
-        if body_len > MAX_BODY as u64 {
+        let body_len = usize::try_from(reader.bytes_len()?).unwrap_or(usize::MAX);
+        if body_len > MAX_BODY {
             return Err(DecodeError::Limit("body"));
         }
         let body_at = reader.position();
-        let body_len = usize::try_from(body_len).map_err(|_| DecodeError::Limit("body"))?;
         reader.take(body_len)?;
         // Skip the signature.
         reader.fixed::<64>()?;
@@ -300,7 +299,7 @@ impl Message {
         self.0.bytes.get(self.0.body_at..end).unwrap_or_default()
     }
 
-    /// Returns the offset of the body in [`Message::bytes`]. The body ends 66 bytes before their end.
+    /// Returns the offset of the body in [`Message::bytes`]. Only the encoded signature, of 66 bytes, follows the body.
     pub fn body_at(&self) -> usize {
         self.0.body_at
     }
@@ -405,8 +404,10 @@ impl Draft {
     /// # Errors
     /// If the draft breaks a rule of the format. So nobody can sign a message that others would refuse.
     pub fn sign(&self, signer: &dyn Signer) -> Result<Message, DecodeError> {
-        let mut writer =
-            CborWriter(Vec::with_capacity(MIN_MESSAGE + self.body.len() + (self.seen.len() + 1) * MAX_REF_LEN + 16));
+        let references_len = (self.seen.len() + 1) * MAX_REF_LEN;
+        let spare_for_long_numbers = 16;
+        let capacity = MIN_MESSAGE + self.body.len() + references_len + spare_for_long_numbers;
+        let mut writer = CborWriter(Vec::with_capacity(capacity));
         writer.array(FIELDS as usize);
         writer.uint(VERSION);
         writer.bytes(&self.room.0);

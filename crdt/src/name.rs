@@ -162,7 +162,7 @@ impl RoomName {
         }
     }
 
-    /// Returns the name without its sort and its secret: `general`, `team` or `ann`.
+    /// Returns the name without its prefix and its secret: `general`, `team` or `ann`.
     pub fn label(&self) -> &str {
         match self.to_ref() {
             RoomRef::Public(label) | RoomRef::Private(label) | RoomRef::Direct(label) => label,

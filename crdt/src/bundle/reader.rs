@@ -25,7 +25,7 @@ const MAX_CHECKSUM_FACTOR: u64 = 16;
 /// The first bytes of every message, in CBOR: an array of ten, the version 1, and the head of the room's 32 bytes.
 const MESSAGE_START: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
 /// How many bytes of messages may wait until their room is known. Further ones are lost.
-const MAX_ORPHANS: usize = 8 * MAX_BUNDLE_CONTENT;
+const MAX_ORPHAN_BYTES: usize = 8 * MAX_BUNDLE_CONTENT;
 
 /// A piece of a bundle, as the reader returns it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,9 +89,9 @@ pub struct Reader<R> {
     /// How many bytes these messages have.
     orphan_bytes: usize,
     tally: Tally,
-    /// How many bytes have been processed, and how many went through a checksum.
-    pub(super) done: u64,
-    pub(super) checked: u64,
+    /// These two are compared for [`MAX_CHECKSUM_FACTOR`].
+    pub(super) processed_bytes: u64,
+    pub(super) checksummed_bytes: u64,
 }
 
 /// A frame whose checksum is right.
@@ -113,8 +113,8 @@ impl<R: Read> Reader<R> {
             orphans: BTreeMap::new(),
             orphan_bytes: 0,
             tally: Tally::default(),
-            done: 0,
-            checked: 0,
+            processed_bytes: 0,
+            checksummed_bytes: 0,
         }
     }
 
@@ -156,10 +156,10 @@ impl<R: Read> Reader<R> {
     fn intact_frame_at_front(&mut self) -> Option<IntactFrame> {
         let head = Head::parse(self.rest())?;
         let frame = self.buffer.get(self.at..self.at + head.frame_len())?;
-        if self.checked > MAX_CHECKSUM_FACTOR * (self.done + MAX_FRAME as u64) {
+        if self.checksummed_bytes > MAX_CHECKSUM_FACTOR * (self.processed_bytes + MAX_FRAME as u64) {
             return None;
         }
-        self.checked += head.frame_len() as u64;
+        self.checksummed_bytes += head.frame_len() as u64;
         let (body, sum) = frame.split_last_chunk::<CHECKSUM_LEN>()?;
         if *sum != checksum(body) {
             return None;
@@ -218,7 +218,7 @@ impl<R: Read> Reader<R> {
         }
         match room {
             Some(room) => Some(self.counted_part(room, bytes_of(&messages))),
-            None if self.orphan_bytes + bytes <= MAX_ORPHANS => {
+            None if self.orphan_bytes + bytes <= MAX_ORPHAN_BYTES => {
                 self.orphan_bytes += bytes;
                 for message in messages {
                     self.orphans.entry(message.room()).or_default().push(message);
@@ -234,6 +234,7 @@ impl<R: Read> Reader<R> {
 
     /// Returns the messages that have waited for this room, if there are any.
     fn adopt(&mut self, room: &RoomName) -> Option<Part> {
+        // This usual case saves hashing the room's name.
         if self.orphans.is_empty() {
             return None;
         }
@@ -253,7 +254,7 @@ impl<R: Read> Reader<R> {
 
     fn skip(&mut self, bytes: usize) {
         self.at += bytes;
-        self.done += bytes as u64;
+        self.processed_bytes += bytes as u64;
     }
 
     /// Reads until this many unprocessed bytes are in the buffer, or the source has ended.

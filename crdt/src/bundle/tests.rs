@@ -96,7 +96,7 @@ fn partial_bundle_yields_its_whole_frames() {
     let file = bundle("general", &written);
     let begins = frames(&file);
     assert!(begins.len() > 3, "several frames");
-    let mut before = 0;
+    let mut most_read = 0;
     for at in
         (0..file.len()).step_by(CUT_STRIDE).chain(begins.iter().flat_map(|at| [at.saturating_sub(1), *at, at + 1]))
     {
@@ -104,9 +104,9 @@ fn partial_bundle_yields_its_whole_frames() {
         let (read, tally) = read(&file[..at]);
         assert_eq!(read, of("general", &written[..read.len()]), "cut at {at}");
         assert_eq!(tally.is_whole(), at == file.len());
-        before = before.max(read.len());
+        most_read = most_read.max(read.len());
     }
-    assert_eq!(before, 20);
+    assert_eq!(most_read, 20);
     // The rest of the file, from the middle of a frame.
     for at in begins[1] + 1..begins[1] + 40 {
         let (read, _) = read(&file[at..]);
@@ -195,8 +195,8 @@ fn crafted_bundle_costs_linear_time() {
     let file = head.repeat(4 << 20 >> 4);
     let mut reader = Reader::new(&file[..]);
     while reader.next_part().unwrap().is_some() {}
-    assert!(reader.checked <= 18 * file.len() as u64, "{} bytes checked", reader.checked);
-    assert_eq!(reader.done, file.len() as u64);
+    assert!(reader.checksummed_bytes <= 18 * file.len() as u64, "{} bytes checked", reader.checksummed_bytes);
+    assert_eq!(reader.processed_bytes, file.len() as u64);
 }
 
 proptest! {

@@ -50,7 +50,7 @@ impl LinkCode {
                 places.push(at);
             }
         }
-        // Whether a separator or an end of the text comes before this letter.
+        // Whether this letter and the one before it are not adjacent in the text. Both ends of the text count, too.
         let is_boundary = |at: usize| at == 0 || places.get(at) != Some(&(places[at - 1] + 1));
         let last_start = letters.len().checked_sub(DIGITS)?;
         for start in (0..=last_start).rev() {

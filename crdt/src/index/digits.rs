@@ -1,4 +1,4 @@
-//! Digits of keys, and sets of digits.
+//! Digits of keys, and sets of digits. A *digit* is `BITS` bits of a key, and its *depth* is its position in the key.
 
 use crate::{KEY_LEN, Key};
 
@@ -38,7 +38,7 @@ pub(super) fn groups<const BITS: usize>(keys: &[Key], depth: usize) -> impl Iter
     })
 }
 
-/// A set of digits of at most eight bits.
+/// A set of digits of at most eight bits, as a bitmap.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Digits([u64; 4]);
 

@@ -67,6 +67,7 @@ pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &TreeNode<BIT
             node.hash_cell().get_or_init(|| hash);
         }
     }
+    // The node itself was hashed last, so the default is never used.
     node.hash_cell().get().copied().unwrap_or_default()
 }
 

@@ -1,7 +1,9 @@
 //! The Merkle radix index: all keys of a room, and the hash of any part of them.
 //!
 //! # Shape
-//! A subtree holds the keys that begin with the same digits. With at most `LEAF` keys it is a *leaf*. With more it is
+//! A key is read as a string of *digits*, usually of four bits. All keys that begin with the same digits are a *region*.
+//!
+//! A subtree holds the keys of a region. With at most `LEAF` keys it is a *leaf*. With more it is
 //! an *inner node*: it stands at the longest prefix that all its keys share, and has one child for each digit that
 //! occurs next. So the shape depends on the set of keys alone, not on the order of insertion, and two replicas with the
 //! same set have the same tree.
@@ -15,7 +17,7 @@
 //!
 //! Hashes are computed on demand, and cached until a key is inserted below them.
 //!
-//! # Parts
+//! # Cutting off later keys
 //! Every query can be limited to the keys at or below an upper key. The answer is the same as that of a tree with only
 //! those keys. Only the nodes along the cut are computed anew.
 //!

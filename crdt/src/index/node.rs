@@ -1,4 +1,6 @@
 //! The tree's nodes.
+//!
+//! `BITS` is the width of a key's digits, and `LEAF` the most keys in a leaf. Each `hash` is a cache, which an insertion clears.
 
 use std::{cmp::Ordering, sync::OnceLock};
 
@@ -23,6 +25,7 @@ pub(super) enum TreeNode<const BITS: usize, const LEAF: usize> {
 #[derive(Clone, Debug)]
 pub(super) struct InnerNode<const BITS: usize, const LEAF: usize> {
     pub(super) prefix: Prefix,
+    /// How many keys the subtree holds.
     pub(super) count: u64,
     pub(super) hash: OnceLock<[u8; 32]>,
     /// Which digits have a child.
@@ -183,6 +186,7 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
             Self::Inner(Box::new(InnerNode { prefix, count, hash: OnceLock::new(), digits, children: vec![below] }));
     }
 
+    /// Returns the key that has `rank` keys before it.
     pub(super) fn select(&self, mut rank: u64) -> Option<Key> {
         let mut node = self;
         loop {
@@ -200,6 +204,7 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
         }
     }
 
+    /// Returns how many keys are below this one.
     pub(super) fn rank(&self, key: &Key) -> u64 {
         let bytes = key.to_bytes();
         let mut before = 0;
@@ -277,6 +282,7 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
         }
     }
 
+    /// Limits the subtree to the keys at or below `upper`.
     pub(super) fn cut(&self, upper: &Key) -> Cut<'_, BITS, LEAF> {
         Slice::Node(self).cut(upper)
     }

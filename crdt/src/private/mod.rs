@@ -1,6 +1,6 @@
 //! Private rooms and conversations.
 //!
-//! A room's name is its key. So a private room is a room whose name cannot be guessed, `LABEL~SECRET`, and a
+//! Whoever knows a room's name can enter. So a private room is one whose name cannot be guessed, `LABEL~SECRET`, and a
 //! [`Conversation`] is a private room whose secret two authors compute. One that forgets is `LABEL~LIFETIME~SECRET`.
 
 mod conversation;

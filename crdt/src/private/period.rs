@@ -123,7 +123,7 @@ impl Period {
         self.start_ms() + self.lifetime.period_ms() + self.lifetime.millis()
     }
 
-    /// The key up to which its lines have expired, or [`Key::MIN`] if none has. A line's time is clamped to its period, so
+    /// The key up to which the period's lines have expired, or [`Key::MIN`] if none has. A line's time is clamped to its period, so
     /// a false date cannot keep the line beyond the period's expiry.
     pub fn expired_through(self, now_ms: u64) -> Key {
         if now_ms >= self.expiry_ms() {

@@ -32,7 +32,9 @@ pub fn successor_as(room: &RoomName, label: &RoomName, random: &[u8; SUCCESSOR_R
 pub fn moves_between(from: &RoomName, to: &RoomName) -> Option<i8> {
     let from = movable(from)?;
     let to = movable(to)?;
-    moves_by_secret(&from, &to).filter(|moves| from.label == to.label && moves.unsigned_abs() <= MAX_MOVES)
+    let moves = moves_by_secret(&from, &to)?;
+    let is_related = from.label == to.label && moves.unsigned_abs() <= MAX_MOVES;
+    is_related.then_some(moves)
 }
 
 /// Whether a room may be the next successor of another, under any label. Unrelated rooms pass once in 16 million.

@@ -15,7 +15,8 @@ const MAX_HOST: usize = 253;
 /// How many places in a text are tried. Each may cost a hash for every length of the host.
 const MAX_TRIES: usize = 16;
 
-/// Where a relay is, its key, and the token without which it serves nobody: `HOST:PORT:CODE`.
+/// Where a relay is, its key, and the token without which it serves nobody: `HOST:PORT:CODE`. The code is the key,
+/// the token and a checksum of the whole address, in base 32.
 ///
 /// It has no `Display`, and `Debug` leaves out the token. It is serialized whole.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -162,6 +163,7 @@ fn code_at(text: &str, start: usize) -> Option<Range<usize>> {
     }
 
     let typos = code.matches(|c| !is_base32(c)).count();
+    // Unlike words, 80 random characters almost surely include a digit.
     let is_random = code.contains(|c: char| c.is_ascii_digit()) && typos <= MAX_TYPOS;
     let is_long_enough = code.len() >= 3 * CODE_LEN / 4;
     if is_long_enough && is_random { Some(start..end) } else { None }

@@ -1,5 +1,5 @@
-//! Decides which messages of a batch are accepted, with as few signature checks as possible. The result is the fixpoint
-//! of the two rules for acceptance: a valid signature, or a message that vouches.
+//! Decides which messages of a batch are accepted, with as few signature checks as possible. A message is accepted
+//! if its signature is valid, or if it is *vouched for*: its author's next message is accepted, and names it as `prev`.
 //!
 //! A run of one author's messages needs one check, for the newest: each of the others is vouched for by the next one.
 //! So only messages that no candidate vouches for are checked, in groups. If a message's check fails, the message that
@@ -59,6 +59,7 @@ fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usi
         accepted: Vec::with_capacity(candidates.len()),
         is_accepted: vec![false; candidates.len()],
     };
+    // First accept those for which a message in the room vouches.
     for (at, message) in candidates.iter().enumerate().rev() {
         if holes.vouch_for(message) {
             judged.accept(at, &vouched);
@@ -71,10 +72,10 @@ fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usi
         check_signatures(candidates, &unvouched, verifier, &mut |at, authentic| {
             if authentic {
                 judged.accept(at, &vouched);
-            } else if let Some(below) = vouched[at] {
-                possible_vouchers[below] -= 1;
-                if possible_vouchers[below] == 0 {
-                    next.push(below);
+            } else if let Some(previous) = vouched[at] {
+                possible_vouchers[previous] -= 1;
+                if possible_vouchers[previous] == 0 {
+                    next.push(previous);
                 }
             }
         });

@@ -39,13 +39,13 @@ impl SortedBatch {
         find(&self.keys, at, key)
     }
 
-    /// Returns the position of the message that the one at `at` vouches for.
+    /// Returns the position of the message that the one at `at` vouches for: its `prev`, if author and sequence number fit.
     pub(super) fn vouches_for(&self, at: usize) -> Option<usize> {
         let voucher = self.messages.get(at)?;
-        let below = self.prev_of(at)?;
-        let named = self.messages.get(below)?;
+        let prev_at = self.prev_of(at)?;
+        let named = self.messages.get(prev_at)?;
         let by_its_author = named.author() == voucher.author() || Bug::AnybodyVouches.is_planted();
-        (by_its_author && named.seq() + 1 == voucher.seq()).then_some(below)
+        (by_its_author && named.seq() + 1 == voucher.seq()).then_some(prev_at)
     }
 
     /// Returns the messages at these positions, in that order. No position may occur twice.

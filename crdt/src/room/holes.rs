@@ -1,4 +1,7 @@
 //! Holes: messages that are referred to but not held.
+//!
+//! Each such reference is a *claim*. A claim by `prev` (the author's previous message) also *vouches* for the missing
+//! message, which then needs no signature check. A claim by `seen` (another message that the author held) does not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +61,7 @@ impl Holes {
     }
 
     /// Returns how many missing messages the author refers to.
-    pub(super) fn of(&self, author: &AuthorId) -> usize {
+    pub(super) fn count_of(&self, author: &AuthorId) -> usize {
         self.claimant_numbers
             .get(author)
             .and_then(|number| self.claimant(*number))
@@ -70,7 +73,7 @@ impl Holes {
     }
 
     /// Returns the author's index in `claimants`. Adds the author if it is not there yet.
-    fn number(&mut self, author: AuthorId) -> u32 {
+    fn register_claimant(&mut self, author: AuthorId) -> u32 {
         // This never overflows: a room has fewer than 2^32 messages.
         let next = u32::try_from(self.claimants.len()).unwrap_or(u32::MAX);
         let number = *self.claimant_numbers.entry(author).or_insert(next);
@@ -116,7 +119,7 @@ impl Holes {
     /// Adds a claim. Returns false if it is not new, or is dropped because there are too many.
     pub(super) fn add(&mut self, claim: Claim) -> bool {
         let by_seen = claim.vouched_seq.is_none();
-        let number = self.number(claim.author);
+        let number = self.register_claimant(claim.author);
         let entry = PackedClaim { key: claim.key, claimant: number, seq: claim.vouched_seq.unwrap_or(BY_SEEN) };
         if self.claims.contains(&entry) {
             return false;

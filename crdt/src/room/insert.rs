@@ -43,7 +43,8 @@ impl Room {
             let message = &batch.messages()[at];
             let key = message.key();
             let author = message.author();
-            if self.holes.fill(&key) {
+            let was_referred_to = self.holes.fill(&key);
+            if was_referred_to {
                 commit.holes_filled.push(key);
                 is_head[at] = false;
             }
@@ -65,7 +66,8 @@ impl Room {
                 authors.push(author);
             }
         }
-        commit.heads_added = batch.keys().iter().zip(is_head).filter(|(_, head)| *head).map(|(key, _)| *key).collect();
+        let new_heads = batch.keys().iter().zip(is_head).filter(|(_, is_head)| *is_head);
+        commit.heads_added = new_heads.map(|(key, _)| *key).collect();
         self.heads.extend(&commit.heads_added);
         authors.sort_unstable();
         authors.dedup();
@@ -80,7 +82,8 @@ impl Room {
         let key = message.key();
         let author = message.author();
         self.index.insert(key);
-        if self.holes.fill(&key) {
+        let was_referred_to = self.holes.fill(&key);
+        if was_referred_to {
             commit.holes_filled.push(key);
         } else {
             self.heads.insert(key);

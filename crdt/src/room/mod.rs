@@ -11,8 +11,7 @@
 //! - A *claim* is one author's reference to a hole.
 //!
 //! A new message *follows* the held ones: it is dated after them, and refers to their newest heads. Messages that are dated
-//! too far ahead are not followed, so that nobody can drag the room's time along. A [`Clock`] has two time limits for this.
-//! The one for own messages is a little later, because they are dated after those of others, and must still be continued.
+//! too far ahead are not followed, so that nobody can drag the room's time along. The limit is [`Clock::follow`].
 //!
 //! # What is state
 //! The set of accepted messages is the only state. Everything else here is derived from that set and kept only to save
@@ -79,7 +78,7 @@ pub struct Room {
     holes: Holes,
     /// The sequence numbers that are held of each author.
     authors: BTreeMap<AuthorId, AuthorLog>,
-    /// The newest messages of this node's author, one of which the next message continues.
+    /// The newest messages of this node's author, one of which becomes the `prev` of the next message.
     own: OwnNewest,
     verifier: Arc<dyn Verifier>,
 }
@@ -200,8 +199,10 @@ impl Room {
     /// If the body is longer than [`crate::MAX_BODY`]. Also if the time or the sequence number has reached its limit,
     /// which never happens with honest clocks.
     pub fn sign(&self, signer: &dyn Signer, clock: &Clock, kind: u32, body: Vec<u8>) -> Result<Message, DecodeError> {
-        let follow_own_up_to = clock.follow_own;
-        let prev = self.own.newest_up_to(follow_own_up_to);
+        // The last own message may be dated just past `clock.follow`, if it followed a message right at that limit.
+        // It must still become `prev`, so own messages have a slightly later limit.
+        let own_time_limit = clock.follow_own;
+        let prev = self.own.newest_up_to(own_time_limit);
         self.sign_after(prev, signer, clock, kind, body)
     }
 
@@ -287,7 +288,7 @@ impl Room {
 
     /// Returns how many messages this author refers to that are not held.
     pub fn missing_by(&self, author: &AuthorId) -> u64 {
-        self.holes.of(author) as u64
+        self.holes.count_of(author) as u64
     }
 
     /// Returns whether the message is referred to but not held.

@@ -1,4 +1,4 @@
-//! The newest messages of the node's own author, which the next message continues.
+//! The newest messages of the node's own author, one of which becomes the `prev` of the next message.
 
 use std::collections::BTreeMap;
 
@@ -6,9 +6,9 @@ use crate::{AuthorId, Key, Timestamp};
 
 /// How many of its author's newest messages a node remembers, with their sequence numbers.
 ///
-/// The next message continues the newest one that is not future-dated. Suppose an author writes more than this many
-/// messages while the clock is ahead, and the clock is then set back: the next message starts a new branch, which is
-/// allowed.
+/// The next message refers to the newest one that is not future-dated. Suppose an author writes more than this many
+/// messages while the clock is ahead, and the clock is then set back. The next message then has no `prev`, and starts at
+/// sequence number 0 again, which is allowed.
 pub const MAX_OWN_TIPS: usize = 4_096;
 
 #[derive(Debug)]

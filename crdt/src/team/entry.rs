@@ -129,15 +129,15 @@ impl Action {
         matches!(self, Cancel(_) | Remove(..) | Leave(_) | Retire(..) | Dismiss(_) | HandOver(_))
     }
 
-    fn write(&self, to: &mut CborWriter) {
+    fn write(&self, writer: &mut CborWriter) {
         // An action is an array: its code, its byte strings, and perhaps one further item, which `write_further` adds.
         let has_further_item =
             matches!(self, Self::Remove(..) | Self::Leave(_) | Self::Retire(..) | Self::Room(..) | Self::Archive(..));
         let mut begin = |kind, strings: &[&[u8]]| {
-            to.array(1 + strings.len() + usize::from(has_further_item));
-            to.uint(kind);
+            writer.array(1 + strings.len() + usize::from(has_further_item));
+            writer.uint(kind);
             for bytes in strings {
-                to.bytes(bytes);
+                writer.bytes(bytes);
             }
         };
         match self {
@@ -161,39 +161,43 @@ impl Action {
             }
             Self::Key(key) => begin(code::KEY, &[&key.0]),
         }
-        self.write_further(to);
+        self.write_further(writer);
     }
 
-    fn write_further(&self, to: &mut CborWriter) {
+    fn write_further(&self, writer: &mut CborWriter) {
         match self {
             Self::Remove(_, tips) | Self::Leave(tips) | Self::Retire(_, tips) => {
-                to.array(tips.len());
+                writer.array(tips.len());
                 for tip in tips {
-                    to.array(3);
-                    to.uint(tip.chain);
-                    to.uint(tip.time.0);
-                    to.uint(tip.seq);
+                    writer.array(3);
+                    writer.uint(tip.chain);
+                    writer.uint(tip.time.0);
+                    writer.uint(tip.seq);
                 }
             }
             Self::Room(_, earlier) => {
-                to.array(earlier.len());
+                writer.array(earlier.len());
                 for room in earlier {
-                    to.array(3);
-                    to.bytes(room.name.as_str().as_bytes());
-                    to.bytes(&room.successor.0);
-                    to.uint(room.moved_ms);
+                    writer.array(3);
+                    writer.bytes(room.name.as_str().as_bytes());
+                    writer.bytes(&room.successor.0);
+                    writer.uint(room.moved_ms);
                 }
             }
-            Self::Archive(_, is_archived) => to.uint((*is_archived).into()),
+            Self::Archive(_, is_archived) => writer.uint((*is_archived).into()),
             _ => {}
         }
     }
 }
 
-/// Reads leniently. What it has read is encoded again, and must give the same bytes.
+/// Reads the fields of an entry leniently. That is safe: [`Entry::decode`] encodes them again, and demands the same bytes.
 struct Fields<'a>(CborReader<'a>);
 
 impl<'a> Fields<'a> {
+    fn skip_array_head(&mut self) -> Option<()> {
+        self.0.array().ok().map(drop)
+    }
+
     fn number(&mut self) -> Option<u64> {
         self.0.uint().ok()
     }
@@ -244,7 +248,7 @@ impl<'a> Fields<'a> {
     }
 
     fn tip(&mut self) -> Option<Tip> {
-        self.0.array().ok()?;
+        self.skip_array_head()?;
         Some(Tip { chain: self.number()?, time: Timestamp(self.number()?), seq: self.number()? })
     }
 
@@ -253,12 +257,12 @@ impl<'a> Fields<'a> {
     }
 
     fn earlier(&mut self) -> Option<EarlierRoom> {
-        self.0.array().ok()?;
+        self.skip_array_head()?;
         Some(EarlierRoom { name: self.room()?, successor: Topic(self.fixed()?), moved_ms: self.time_ms()? })
     }
 
     fn action(&mut self) -> Option<Action> {
-        self.0.array().ok()?;
+        self.skip_array_head()?;
         Some(match self.number()? {
             code::FOUND => Action::Found {
                 label: self.text().filter(|label| is_label(label))?.into(),
@@ -349,7 +353,7 @@ impl Entry {
         }
         let mut fields = Fields(CborReader::new(bytes));
         // The number of fields and the version are checked below, by encoding the entry again.
-        fields.0.array().ok()?;
+        fields.skip_array_head()?;
         fields.number()?;
         let author = fields.author()?;
         let time_ms = fields.time_ms()?;
@@ -411,7 +415,7 @@ impl Entry {
         self.0.time_ms
     }
 
-    /// The heads of its author's roster.
+    /// The entries that had no children in the author's roster when this one was made.
     pub fn parents(&self) -> &[EntryId] {
         &self.0.parents
     }
@@ -426,7 +430,7 @@ impl Entry {
         &self.0.bytes
     }
 
-    /// Whose membership it ends, if it counts.
+    /// Whose membership it ends, unless it is void.
     pub fn excludes(&self) -> Option<AuthorId> {
         match self.action() {
             Action::Remove(member, _) => Some(*member),

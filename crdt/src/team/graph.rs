@@ -42,7 +42,9 @@ impl Deref for Vertex {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Graph {
     by_id: BTreeMap<EntryId, Arc<Vertex>>,
+    /// By depth, then by id.
     in_order: BTreeMap<(usize, EntryId), Arc<Vertex>>,
+    /// The entries without children.
     pub(super) heads: BTreeSet<EntryId>,
 }
 

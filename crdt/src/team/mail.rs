@@ -12,7 +12,7 @@ use crate::{
 
 /// How many bytes a parcel carries.
 pub const MAX_PARCEL: usize = MAX_ENTRY + 12 * 1024;
-/// The length of a slot: a one-time key, sealed for one reader.
+/// A parcel's content is sealed once, under a one-time key. A *slot* has that key, sealed for one reader.
 const SLOT_LEN: usize = 32 + SEAL_LEN;
 /// For how many readers one item has space. Further readers get another item. Besides the content and the slots, an
 /// item has the sender's key (32 bytes), the number of slots (1), and the author with a signature (96).

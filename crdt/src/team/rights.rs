@@ -50,7 +50,7 @@ fn is_within(at: At<'_>, end: &Vertex) -> bool {
     }
 }
 
-/// Entries by the key that they are about.
+/// Entries by the public key that they are about: that of a member, or of an invitation.
 #[derive(Default)]
 struct EntriesByKey<'a>(BTreeMap<AuthorId, Vec<&'a Vertex>>);
 
@@ -79,6 +79,7 @@ impl<'a> EntriesByKey<'a> {
     }
 }
 
+/// Whether a member goes of their own accord. Here, a *leave* also means the retirement of a key.
 fn is_voluntary(entry: &Entry) -> bool {
     matches!(entry.action(), Action::Leave(_) | Action::Retire(..))
 }
@@ -110,6 +111,7 @@ pub(super) struct Rights<'a> {
     invitations: EntriesByKey<'a>,
     cancellations: EntriesByKey<'a>,
     uses: EntriesByKey<'a>,
+    /// The removals of those who have joined by the invitation.
     removals_by_invitation: EntriesByKey<'a>,
     counting: BTreeSet<EntryId>,
 }
@@ -139,6 +141,7 @@ impl<'a> Rights<'a> {
     fn decide_owners(&mut self, graph: &'a Graph) {
         let handovers: Vec<&Vertex> =
             graph.iter().filter(|entry| matches!(entry.action(), Action::HandOver(_))).collect();
+        // The first term starts with the first entry, which founds the team.
         let mut next = graph.iter().next();
         while let Some(start) = next
             && let Some((owner, _)) = grant(start)
@@ -163,6 +166,7 @@ impl<'a> Rights<'a> {
         match (entry.action(), entry.excludes()) {
             (Action::Appoint(member), _) => self.appointments.add(*member, entry),
             (Action::Dismiss(admin), _) if !self.may_be_owner(*admin, entry) => self.dismissals.add(*admin, entry),
+            // A removal or a leave ends both the role of admin and the membership.
             (_, Some(member)) if !self.may_be_owner(member, entry) => {
                 self.dismissals.add(member, entry);
                 self.exclude(graph, member, entry);
@@ -181,6 +185,7 @@ impl<'a> Rights<'a> {
             Action::Invite { key, .. } => self.invitations.add(*key, entry),
             Action::Cancel(key) => self.cancellations.add(*key, entry),
             Action::Remove(member, _) if !self.may_be_admin(*member, entry) => self.exclude(graph, *member, entry),
+            // These count, but change nobody's rights.
             Action::Archive(..) | Action::Relay(_) => {}
             _ => return false,
         }
@@ -195,7 +200,9 @@ impl<'a> Rights<'a> {
         match entry.action() {
             Action::Join(claim) => {
                 let admits = |invitation: &&Vertex| {
-                    matches!(invitation.action(), Action::Invite { to, .. } if to.is_none_or(|to| to == claim.member))
+                    let Action::Invite { to, .. } = invitation.action() else { return false };
+                    let is_for_member = to.is_none_or(|invitee| invitee == claim.member);
+                    is_for_member
                         && self.is_in_force(claim.invitation, invitation, At::Entry(entry))
                         && !self.uses.of(claim.invitation).any(|used| used.precedes(entry))
                 };

@@ -1,4 +1,6 @@
 //! What a roster amounts to.
+//!
+//! An entry *counts* unless it is void. It *precedes* the entries of which it is an ancestor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -225,6 +227,7 @@ impl Team {
                 self.nicks.insert(entry.author(), nick.clone());
             }
             Action::Invite { key, to } => {
+                // Void invitations are listed too. Of several with one key, the first that counts stays.
                 let is_key_taken = self.invitations.get(key).is_some_and(|earlier| rights.counts(&earlier.entry));
                 if is_key_taken {
                     return;
