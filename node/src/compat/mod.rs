@@ -45,10 +45,13 @@ impl From<&Line> for Message {
 impl From<Message> for Line {
     fn from(message: Message) -> Self {
         let Message { key, author, nick, nick_shared, seq, form, text, own, late, delay, future, .. } = message;
-        let body = match form {
-            _ if text.is_empty() => Body::Deleted { action: form == Form::Action },
-            Form::Action => Body::Action(text),
-            Form::Text | Form::Reply(_) => Body::Text(text),
+        let is_action = form == Form::Action;
+        let body = if text.is_empty() {
+            Body::Deleted { action: is_action }
+        } else if is_action {
+            Body::Action(text)
+        } else {
+            Body::Text(text)
         };
         let quote = if let Form::Reply(key) = form { Some(Quote { key, line: None }) } else { None };
         Self { nick_shared, quote, own, late, delay, future, ..Self::new(key, author, nick, seq, body) }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::{
     model::{
-        event::Event,
+        event::{Event, Message},
         line::Change,
         update::{Subscription, Update},
     },
@@ -17,7 +17,7 @@ use crate::{
 impl Node {
     /// Like [`Node::subscribe`], but a new line comes as [`Event::Message`], and there is no [`Update::Line`].
     pub fn updates(&self) -> Updates {
-        Updates { updates: self.hub().listen(), file: None }
+        Updates { updates: self.hub().listen(), pending_shared: None }
     }
 
     /// Like [`Node::updates`], but only those that are events.
@@ -30,22 +30,23 @@ impl Node {
 #[derive(Debug)]
 pub struct Updates {
     updates: Subscription<Update>,
-    /// The update that follows the message of a file.
-    file: Option<Update>,
+    /// A file's line gives two updates. The second one, [`Update::Shared`], waits here for the next call.
+    pending_shared: Option<Update>,
 }
 
 impl Updates {
     /// Returns the next update, or `None` once the node has shut down, however often it is called. Cancel safe.
     pub async fn next(&mut self) -> Option<Update> {
-        if let Some(shared) = self.file.take() {
+        if let Some(shared) = self.pending_shared.take() {
             return Some(shared);
         }
         loop {
             match self.updates.next().await? {
                 Update::Line { room, change: Change::Added(line) } => {
                     let shared = |file| Update::Shared { room: room.clone(), file: Box::new(file) };
-                    self.file = line.body.file().map(|status| shared(status.file.clone()));
-                    return Some(Event::Message { room, message: Arc::new((&*line).into()) }.into());
+                    self.pending_shared = line.body.file().map(|status| shared(status.file.clone()));
+                    let message = Arc::new(Message::from(&*line));
+                    return Some(Update::Event(Event::Message { room, message }));
                 }
                 Update::Line { .. } | Update::Presence { .. } | Update::Thread { .. } => {}
                 update => return Some(update),

@@ -23,7 +23,8 @@ const UNPINNED: &str = "0";
 
 /// The body names an earlier room, and [`AuthorTip`]s in it.
 pub(crate) const CUT: u32 = 16;
-/// Only in the export of a team's room. The body has the ids of the last revocations that its author knew.
+/// Only in the export of a team's room, and therefore not in [`KINDS`].
+/// The body has the ids of the last revocations that its author knew.
 pub(crate) const REVOCATIONS: u32 = 17;
 
 /// A message that no other one of its author refers to.
@@ -191,7 +192,7 @@ pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Re
     line.bot = line.body.bot();
 }
 
-/// Returns each author's last reaction. An empty one withdraws the earlier ones, and is left out.
+/// Returns each author's last reaction. An empty one withdraws the earlier ones, and is left out. `all` must ascend by key.
 pub(crate) fn current_reactions(all: &[Annotation]) -> impl Iterator<Item = &Annotation> {
     let last: BTreeMap<AuthorId, Key> = all.iter().map(|reaction| (reaction.author, reaction.key)).collect();
     all.iter().filter(move |reaction| last.get(&reaction.author) == Some(&reaction.key) && !reaction.text.is_empty())

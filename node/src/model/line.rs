@@ -102,6 +102,7 @@ pub struct Line {
 
 impl PartialEq for Line {
     fn eq(&self, other: &Self) -> bool {
+        // `bot` follows from `body`.
         self.key == other.key
             && self.author == other.author
             && self.nick == other.nick
@@ -317,7 +318,7 @@ pub enum Delivery {
     Stored {
         /// How many. May be 0.
         on: usize,
-        /// How many could have it: those, and the others who are in the room now.
+        /// How many could have it: the `on` authors, and the others who are in the room now.
         of: usize,
     },
 }

@@ -42,14 +42,14 @@ pub fn look(name: &str) -> String {
     if look.is_empty() { whole } else { look }
 }
 
-/// Returns the look of an author without a nick, of whom the first digits of the key are shown.
+/// Like [`look`], but faster, for the digits of a key that are shown for an author without a nick.
 pub(crate) fn look_of_key(digits: &str) -> String {
-    let seen = |digit| match digit {
+    let as_in_look = |digit| match digit {
         '0' => 'o',
         '1' => 'l',
         other => other,
     };
-    digits.chars().map(seen).collect()
+    digits.chars().map(as_in_look).collect()
 }
 
 /// Whether a character can stand beside a name without seeming to be part of it.

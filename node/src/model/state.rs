@@ -33,6 +33,7 @@ pub struct ProfileState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct RoomMarks {
+    /// The furthest key up to which the user has read.
     pub(crate) read: Option<Key>,
     pub(crate) muted: BTreeSet<AuthorId>,
     /// How many messages a conversation had when it was left.
@@ -41,11 +42,12 @@ pub(crate) struct RoomMarks {
     lifetime: Option<Lifetime>,
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) notify: NotifyLevel,
-    /// The line that the user has marked as unread. It overrides `read`, which no release ever moves backwards.
+    /// The line that the user has marked as unread. This is a field of its own, because `read` only moves forwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unread_from: Option<Key>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) inbox_read: Option<Key>,
+    /// See [`ProfileState::is_closed`].
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) closed: bool,
 }
@@ -98,8 +100,8 @@ pub enum StateChange {
         /// How many messages it has: see [`ProfileState::is_hidden`].
         messages: u64,
     },
-    /// The user has read a room. The position only moves forwards. The same position again covers the lines that have
-    /// arrived late since.
+    /// The user has read a room. The position only moves forwards. Repeating the position marks the lines as read
+    /// that have arrived since, but sort before it.
     Read {
         /// The room.
         room: RoomName,
@@ -370,8 +372,9 @@ pub(crate) struct StoredState {
     pub(crate) configured_nick: Option<String>,
     /// Whether the history was searched for the name that was used under an earlier release.
     pub(crate) is_nick_taken_over: bool,
-    /// What `chat.cbor` said when it was last taken over.
+    /// What `chat.cbor`, where earlier releases keep this state, said when it was last imported.
     pub(crate) taken_over: BTreeMap<String, ReleasedRoom>,
+    /// What this state was when it last agreed with the user's other devices.
     #[serde(skip_serializing_if = "Agreed::is_empty")]
     pub(crate) agreed: Agreed,
 }

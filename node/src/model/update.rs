@@ -209,7 +209,7 @@ impl<T> std::fmt::Debug for Subscription<T> {
 #[derive(Debug)]
 pub(crate) struct EventHub {
     channels: RwLock<Option<Channels>>,
-    /// The warnings so far, until the first reader takes them. It can subscribe only once the node has started.
+    /// The warnings of the node's start, when nobody can subscribe yet. `None` once the first reader has taken them.
     early: Mutex<Option<VecDeque<Update>>>,
     /// Locked while an update is sent or a reader is made, so that a reader gets each update in exactly one way.
     backlog: Mutex<Backlog>,
@@ -346,6 +346,7 @@ impl EventHub {
         Subscription::new(stream::iter(warnings).chain(updates))
     }
 
+    /// Sends an update to all readers. A warning is kept instead, while the early warnings have not been taken.
     pub(crate) fn emit(&self, update: impl Into<Update>) {
         let update: Update = update.into();
         let mut backlog = self.backlog();

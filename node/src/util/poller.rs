@@ -1,4 +1,4 @@
-//! One thread that looks once a second for changes of which the system does not tell: in files, and in interfaces.
+//! One thread that looks once a second for changes of which the system does not tell: in files and network interfaces.
 //!
 //! A timer of the runtime with a blocking task would wake threads four or five times for each check. This wakes one thread
 //! once for all checks of a node together, and the runtime only when one of them has found something.
@@ -41,6 +41,7 @@ impl Poller {
     /// the caller. If this future is cancelled, `check` is dropped in the next round.
     pub(crate) async fn until<T: Send + 'static>(&self, mut check: impl FnMut() -> Option<T> + Send + 'static) -> T {
         let (sender, found) = oneshot::channel();
+        // Sending consumes the sender. So each round takes it out, and puts it back if the check has found nothing.
         let mut sender = Some(sender);
         self.schedule().added.push(Box::new(move || {
             let Some(waiting) = sender.take() else { return ControlFlow::Break(()) };

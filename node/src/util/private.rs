@@ -82,6 +82,7 @@ pub(crate) fn create_dir(dir: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests;
 
+/// Makes the test report show that the tests for Unix are left out.
 #[cfg(not(unix))]
 #[test]
 #[ignore = "skipped: needs Unix"]

@@ -30,6 +30,7 @@ pub(crate) fn since_boot() -> Option<Duration> {
     clock_gettime(CLOCK).try_into().ok()
 }
 
+/// On other systems, the caller falls back on [`std::time::Instant`].
 #[cfg(not(any(target_os = "linux", target_vendor = "apple")))]
 pub(crate) fn since_boot() -> Option<Duration> {
     None
@@ -49,6 +50,7 @@ mod tests {
     }
 }
 
+/// Makes the test report show that the test above is left out.
 #[cfg(not(target_os = "linux"))]
 #[test]
 #[ignore = "skipped: needs Linux"]

@@ -41,7 +41,7 @@ impl TokenBucket {
         self.rate.burst.cast_signed()
     }
 
-    /// Returns how many tokens are left.
+    /// Refills the bucket up to `now`, and returns how many tokens are left. A debt is negative.
     pub(crate) fn left(&mut self, now: Instant) -> i64 {
         let per_second = u128::from(self.rate.per_second);
         let gained = now.saturating_duration_since(self.filled).as_nanos() * per_second / NANOS_PER_SECOND;

@@ -25,7 +25,7 @@ pub(crate) const MAX_PENDING: usize = 256;
 pub(crate) struct Position {
     /// The number of the entry before this place.
     pub(crate) number: i64,
-    /// Derived from that entry. If the log has no entry with this number and stamp, it was repaired or restored, and the
+    /// A check value of that entry. If the log has no entry with this number and stamp, it was repaired or restored, and the
     /// position is *stale*.
     pub(crate) stamp: i64,
 }
@@ -48,8 +48,8 @@ pub struct Cursor {
     pub(crate) joined_ms: u64,
     /// Every line that arrived before this time has been read.
     pub(crate) read_ms: u64,
-    /// What `read_ms` was when a position was last found stale, or 0. Lines dated up to then count as history, except those
-    /// that have arrived late since.
+    /// What `read_ms` was when a position was last found stale, or 0. The reader has probably seen the lines dated up to
+    /// then, so they come as [`Arrival::history`], except those that have arrived late since.
     pub(crate) stale_ms: u64,
     pub(crate) parts: BTreeMap<u64, PartProgress>,
 }

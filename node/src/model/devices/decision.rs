@@ -41,6 +41,7 @@ pub(crate) enum Field {
     Continues(Topic, RoomName),
     /// 0 for a contact request, and 1 once the user has answered it.
     Contact(AuthorId),
+    /// Whether the user has blocked this author.
     Blocked(AuthorId),
     /// 1 if verified, and 2 after a mismatch.
     Trust(AuthorId),
@@ -58,7 +59,7 @@ pub(crate) enum Field {
     Answered(Topic),
     /// Whether the user has declined the invitation with this key.
     Declined(Topic, Key),
-    /// Whether the user has dismissed a move of this room. The second value is no topic, but the successor's mark.
+    /// Whether the user has dismissed a move of this room. The second value is no topic, but the hash that names the successor.
     Dismissed(Topic, Topic),
     /// The name that a device prefers when it learns of a team.
     Team(distchat_crdt::team::TeamId),
@@ -67,10 +68,15 @@ pub(crate) enum Field {
     Left(Topic),
     /// Whether a network is a home of this public room: the hardware address of its gateway, and one of its subnets.
     Home(Topic, Option<String>, String),
+    /// The user's name.
     Nick,
+    /// Whether the user neither tells nor sees who is typing.
     TypingOff,
+    /// Whether the room is on the user's list.
     Joined(RoomKey),
+    /// Whether this author is muted there.
     Muted(RoomKey, AuthorId),
+    /// The key up to which the room is read.
     Read(RoomKey),
     /// How many messages a conversation had when it was left.
     LeftAt(RoomKey),
@@ -78,6 +84,7 @@ pub(crate) enum Field {
     Notify(RoomKey),
     /// The first line that is marked as unread.
     Unread(RoomKey),
+    /// The key up to which the room's items in the inbox are read.
     InboxRead(RoomKey),
     /// Whether the user has closed this room of a team, which is still received.
     OffList(RoomKey),
@@ -126,8 +133,8 @@ impl Field {
         )
     }
 
-    /// Whether the greatest of concurrent values wins, and not the last. Any value is greater than none, so only a device
-    /// that has seen a block can lift it.
+    /// Whether the greatest of concurrent values wins, and not the last. Any value is greater than none. So if one
+    /// device blocks a contact while another unblocks them, the block holds.
     pub(super) fn is_ranked(&self) -> bool {
         self.only_grows() || matches!(self, Self::Replaced(_) | Self::Blocked(_) | Self::Trust(_))
     }

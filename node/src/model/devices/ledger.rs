@@ -22,6 +22,7 @@ pub(crate) type FieldChanges<'a> = Vec<(&'a Field, Option<&'a Value>)>;
 /// The decisions that no other one replaces.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ledger {
+    /// For each field, the decisions by the keys of their messages. A value of `None` clears the field.
     live: BTreeMap<Field, BTreeMap<Key, Option<Value>>>,
     /// Replaced decisions that come later in the order than what replaces them, because a clock was ahead.
     replaced: BTreeSet<Key>,
@@ -55,7 +56,7 @@ impl Ledger {
         value.as_ref()
     }
 
-    /// Returns the place of the decision that holds.
+    /// Returns the key of the decision that holds, which is its place in the own room.
     pub(crate) fn place(&self, field: &Field) -> Option<Key> {
         self.winner(field).map(|(key, _)| *key)
     }
@@ -102,11 +103,12 @@ impl Agreed {
 
     /// Whether the decisions about this field have changed since the part last agreed. True if it has never agreed on it.
     pub(crate) fn has_missed(&self, field: &Field, ledger: &Ledger) -> bool {
-        self.0.get(field).is_none_or(|base| base.seen != ledger.keys(field))
+        self.0.get(field).is_none_or(|remembered| remembered.seen != ledger.keys(field))
     }
 
     /// Takes these values as agreed before all decisions, so that they are no news.
     pub(crate) fn assume(&mut self, values: Values) {
+        // Fields that only grow need no entry: they are compared with the ledger alone.
         let changeable = values.into_iter().filter(|(field, _)| !field.only_grows());
         self.0.extend(changeable.map(|(field, value)| (field, AgreedField { value: Some(value), seen: Vec::new() })));
     }
@@ -133,17 +135,19 @@ impl Agreed {
     fn decision(&self, field: &Field, value: Option<&Value>, ledger: &Ledger) -> Option<Decision> {
         let decided = ledger.get(field);
         let replaces = if field.only_grows() {
+            // `None` is less than any value, so such a field is never cleared.
             if value <= decided {
                 return None;
             }
             ledger.keys(field)
         } else {
-            let base = self.0.get(field);
-            let agreed = base.and_then(|base| base.value.as_ref());
+            let remembered = self.0.get(field);
+            let agreed = remembered.and_then(|remembered| remembered.value.as_ref());
             if value == decided || value == agreed {
                 return None;
             }
-            base.map(|base| base.seen.clone()).unwrap_or_default()
+            // Replace only the decisions that this device had applied. Newer ones stay, as concurrent decisions.
+            remembered.map(|remembered| remembered.seen.clone()).unwrap_or_default()
         };
         Some(Decision { field: field.clone(), value: value.cloned(), replaces })
     }
@@ -208,16 +212,17 @@ pub(crate) trait Follower {
         let followed = by_field(&after);
         let mut agreed = self.agreed().clone();
         for field in ledger.fields_of(Self::PART).chain(followed.keys().copied()) {
-            // Such a field is compared with the ledger alone.
+            // A field that only grows is compared with the ledger alone.
             if field.only_grows() {
                 continue;
             }
             // Of a field that the user has changed again, the posted value is remembered, so that the change remains news.
             let values = if is_settled(field) { &followed } else { &posted };
             let value = values.get(field).copied().cloned();
-            let base = agreed.0.entry(field.clone()).or_default();
-            if is_settled(field) || value != base.value {
-                *base = AgreedField { value, seen: ledger.keys(field) };
+            let remembered = agreed.0.entry(field.clone()).or_default();
+            // If nothing was posted for such a field, its newer decisions were not applied, and must not count as seen.
+            if is_settled(field) || value != remembered.value {
+                *remembered = AgreedField { value, seen: ledger.keys(field) };
             }
         }
 

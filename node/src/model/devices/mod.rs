@@ -18,7 +18,7 @@ pub enum DeviceKind {
     This,
     /// It was linked or accepted, and shares conversations, private rooms and decisions.
     Linked,
-    /// It has got the key by a copy of the profile. It gets none of these from here, but can write as the user.
+    /// It has got the key by a copy of the profile. This profile shares nothing with it, but it can write as the user.
     Clone,
 }
 
@@ -141,7 +141,7 @@ pub enum DeviceError {
     /// No other device has this id.
     #[error("none of your other devices has that id: `distchat devices` lists them")]
     NoSuchDevice,
-    /// The device is connected, so it was not wiped.
+    /// The device cannot be taken off the list: it is connected, so it still has the key.
     #[error(
         "that device is connected now, and has your key: delete its profile first, or, if it is lost, replace your \
          key with `retire`"

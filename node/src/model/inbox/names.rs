@@ -98,6 +98,7 @@ impl Names {
     /// Returns the longest mention with which a text begins.
     fn longest_mention(&self, text: &str) -> Option<Mention> {
         let mut longest = None;
+        // Try each length of the name behind the `@`, because a name may contain spaces.
         for (at, last) in text.char_indices().skip(1).take(MAX_NICK) {
             let (typed, rest) = text.split_at_checked(at + last.len_utf8())?;
             let is_for_room = is_room_mention(typed);

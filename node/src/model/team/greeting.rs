@@ -20,12 +20,14 @@ pub(crate) type Unaware = (Epoch, BTreeSet<AuthorId>);
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Greeting {
+    /// The entries without children in the sender's roster. They stand for all its entries.
     pub(crate) heads: BTreeSet<EntryId>,
     /// The epoch that the sender has stored, and enforces at its gate.
     pub(crate) epoch: Option<Epoch>,
     /// The first [`PREFIX`] bytes of the id of each entry that the sender has. It is sent if the heads may not show what the
     /// sender lacks: it does not know a head of the receiver, or the receiver is no member and has other heads.
     pub(crate) have: Option<Blob<{ PREFIX * MAX_ENTRIES }>>,
+    /// Entries that the receiver may lack.
     pub(crate) entries: Vec<Entry>,
     /// The sender's request to join by an invitation.
     pub(crate) claim: Option<Claim>,
@@ -33,6 +35,7 @@ pub(crate) struct Greeting {
     pub(crate) unaware: Option<Unaware>,
     /// For a receiver who is not a member: the entry that says why.
     pub(crate) removal: Option<Entry>,
+    /// Why the receiver's request to join is refused.
     pub(crate) refusal: Option<JoinRefusal>,
     /// In a mailbox: when it was deposited.
     pub(crate) time_ms: Option<u64>,
@@ -44,6 +47,7 @@ pub(crate) struct AdmissionPolicy {
     /// What a peer must confirm.
     pub(crate) epoch: Epoch,
     pub(crate) admitted: BTreeSet<AuthorId>,
+    /// The former members. A stranger is in neither set.
     pub(crate) excluded: BTreeSet<AuthorId>,
 }
 

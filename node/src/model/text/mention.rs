@@ -31,7 +31,7 @@ fn continues_name(c: char, edge: Option<char>, is_one_letter_name: bool) -> bool
 /// Returns where a text mentions a name, in bytes: as a separate word outside of links, in upper or lower case.
 pub fn mentioned(text: &str, nick: &str) -> Vec<Range<usize>> {
     let mut found: Vec<Range<usize>> = Vec::new();
-    // Every line that arrives comes here, and few have the name.
+    // A shortcut, because this runs for every line that arrives, and few have the name.
     if text.is_ascii() && !text.to_ascii_lowercase().contains(&nick.to_lowercase()) {
         return found;
     }

@@ -53,11 +53,13 @@ fn quote_length(before: &str, rest: &str) -> Option<usize> {
 /// Returns the length of the pair of marks with which a text begins, if both are on one line.
 fn quotation_length(text: &str) -> Option<usize> {
     let (opening, closing) = MARKS.into_iter().find(|(opening, _)| text.starts_with(*opening))?;
+    // Code may also stand between double backticks.
     let inner = text.strip_prefix("``").or_else(|| text.strip_prefix(opening))?;
     // Two apostrophes look like single quotes, as in "'cause it's the boys'". So those enclose only one word.
-    let limit = if "'‘".contains(opening) { " \n" } else { "\n" };
-    let end = inner.find(|c| c == opening || closing.contains(c) || limit.contains(c))?;
+    let forbidden = if "'‘".contains(opening) { " \n" } else { "\n" };
+    let end = inner.find(|c| c == opening || closing.contains(c) || forbidden.contains(c))?;
     let (content, rest) = inner.split_at_checked(end)?;
+    // Unless the search has stopped at a closing mark, this is no quotation.
     let after = rest.strip_prefix("``").or_else(|| rest.strip_prefix(|c| closing.contains(c)))?;
     // A mark that stands right before a word opens another quotation, and does not close this one.
     let leans_on_next = content.ends_with(' ') && after.starts_with(|c: char| !c.is_whitespace());

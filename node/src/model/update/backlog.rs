@@ -2,7 +2,7 @@
 
 use super::{EVENT_BUFFER, Event, Update};
 
-/// How many updates are kept once the node has a reader. Further readers are rare, and must not cost each start much memory.
+/// How many updates are kept once the node has a reader. A second reader is rare, so it is not worth much memory.
 const FOR_LATER_READERS: usize = 4096;
 
 /// The first updates of a node, without a gap.
@@ -30,7 +30,7 @@ impl Backlog {
         }
     }
 
-    /// Returns the updates, and a warning if later ones are missing.
+    /// Returns the updates, and a warning if later ones may be missing. It is no [`Event::Lagged`], as their number is unknown.
     pub(super) fn all(&self) -> impl Iterator<Item = Update> {
         let message = "some messages may have arrived before this program could show them; the history has them";
         let gap = if self.is_recording {
