@@ -32,7 +32,7 @@ const SINGLE_FILE_CODES: [&str; 9] = [
 ];
 /// The code with which a fetch is put off. It never reaches the user.
 const PUT_OFF_CODE: &str = "later";
-/// How long a file waits for a holder once another has had none. The node goes on looking for one.
+/// Once any file has been put off, a turn waits only this long for a holder. The node goes on looking between turns.
 const TURN_LENGTH: Duration = Duration::from_millis(250);
 /// How many of the entries that were left out of an archive are named.
 const MAX_NAMED: usize = 10;
@@ -54,6 +54,7 @@ pub struct Batch {
 
 struct PutOff {
     first_asked_at: Instant,
+    /// Whether the user has heard that the file has no holder.
     is_told: bool,
 }
 
@@ -119,8 +120,8 @@ impl Batch {
         };
         if let (SaveTarget::Folder(folder), Mode::CopyIfMissing) = (&self.target, mode) {
             let folder = folder.clone();
-            let copy = file.clone();
-            if let Some(path) = blocking(move || Ok(existing_copy(&folder, &copy))).await? {
+            let wanted = file.clone();
+            if let Some(path) = blocking(move || Ok(existing_copy(&folder, &wanted))).await? {
                 return Ok(vec![Report::File(
                     FileReport::Present { room: room_name, file: file.clone(), path }.into(),
                 )]);
@@ -179,6 +180,7 @@ impl Batch {
         {
             return Err(FileError::Cancelled.into());
         }
+        // The files wait out `NO_HOLDER_TIMEOUT` side by side, each from its first turn, and not one after the other.
         let patient_until = match first_asked_at {
             Some(first_asked_at) => (first_asked_at + NO_HOLDER_TIMEOUT).max(now + TURN_LENGTH),
             None if self.put_off.is_empty() => now + NO_HOLDER_TIMEOUT,
@@ -186,7 +188,7 @@ impl Batch {
         };
         let others_wait = !self.files.is_empty();
         let progress = |step| match step {
-            // The user is told once every file has had a turn.
+            // The user is told only from a file's second turn on, when the other files have had their first.
             TransferProgress::NoHolder if others_wait => {
                 if was_put_off {
                     progress(step)?;

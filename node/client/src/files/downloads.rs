@@ -22,7 +22,7 @@ pub(super) fn folder() -> PathBuf {
     if usual.is_dir() { usual } else { ".".into() }
 }
 
-/// Reads `user-dirs.dirs`, which has the assignments of a shell. There, the home directory means "none".
+/// Reads `user-dirs.dirs`, which has the assignments of a shell. A folder that is set to the home directory is switched off.
 fn of_desktop(home: &Path) -> Option<PathBuf> {
     let config = env::var_os("XDG_CONFIG_HOME").map(PathBuf::from).filter(|folder| folder.is_absolute());
     let text = std::fs::read(config.unwrap_or_else(|| home.join(".config")).join("user-dirs.dirs")).ok()?;

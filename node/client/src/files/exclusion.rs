@@ -1,4 +1,5 @@
-//! What `--exclude` names. People write it in many ways, and each reading counts: what was shared cannot be taken back.
+//! What `--exclude` names. The text may be a name, a path or a pattern. A file is left out if any such reading matches
+//! it, because what was shared cannot be taken back.
 
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
@@ -11,7 +12,7 @@ pub(super) struct Exclusion {
     pub(super) typed: String,
     /// Matched against a name, or the end of a path.
     ends: Vec<Pattern>,
-    /// Matched against the real path.
+    /// Matched against the [`real`] path.
     real: Vec<Pattern>,
 }
 
@@ -34,9 +35,11 @@ impl Exclusion {
             return Err(Problem::new("usage", "--exclude needs a name or a pattern"));
         }
         let (folder, rest) = split_real(&paths::expand(text));
-        // The folder exists, so its name has no wildcards.
+        // The folder exists, so a `*` or `[` in its path is meant literally.
         let escaped = PathBuf::from(glob::Pattern::escape(&with_slashes(&folder)));
-        let real = readings(&with_slashes(&folder.join(&rest)), &with_slashes(&escaped.join(&rest)));
+        let literal = with_slashes(&folder.join(&rest));
+        let with_wildcards = with_slashes(&escaped.join(&rest));
+        let real = readings(&literal, &with_wildcards);
         Ok(Self { typed: typed.to_owned(), ends: readings(text, text), real })
     }
 

@@ -47,7 +47,7 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) ->
             Some(path) => (EntryType::GNUSparse, path.into()),
             None => (entry.header().entry_type(), entry.path().map_err(malformed)?.into_owned()),
         };
-        // This entry's name means nothing, and may be absolute.
+        // A global header is no file. Its name may be absolute, which must not fail the archive.
         if kind == EntryType::XGlobalHeader {
             return Ok(());
         }
@@ -68,7 +68,7 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) ->
     let only_folder = top_names.first().filter(|top| top_names.len() == 1 && root.join(top).is_dir());
     let left_out = make_links(entries.deferred, &root, only_folder.is_some(), part)?;
 
-    // One call instead of one for each file, which would take minutes for a large folder.
+    // Linux syncs the whole volume at once. Syncing each file, as `write` does elsewhere, can take minutes.
     #[cfg(target_os = "linux")]
     rustix::fs::syncfs(fs::File::open(&root)?)?;
     let (folder, name) = match only_folder {
@@ -117,7 +117,7 @@ struct DeferredEntry {
 /// What has been read of an archive. Of entries with one path, as `tar -u` makes them, the last counts.
 #[derive(Default)]
 struct Entries {
-    /// The hashes of the paths that files were written to.
+    /// The paths that files were written to. They are hashed, so that long paths take no more memory.
     files: BTreeSet<[u8; 32]>,
     /// The entries without content, and where they lead.
     deferred: BTreeMap<PathBuf, DeferredEntry>,
@@ -138,6 +138,7 @@ impl Entries {
             return Ok(());
         }
         let hash = *blake3::hash(path.as_os_str().as_encoded_bytes()).as_bytes();
+        // Undo an earlier entry with this path.
         self.deferred.remove(path);
         if self.files.remove(&hash) {
             part.with_folder(|_| fs::remove_file(root.join(path)))?;
@@ -225,6 +226,7 @@ fn symlink(_to: &Path, _path: impl AsRef<Path>) -> io::Result<()> {
     Err(ErrorKind::Unsupported.into())
 }
 
+/// Blames the archive for an error. [`untar`] reports its limits as `InvalidFilename`, with a text that is kept.
 fn malformed(error: io::Error) -> io::Error {
     match error.kind() {
         ErrorKind::InvalidFilename => invalid(error.to_string()),

@@ -39,7 +39,7 @@ struct ListedFile {
 #[derive(Debug, Default)]
 pub struct RequestedFiles {
     pub files: Vec<FileStatus>,
-    /// Whether the words could have meant more than one.
+    /// Whether the user gave several names, a pattern or `--all`, even if only one file matches.
     pub is_several: bool,
 }
 
@@ -107,6 +107,7 @@ impl Listing {
         let mut words = Vec::new();
         let mut all = false;
         let mut rest = text.trim();
+        // The loop would take an option after the folder for a part of the folder's name.
         if let Some(start) = rest.strip_suffix(" --extract") {
             rest = start.trim_end();
             typed.extracts = true;
@@ -156,7 +157,7 @@ impl Listing {
     fn named(&self, word: &str) -> Result<Option<&FileStatus>, Problem> {
         let found = prefer_current_room(self.candidates(word));
         let Some((newest, older)) = found.split_first() else { return Ok(None) };
-        // Anybody can share something else under the same name.
+        // Anybody can share other content under the same name, so the newest file must not win silently.
         if older.iter().any(|other| other.file.author != newest.file.author && other.file.root != newest.file.root) {
             let ids: Vec<String> = found.iter().take(SUGGESTED_IDS).map(|status| status.file.key.id.short()).collect();
             let why = format!("several people have shared a file {word}: give one of the ids {}", ids.join(", "));
@@ -195,11 +196,11 @@ impl Listing {
     }
 
     fn missing(&self, word: &str) -> Problem {
-        let part = without_accents(word);
+        let fragment = without_accents(word);
         let mut names = BTreeSet::new();
         for file in &self.files {
             let [.., unaccented] = &file.forms;
-            if unaccented.contains(&part) {
+            if unaccented.contains(&fragment) {
                 names.insert(file.status.file.name.clone());
             }
         }

@@ -66,7 +66,7 @@ impl SaveTarget {
         }
     }
 
-    /// Fails if nothing can be written there.
+    /// Fails if nothing can be written there. It finds that out by creating a hidden folder, and removing it again.
     pub async fn check(&self) -> Result<(), Problem> {
         in_target(self, |target| {
             if let Some(part) = target.begin()? {
@@ -178,7 +178,9 @@ impl PieceReader {
 
 impl Read for PieceReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.piece.position() == self.piece.get_ref().len() as u64 {
+        let is_used_up = self.piece.position() == self.piece.get_ref().len() as u64;
+        if is_used_up {
+            // After the last piece comes an empty one, which reads as the end.
             let (_, bytes) = self.next()?.unwrap_or_default();
             self.piece = Cursor::new(bytes);
         }
@@ -206,7 +208,7 @@ pub(super) async fn get(
         match save(&mut pieces, file, target, mode).await {
             Ok(saved) => return Ok(saved),
             Err(SendFailure::Failed(problem)) => return Err(problem),
-            // Saving began too early. The next attempt waits for the whole file.
+            // Saving began during the fetch, which then stalled. With this order, `fetch` waits for the whole file.
             Err(SendFailure::Stalled) => order = PieceOrder::Ascending,
         }
     }
@@ -219,7 +221,7 @@ async fn save(
     target: &SaveTarget,
     mode: Mode,
 ) -> Result<SavedFile, SendFailure> {
-    // This task owns the folder, since the program may end without waiting for the thread that writes.
+    // This task removes the hidden folder, since the program may end without waiting for the thread that writes.
     let part = in_target(target, SaveTarget::begin).await?;
     let (sender, receiver) = mpsc::channel(2);
     let writer = part.as_ref().map(PartFolder::writer);
@@ -245,19 +247,17 @@ async fn save(
 }
 
 fn write_problem(error: io::Error, name: &str, to: &SaveTarget, mode: Mode) -> Problem {
-    let extracts = mode == Mode::Extract;
-    match error.kind() {
-        ErrorKind::InvalidData if extracts => Problem::new(
-            "unreadable",
-            format!("{name} is not unpacked: {error}; without --extract it is saved as it is"),
-        ),
-        _ if extracts => {
-            Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
-        }
-        _ => unwritable(to.path())(error),
+    if mode != Mode::Extract {
+        return unwritable(to.path())(error);
     }
+    if error.kind() == ErrorKind::InvalidData {
+        let why = format!("{name} is not unpacked: {error}; without --extract it is saved as it is");
+        return Problem::new("unreadable", why);
+    }
+    Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
 }
 
+/// Runs `work` on a thread that may block, and names the target in its error.
 async fn in_target<T: Send + 'static>(
     target: &SaveTarget,
     work: impl FnOnce(&SaveTarget) -> io::Result<T> + Send + 'static,

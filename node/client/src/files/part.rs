@@ -22,10 +22,10 @@ const READ_WRITE_FOR_OWNER: u32 = 0o600;
 const MAX_NUMBERED_NAMES: usize = 10_000;
 const PREFIX: &str = ".distchat-";
 const SUFFIX: &str = ".part";
-/// The file within the folder that its program holds a lock on. It is empty until it is locked.
+/// The file within the folder that its program holds a lock on. It gets one byte once it is locked.
 const LOCK: &str = "lock";
 
-/// The target that was last searched for abandoned parts, so that a batch of files reads it once.
+/// The folder that was last searched for abandoned parts. Saving many files into one folder searches it only once.
 static LAST_SWEPT: Mutex<Option<PathBuf>> = Mutex::new(None);
 
 /// The threads that remove the folders of cancelled transfers. Unlike those of the runtime, they are waited for at the end.
@@ -43,7 +43,7 @@ pub(super) struct FolderWriter {
     folder: Arc<Mutex<Option<LockedFolder>>>,
 }
 
-/// The lock is closed first, because some file systems cannot remove an open file.
+/// The order of the fields closes the lock first, because some file systems cannot remove an open file.
 struct LockedFolder {
     _lock: File,
     folder: TempDir,
@@ -57,7 +57,10 @@ impl PartFolder {
         }
         let folder = tempfile::Builder::new().prefix(PREFIX).suffix(SUFFIX).tempdir_in(target)?;
         let mut lock = File::create(folder.path().join(LOCK))?;
-        if lock.try_lock().is_ok() {
+        // Not every volume has locks. The byte tells `remove_abandoned` that this one does, so a free lock means an ended
+        // program. Without the byte, no other program removes the part.
+        let is_locked = lock.try_lock().is_ok();
+        if is_locked {
             lock.write_all(b"\n")?;
         }
         let locked = LockedFolder { _lock: lock, folder };
@@ -223,17 +226,18 @@ mod tests {
         let elsewhere = tempfile::tempdir().unwrap();
         let running = PartFolder::create(target.path()).unwrap();
         let (content, _) = running.writer().file(Path::new("content"), 0o666).unwrap();
-        let [killed, released] =
-            ["killed", "released"].map(|name| target.path().join(format!("{PREFIX}{name}{SUFFIX}")));
-        for part in [&killed, &released] {
+        let [killed, never_locked] =
+            ["killed", "never_locked"].map(|name| target.path().join(format!("{PREFIX}{name}{SUFFIX}")));
+        for part in [&killed, &never_locked] {
             fs::create_dir(part).unwrap();
             fs::write(part.join("content"), "half").unwrap();
         }
         fs::write(killed.join(LOCK), "\n").unwrap();
+        // The detour changes `LAST_SWEPT`, so that the target is searched again.
         for folder in [&elsewhere, &target] {
             PartFolder::create(folder.path()).unwrap().remove();
         }
-        assert_eq!([content, killed, released].map(|path| path.exists()), [true, false, true]);
+        assert_eq!([content, killed, never_locked].map(|path| path.exists()), [true, false, true]);
         running.remove();
     }
 }

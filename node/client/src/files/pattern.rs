@@ -1,6 +1,7 @@
 //! Names and patterns as people type them. It does not matter whether an accent is a character of its own, or which kind
 //! of space a name has. Case is ignored, too, except in a pattern that chooses files to share: see `Pattern::for_disk`.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use unicode_normalization::UnicodeNormalization;
@@ -64,7 +65,7 @@ fn as_typed(name: &str) -> String {
 /// For a path that does not exist, returns the only file whose name looks the same. Blocks.
 pub(super) fn lookalike(path: &Path) -> Option<PathBuf> {
     let typed = as_typed(path.file_name()?.to_str()?);
-    let names = readable_entries(&Path::new(".").join(path.parent()?)).map(|entry| entry.file_name());
+    let names = names_in(path.parent()?);
     let mut alike = names.filter(|name| name.to_str().is_some_and(|name| as_typed(name) == typed));
     let found = path.with_file_name(alike.next()?);
     let is_unique = alike.next().is_none();
@@ -75,21 +76,32 @@ pub(super) fn lookalike(path: &Path) -> Option<PathBuf> {
 /// Folders are left out, because a folder is shared only if the user names it. Blocks.
 pub fn files(path: &Path) -> Vec<PathBuf> {
     let mut found = vec![PathBuf::new()];
-    for part in path.components() {
-        let word = part.as_os_str().to_string_lossy();
+    for component in path.components() {
+        let word = component.as_os_str().to_string_lossy();
         let pattern = Pattern::for_disk(&word);
-        let below = |folder: &PathBuf| match &pattern {
-            Some(pattern) if !folder.join(part).exists() => {
-                let entries = readable_entries(&Path::new(".").join(folder));
-                let fits = |name: &str| pattern.matches(name) && (word.starts_with('.') || !name.starts_with('.'));
-                let names = entries.map(|entry| entry.file_name()).filter(|name| fits(&name.to_string_lossy()));
-                names.map(|name| folder.join(name)).collect()
+        let includes_hidden = word.starts_with('.');
+        let mut below = Vec::new();
+        for folder in &found {
+            let literal = folder.join(component);
+            match &pattern {
+                // A name that exists is no pattern, even if it looks like one.
+                Some(pattern) if !literal.exists() => below.extend(matching_entries(folder, pattern, includes_hidden)),
+                _ => below.push(literal),
             }
-            _ => vec![folder.join(part)],
-        };
-        found = found.iter().flat_map(below).collect();
+        }
+        found = below;
     }
     found.retain(|path| path.is_file());
     found.sort();
     found
+}
+
+fn matching_entries(folder: &Path, pattern: &Pattern, includes_hidden: bool) -> Vec<PathBuf> {
+    let fits = |name: &str| pattern.matches(name) && (includes_hidden || !name.starts_with('.'));
+    names_in(folder).filter(|name| fits(&name.to_string_lossy())).map(|name| folder.join(name)).collect()
+}
+
+/// Lists a folder. The empty path stands for the current one.
+fn names_in(folder: &Path) -> impl Iterator<Item = OsString> + use<> {
+    readable_entries(&Path::new(".").join(folder)).map(|entry| entry.file_name())
 }

@@ -21,7 +21,7 @@ pub(super) const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How many seconds before the expected end of a fetch saving begins. If the program is killed while it saves, a hidden
 /// folder stays behind. So saving does not run during the whole fetch, which may take hours.
 const HEAD_START_SECONDS: u64 = 10;
-/// Saving is given up if it has run for this long, and the end of the fetch is not near.
+/// If saving has run for this long and the end of the fetch is not near, it stops, and begins anew after the fetch.
 const LONGEST_HEAD_START: Duration = Duration::from_secs(6 * HEAD_START_SECONDS);
 /// A smaller file is saved in no time, and only after its fetch.
 const MIN_SIZE_TO_SAVE_EARLY: u64 = 32 << 20;
@@ -59,9 +59,12 @@ impl From<Problem> for SendFailure {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum FetchStage {
+    /// Nothing arrives at the moment.
     Stalled,
     GoesOn,
+    /// The end is expected within [`HEAD_START_SECONDS`].
     EndsSoon,
+    /// The node has the whole file.
     Held,
 }
 
@@ -96,19 +99,8 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     /// Sends each piece once, after [`Self::fetch`]. The last one is sent only when the node holds all. Ends early if the
     /// receiver has failed, or has reached the end of an archive.
     pub(super) async fn send(&mut self, to: mpsc::Sender<FilePiece>) -> Result<(), SendFailure> {
-        let mut sent = BTreeSet::new();
-        let until = Instant::now() + LONGEST_HEAD_START;
-        while self.stage != FetchStage::Held && !to.is_closed() {
-            if self.send_arrived(&to, &mut sent).await < PIECES_PER_ROUND {
-                sleep(POLL_INTERVAL).await;
-            }
-            match self.follow_fetch().await? {
-                FetchStage::Stalled => return Err(SendFailure::Stalled),
-                FetchStage::GoesOn if Instant::now() > until => return Err(SendFailure::Stalled),
-                _ => {}
-            }
-        }
-        // A single piece takes one request to the node, and so would opening the copy.
+        let sent = self.send_during_fetch(&to).await?;
+        // Opening the copy takes one request to the node, so it gains nothing for a single piece.
         if self.copy.is_none() && self.file.size > PIECE_LENGTH {
             self.open_copy().await;
         }
@@ -128,6 +120,25 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
             (self.progress)(TransferProgress::Saving(done))?;
         }
         Ok(())
+    }
+
+    /// Sends pieces as they arrive, until the node holds the file. Returns the offsets of those that were sent.
+    async fn send_during_fetch(&mut self, to: &mpsc::Sender<FilePiece>) -> Result<BTreeSet<u64>, SendFailure> {
+        let mut sent = BTreeSet::new();
+        let until = Instant::now() + LONGEST_HEAD_START;
+        while self.stage != FetchStage::Held && !to.is_closed() {
+            let sent_count = self.send_arrived(to, &mut sent).await;
+            let has_caught_up = sent_count < PIECES_PER_ROUND;
+            if has_caught_up {
+                sleep(POLL_INTERVAL).await;
+            }
+            match self.follow_fetch().await? {
+                FetchStage::Stalled => return Err(SendFailure::Stalled),
+                FetchStage::GoesOn if Instant::now() > until => return Err(SendFailure::Stalled),
+                _ => {}
+            }
+        }
+        Ok(sent)
     }
 
     async fn state(&mut self) -> Result<FileState, Problem> {
@@ -168,9 +179,10 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     /// Sends pieces that have arrived in the copy. Adds their offsets to `sent`, and returns how many they are.
     async fn send_arrived(&mut self, to: &mpsc::Sender<FilePiece>, sent: &mut BTreeSet<u64>) -> usize {
         let held = self.open_copy().await.map(|copy| copy.held).unwrap_or_default();
-        let whole = held.iter().flat_map(|range| range.start.div_ceil(PIECE_LENGTH)..range.end / PIECE_LENGTH);
+        let whole_pieces = held.iter().flat_map(|range| range.start.div_ceil(PIECE_LENGTH)..range.end / PIECE_LENGTH);
         let is_due = |offset: &u64| !is_last_piece(self.file, *offset) && !sent.contains(offset);
-        let due: Vec<u64> = whole.map(|number| number * PIECE_LENGTH).filter(is_due).take(PIECES_PER_ROUND).collect();
+        let due: Vec<u64> =
+            whole_pieces.map(|number| number * PIECE_LENGTH).filter(is_due).take(PIECES_PER_ROUND).collect();
         let before = sent.len();
         for offset in due {
             let Ok(permit) = to.reserve().await else { break };
@@ -215,6 +227,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         Some(bytes)
     }
 
+    /// Reads a piece from the copy, or else through the node. A damaged or missing piece is fetched again.
     async fn read(&mut self, offset: u64) -> Result<Vec<u8>, Problem> {
         loop {
             if let Some(bytes) = self.read_copy(offset).await {

@@ -73,7 +73,7 @@ impl SharePlan {
         }
 
         let paths = without_duplicates(paths);
-        // A user who is asked can choose to share the readable files only.
+        // For a user who is asked, unreadable files are no error: the question names them, and offers to share the rest.
         let skips_unreadable = filter.skips_unreadable || asks;
         let (sources, notes) = ShareFilter { skips_unreadable, ..filter.clone() }.select(&paths)?;
         filter.check_used(&notes)?;

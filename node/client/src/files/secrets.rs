@@ -16,7 +16,7 @@ use crate::rpc::Problem;
 
 /// A key is 64 digits, and perhaps the end of a line.
 const KEY_SIZES: std::ops::RangeInclusive<u64> = 64..=66;
-/// How a backup begins: with the name of its first entry.
+/// A backup is a tar archive, which begins with the name of its first entry.
 const BACKUP_START: &[u8] = b"distchat-backup.json\0";
 
 /// Refuses a path that leads to a profile, or into one.

@@ -62,6 +62,7 @@ impl ShareFilter {
             // If only one folder is shared, the exclusions apply to its content, and not to the folder itself.
             let is_named_folder = path.is_dir() && path.file_name().is_some();
             let may_be_excluded = path.is_file() || (is_named_folder && paths.len() > 1);
+            // This drops a slash at the end.
             let plain = path.components().as_path();
             let names = PathNames { path: plain, within: plain, real: &exclusion::real(path) };
             if let Some(excluded) = self.exclusion(&names)
@@ -74,6 +75,7 @@ impl ShareFilter {
             if path.is_file()
                 && let Err(error) = File::open(path)
             {
+                // With no other path, there is no rest to share.
                 if paths.len() == 1 {
                     return Err(unreadable(path)(error));
                 }
@@ -177,7 +179,7 @@ impl Notes {
                 self.used.extend(by.iter().cloned());
             }
             WalkItem::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
-            // A hidden folder stands for all that is in it.
+            // A hidden folder is named once, without the files in it.
             WalkItem::Entry(_) if only_last_name_is_hidden(within) => {
                 self.hidden.push(within.display().to_string());
             }

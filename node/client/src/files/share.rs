@@ -91,7 +91,7 @@ pub async fn holders(
     }
 }
 
-/// Cuts what is written into parts. It blocks while their receiver is busy.
+/// Cuts what is written into parts of [`UPLOAD_PART`] bytes. It blocks while their receiver is busy.
 struct PartWriter {
     part: Vec<u8>,
     sender: mpsc::Sender<Vec<u8>>,

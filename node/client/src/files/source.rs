@@ -24,7 +24,7 @@ pub struct ShareSource {
     pub(super) path: Option<PathBuf>,
     /// The file itself, or those in the folder.
     pub(super) files: Vec<PathBuf>,
-    /// How many bytes these have.
+    /// The total size of `files`.
     pub(super) content_size: u64,
     pub(super) is_folder: bool,
     filter: ShareFilter,
@@ -38,6 +38,7 @@ pub struct Positions {
     pub removable: usize,
     /// The photos and videos that may keep one.
     pub unchecked: Vec<String>,
+    /// The archives, whose photos are not looked at.
     pub archives: Vec<String>,
 }
 
@@ -133,7 +134,8 @@ impl ShareSource {
         }
         let is_unchecked = self.write_file(path, File::open(path).map_err(unreadable(path))?, to)?;
         check_unchanged(path, &before)?;
-        Ok(is_unchecked && !before.is_file())
+        let is_pipe = !before.is_file();
+        Ok(is_unchecked && is_pipe)
     }
 
     /// Returns whether the content may have kept a position that was to be removed.
@@ -170,6 +172,7 @@ impl ShareSource {
             } else {
                 archive.append_path_with_name(entry, name)
             };
+            // This check comes first, since a change explains a failure better than the error of the archive does.
             check_unchanged(entry, before)?;
             appended.map_err(unreadable(entry))
         })?;

@@ -33,11 +33,11 @@ pub struct Transfers {
     news_sender: mpsc::Sender<Report>,
     /// Cancels the transfers of each room.
     stops: BTreeMap<RoomName, CancellationToken>,
-    /// Cancels each share, oldest first. A share that ends cancels its own token.
+    /// The token that cancels each share, oldest first. A share that ends cancels its own, so the others are under way.
     shares: Vec<(RoomName, CancellationToken)>,
-    /// Cancelled when the user leaves. Nobody waits for a holder then.
+    /// Cancelled when the user quits the chat. From then on, a file without a holder fails instead of waiting.
     leaving: CancellationToken,
-    /// The files that were shared last, if others fetch them unasked.
+    /// The latest shared files that are small enough for others to fetch unasked. [`Self::handed_over`] waits for them.
     shared: VecDeque<(RoomName, SharedFile)>,
     /// `None` for the usual folder.
     pub download_dir: Option<PathBuf>,
@@ -96,8 +96,10 @@ impl Transfers {
             biased;
             Some(report) = self.news.recv() => vec![report],
             reports = self.running.next() => {
+                let reports = reports?;
                 // A transfer may have sent news just before its end.
-                std::iter::from_fn(|| self.news.try_recv().ok()).chain(reports?).collect()
+                let last_news = std::iter::from_fn(|| self.news.try_recv().ok());
+                last_news.chain(reports).collect()
             }
         };
         for report in &reports {
@@ -112,7 +114,7 @@ impl Transfers {
         Some(reports)
     }
 
-    /// Waits until somebody else holds each small file that was shared, if the node ends with this program.
+    /// Waits until somebody else holds each small file that was shared. Waits for nothing if the node outlives this program.
     pub(crate) fn handed_over(&self, node: &Client) -> impl Future<Output = ()> + use<> {
         let mut shared = Vec::new();
         let runs_own_node = node.attached_to().is_none();
@@ -133,6 +135,7 @@ impl Transfers {
 
     pub fn start(&mut self, node: &Client, room: Option<RoomName>, action: FileAction) {
         if self.is_empty() {
+            // No transfer uses these tokens any more.
             self.stops.clear();
         }
         let job = self.job(node, room, &action);
@@ -142,7 +145,7 @@ impl Transfers {
                 Ok(job) => job.run(action, &mut reports).await,
                 Err(problem) => Err(problem),
             };
-            // `/cancel` and `/delete` have their own answers.
+            // A cancellation is not reported: the `/cancel` or `/delete` that caused it has its own answer.
             if let Err(problem) = done
                 && problem.code != FileError::Cancelled.code()
             {
@@ -180,6 +183,7 @@ impl Transfers {
     }
 }
 
+/// One action that is under way. [`Transfers`] describes the fields.
 struct TransferJob {
     room: Room,
     news: mpsc::Sender<Report>,
@@ -227,7 +231,7 @@ impl TransferJob {
         let _ = self.news.send(report).await;
     }
 
-    /// Looks at the user's files, which takes long in a large folder.
+    /// Looks at the user's files. That takes long in a large folder, so it can be cancelled.
     async fn read_disk<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, Problem> + Send + 'static,

@@ -24,12 +24,13 @@ const MAX_PAYLOAD: usize = 200 << 10;
 /// How much of a refused body is read. Most clients see no answer until they have sent everything.
 const MAX_DRAINED: usize = 64 << 20;
 const BODY_TIMEOUT: Duration = Duration::from_secs(20);
-/// A hook takes `BURST` posts at once, and then one in each `INTERVAL`. Each `POST_BYTES` count as one more.
+/// A hook takes `BURST` posts at once, and then one in each `INTERVAL`. A long post counts as one more for
+/// every `POST_BYTES` that it has.
 const BURST: u32 = 300;
 const INTERVAL: Duration = Duration::from_millis(200);
 const POST_BYTES: usize = 4 << 10;
 
-/// Keeps a room open when the programs that only read it have gone.
+/// Keeps a room open, which would otherwise be closed once no connected program uses it.
 pub(crate) trait KeepOpen: std::fmt::Debug + Send + Sync {
     fn keep_open(&self, room: &RoomName);
 }
@@ -43,7 +44,7 @@ pub(super) struct Endpoint {
 #[derive(Debug)]
 struct ServedHook {
     hook: SavedHook,
-    /// When the whole burst is available again.
+    /// When the whole burst is available again. Each post moves this time one `INTERVAL` ahead.
     refilled_at: Instant,
     /// When the user was last told of each kind of refusal.
     warned: BTreeMap<StatusCode, Instant>,
@@ -92,6 +93,7 @@ impl Endpoint {
         })?;
         self.rooms.keep_open(room.name());
         // If the members have moved on, `distchat send` only warns. Nobody would read a hook's warning, so a hook refuses.
+        // A rival is another successor of the same earlier room, so nobody has left this room for it.
         let is_of_room = |moved: &Move| moved.room == *room.name() && !moved.is_rival;
         if room.name().is_private() && node.moves().await?.iter().any(is_of_room) {
             return Err(HookError::Moved(room.name().clone()));
@@ -120,7 +122,7 @@ impl Endpoint {
         let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let text = payload::read(&body, content_type).map_err(|why| HookRefusal::new(StatusCode::BAD_REQUEST, why))?;
         if hook.target.display_name(node).is_private() {
-            // Another device may have removed somebody meanwhile.
+            // Hear from the user's other devices first: one may have removed somebody who must not read this.
             node.await_devices().await;
         }
         let room = self.room(node, &hook).await.map_err(|error| match error {

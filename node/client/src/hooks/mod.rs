@@ -45,6 +45,7 @@ pub(crate) struct Hooks {
 struct HooksState {
     saved: Saved,
     is_loaded: bool,
+    /// Set when [`Hooks::serve`] ends, so that a late change starts no new listener.
     has_ended: bool,
     serving: Option<ListenerTask>,
 }
@@ -157,7 +158,7 @@ impl Hooks {
     /// Serves all hooks on another address from now on.
     pub(crate) async fn listen(&self, node: &Node, address: SocketAddr) -> Result<(), HookError> {
         let mut state = self.state(node).await?;
-        // The new address may have the same port.
+        // Close first, because the new address may have the same port.
         state.close().await;
         let saved = state.saved.clone();
         let moved = match address::bind(Some(address)) {
@@ -169,7 +170,8 @@ impl Hooks {
         moved.and(resumed)
     }
 
-    /// Saves which successors the hooks post to. Once an earlier room is forgotten, the node cannot name its successor.
+    /// Points each hook at its room's last successor, and saves that. This must happen before an earlier room is forgotten,
+    /// since the node cannot name its successor afterwards.
     pub(crate) async fn follow(&self, node: &Node) -> Result<(), HookError> {
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
@@ -215,7 +217,8 @@ impl Hooks {
         Ok(())
     }
 
-    /// Listens on the saved address, if there are hooks and nothing listens yet. Another port would break every URL.
+    /// Listens on the saved address, if there are hooks and nothing listens yet. It tries no other port, since that
+    /// would break every URL.
     fn resume(&self, node: &Node, state: &mut HooksState) -> Result<(), HookError> {
         if state.serving.is_none() && !state.saved.hooks.is_empty() {
             self.start(node, state, address::bind(state.saved.address)?);

@@ -88,12 +88,12 @@ impl Saved {
     }
 
     fn write(&self, profile: &Path) -> io::Result<()> {
-        let part = profile.join(FILE).with_extension("tmp");
-        let mut file = owner_only::file().write(true).truncate(true).open(&part)?;
+        let temporary = profile.join(FILE).with_extension("tmp");
+        let mut file = owner_only::file().write(true).truncate(true).open(&temporary)?;
         let json = serde_json::to_vec(self)?;
         file.write_all(&json)?;
         file.sync_all()?;
-        fs::rename(part, profile.join(FILE))?;
+        fs::rename(temporary, profile.join(FILE))?;
         // A removed hook must not come back after a power cut. Not every system can sync a directory.
         if let Err(error) = File::open(profile).and_then(|directory| directory.sync_all()) {
             tracing::debug!(%error, "the profile's directory cannot be synced");

@@ -39,7 +39,8 @@ pub struct Listener {
 impl Listener {
     pub fn bind(address: SocketAddr) -> io::Result<Self> {
         let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-        // Otherwise the connections of the last run keep the port. On Windows, this would share it with another program.
+        // Without this option on Unix, the closed connections of the last run would block the port for a while. On Windows,
+        // the option would share the port with another program.
         socket.set_reuseaddr(cfg!(unix))?;
         socket.bind(address)?;
         let tcp = socket.listen(BACKLOG)?;
@@ -140,7 +141,7 @@ struct HttpConnection {
 
 impl HttpConnection {
     fn new(stream: TcpStream, place: OwnedSemaphorePermit) -> Self {
-        // A phone that leaves the network closes nothing.
+        // A phone that leaves the network closes nothing. Keepalive notices that, and frees its place.
         let keepalive = socket2::TcpKeepalive::new().with_time(Duration::from_secs(60));
         let nodelay_set = stream.set_nodelay(true);
         let keepalive_set = socket2::SockRef::from(&stream).set_tcp_keepalive(&keepalive);

@@ -81,8 +81,7 @@ fn all_links(line: &str) -> Vec<std::ops::Range<usize>> {
 fn tokens(line: &str) -> Vec<Token<'_>> {
     let mut tokens = Vec::new();
     let mut links = all_links(line).into_iter().peekable();
-    // For one and for two backticks, whether a search for the closing run has failed. That search is not repeated.
-    let mut is_unclosed = [false; 2];
+    let mut code_search = CodeSearch::default();
     let mut at = 0;
     while let Some((before, rest)) = line.split_at_checked(at)
         && let Some(first) = rest.chars().next()
@@ -99,14 +98,8 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
             let ticks = run();
             // Some type a backtick for an apostrophe.
             let is_apostrophe = before.ends_with(is_in_word);
-            let mut enclosed = None;
-            if !is_apostrophe
-                && let Some(known_unclosed) = is_unclosed.get_mut(ticks.len() - 1)
-                && !*known_unclosed
-            {
-                enclosed = code(rest.trim_start_matches('`'), ticks.len());
-                *known_unclosed = enclosed.is_none();
-            }
+            let after_ticks = rest.trim_start_matches('`');
+            let enclosed = if is_apostrophe { None } else { code_search.find(after_ticks, ticks.len()) };
             match enclosed {
                 Some(code) => (Token::Text(code, Some(SpanStyle::Code)), code.len() + 2 * ticks.len()),
                 None => (Token::Text(ticks, None), ticks.len()),
@@ -120,6 +113,30 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
         at += length;
     }
     tokens
+}
+
+/// Finds the code within one line. A search that has failed is not repeated, so many backticks cost no quadratic time.
+#[derive(Default)]
+struct CodeSearch {
+    is_single_unclosed: bool,
+    is_double_unclosed: bool,
+}
+
+impl CodeSearch {
+    /// Like [`code`]. Only one or two backticks open code.
+    fn find<'a>(&mut self, text: &'a str, ticks: usize) -> Option<&'a str> {
+        let is_unclosed = match ticks {
+            1 => &mut self.is_single_unclosed,
+            2 => &mut self.is_double_unclosed,
+            _ => return None,
+        };
+        if *is_unclosed {
+            return None;
+        }
+        let found = code(text, ticks);
+        *is_unclosed = found.is_none();
+        found
+    }
 }
 
 /// Returns the text up to the next run of `ticks` backticks that closes code.
@@ -141,7 +158,7 @@ fn code(text: &str, ticks: usize) -> Option<&str> {
 fn pair(tokens: &mut [Token<'_>]) {
     // The places of the runs that may open a pair: at most one of each marker.
     let mut open: Vec<(usize, &str)> = Vec::new();
-    // The places of the last tokens with a word and with a blank.
+    // The places of the last tokens with a word and with a blank, or 0 if there were none.
     let mut last_word_at = 0;
     let mut last_blank_at = 0;
     for at in 0..tokens.len() {
@@ -199,7 +216,7 @@ impl Neighbours {
         // Returns the nearest text. A row of more runs than there are signs is decoration, and counts as `/`, beside which
         // no marker opens or closes.
         fn nearest<'a, 't: 'a>(mut tokens: impl Iterator<Item = &'a Token<'t>>) -> &'t str {
-            for _ in MARKER_CHARS {
+            for _skipped_runs in 0..MARKER_CHARS.len() {
                 match tokens.next() {
                     None => return " ",
                     Some(Token::Text(text, None)) => return text,
@@ -219,7 +236,7 @@ impl Neighbours {
 
     fn opens(&self, run: &str) -> bool {
         let Self { before, after, .. } = *self;
-        // ASCII quotes do not count, because a pattern for a shell stands in them.
+        // No marker opens after an ASCII quote, because of shell patterns such as `'*log*'`.
         let follows_punctuation = "([".contains(before) || (!before.is_ascii() && !before.is_alphanumeric());
         // Chinese has no spaces before words. But between its letters, a single star multiplies and a single tilde is a tone.
         let starts_word = before.is_whitespace() || follows_punctuation || (is_unspaced(before) && run.len() > 1);

@@ -65,8 +65,10 @@ impl Block {
     }
 
     fn push(&mut self, text: &str, styles: Vec<SpanStyle>) {
+        if text.is_empty() {
+            return;
+        }
         match self.spans.last_mut() {
-            _ if text.is_empty() => {}
             Some(last) if last.styles == styles && !styles.contains(&SpanStyle::Link) => last.text.push_str(text),
             _ => self.spans.push(Span { text: text.to_owned(), styles }),
         }

@@ -56,7 +56,7 @@ impl LoginEntry {
     fn unit(&self) -> String {
         let escape = |word: &str| word.replace('\\', r"\\").replace('"', "\\\"").replace('%', "%%").replace('$', "$$");
         let words = self.words().map(|word| format!("\"{}\"", escape(word))).collect::<Vec<_>>().join(" ");
-        // systemd refuses a program whose path has a quote or a backslash, but not such an argument. So a shell starts it.
+        // systemd refuses a quote or a backslash in the program's path, but not in an argument. So the path goes to a shell.
         format!(
             r#"# {MARK}, which replaces this file. `systemctl --user edit` keeps your changes.
 

@@ -18,7 +18,7 @@ use crate::system::owner_only;
 
 /// Held by the background program until its node has stopped.
 const RUNNING_LOCK: &str = "running.lock";
-/// Held by the command that starts, stops or installs it.
+/// Held by the command that starts, stops or installs the background program. Such commands take *turns*.
 const TURN_LOCK: &str = "turn.lock";
 /// Holds the background program's process id. The program ends when this file is deleted, because Windows has no signal for
 /// a program without a window.
@@ -32,9 +32,10 @@ const LOCK_ATTEMPTS: usize = 25;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Launch {
     pub(super) program: String,
-    /// Release 0.6 stored none.
+    /// Release 0.6 did not store its version.
     #[serde(default)]
     pub(super) version: Version,
+    /// When the program's file was last changed.
     pub(super) modified: Option<SystemTime>,
     pub(super) options: Vec<String>,
 }
@@ -44,7 +45,7 @@ impl Launch {
         Self { modified: modified(&program), version: Version::own(), program, options }
     }
 
-    /// Describes the file that is at the program's path now.
+    /// Updates the version and the time, if the program's file has been replaced.
     pub(super) fn refreshed(self) -> Self {
         if !self.is_replaced() {
             return self;
@@ -185,6 +186,7 @@ impl Folder {
         delete(&self.path.join(OUTCOME_FILE))
     }
 
+    /// Returns what is set to start at login.
     pub(super) fn installed(&self) -> Result<Option<Launch>, Problem> {
         match self.read(INSTALLED_FILE) {
             Ok(launch) => Ok(Some(launch)),

@@ -10,6 +10,7 @@ fn path(entry: &LoginEntry) -> Result<PathBuf, Problem> {
     Ok(unix::home()?.join(format!("Library/LaunchAgents/{}.plist", entry.name)))
 }
 
+/// Returns launchd's name for this user's desktop session.
 fn domain() -> String {
     format!("gui/{}", rustix::process::getuid().as_raw())
 }

@@ -56,6 +56,7 @@ const LONGEST_START: Duration = Duration::from_secs(600);
 /// The background program of one profile, whether it runs or not.
 #[derive(Clone, Debug)]
 pub struct Service {
+    /// The profile's name.
     name: String,
     data_dir: String,
     folder: Folder,
@@ -127,8 +128,9 @@ impl Service {
             return Some(holder);
         }
         // If either process id is unknown, the two may be the same.
-        let background = self.folder.process()?;
-        (holder.process? != background).then_some(holder)
+        let background_id = self.folder.process()?;
+        let holder_id = holder.process?;
+        (holder_id != background_id).then_some(holder)
     }
 
     pub fn other_profiles(&self) -> Vec<Profile> {
@@ -145,7 +147,8 @@ impl Service {
         Ok(self.folder.installed()?.map(|launch| launch.options))
     }
 
-    /// Returns this process's options that the background program lacks. If that does not serve the page, these are all.
+    /// Returns this process's options that have no effect, because the background program runs without them. Returns all of
+    /// them if the background program does not serve the page.
     pub fn idle_options(&self) -> Vec<String> {
         let theirs = self.folder.serving().map(|launch| launch.options).unwrap_or_default();
         self.own.options.iter().filter(|option| !theirs.contains(option)).cloned().collect()
@@ -171,13 +174,8 @@ impl Service {
         let entry_location = login::find(&entry)?;
         let is_registered = entry_location.is_some();
         let installed = self.folder.installed().unwrap_or_default();
-        let login_problem = match &installed {
-            _ if !is_registered => None,
-            None => Some("its options are lost".to_owned()),
-            Some(launch) if launch.is_missing() => Some(format!("the program is no longer at {}", launch.program)),
-            Some(_) => login::check(&entry).err().map(|problem| problem.message),
-        };
-        // Looking for the page could take its lock from a program that is starting.
+        let login_problem = if is_registered { why_no_start(&entry, installed.as_ref()) } else { None };
+        // Looking for the page takes the page's lock for a moment, which a program that is starting may need just then.
         let page = if matches!(state, RunState::Changing) { None } else { self.page() };
         let run_problem = match (&state, self.folder.outcome()) {
             (RunState::Serving(launch), _) if launch.is_replaced() => Some(
@@ -220,7 +218,7 @@ impl Service {
         }
         program::check_permanent(&self.own.program)?;
         login::prepare(&self.entry(&self.own))?;
-        // Installing again is how damaged options are repaired.
+        // Damaged options are no error here, since installing again is how they are repaired.
         let before = self.folder.installed().unwrap_or_default();
         if let Err(problem) = self.write_registration(&self.own) {
             warn_unless_undone(self.restore_registration(before.as_ref()));
@@ -268,6 +266,7 @@ impl Service {
         warn_unless_undone(ended.and(restored));
 
         if let Some(running) = running {
+            // A program that ran with the installed options is started by the system again.
             let start = || match before.as_ref().filter(|before| before.options == running.options) {
                 Some(before) => self.start_entry(before),
                 None => self.spawn(&running.options),
@@ -311,7 +310,8 @@ impl Service {
         Ok(())
     }
 
-    /// Starts the program as a login would. Windows cannot be asked for that, so there the program is spawned.
+    /// Starts the program as a login would. Windows cannot be asked for that, so there the program is spawned. It
+    /// finds the installed options in the folder.
     fn start_entry(&self, launch: &Launch) -> Result<(), Problem> {
         login::start(&self.entry(launch)).unwrap_or_else(|| self.spawn(&[]))
     }
@@ -348,6 +348,7 @@ impl Service {
         Err(Failure::unexpected(why.to_owned()))
     }
 
+    /// Asks the program to end, and waits until it has.
     fn end(&self) -> Result<(), Problem> {
         let began = Instant::now();
         let process = self.folder.process();
@@ -357,6 +358,7 @@ impl Service {
                 let remedy = profiles::how_to_end(process, "kill -9");
                 return Err(failed(format!("the program in the background does not stop: {remedy}")));
             }
+            // Ask in each round, because a program that is just starting undoes an earlier request.
             self.folder.ask_to_quit()?;
             std::thread::sleep(POLL);
         }
@@ -397,6 +399,15 @@ impl Service {
                 return Ok(());
             }
         }
+    }
+}
+
+/// Returns why a registered entry will not start the program at login.
+fn why_no_start(entry: &LoginEntry, installed: Option<&Launch>) -> Option<String> {
+    match installed {
+        None => Some("its options are lost".to_owned()),
+        Some(launch) if launch.is_missing() => Some(format!("the program is no longer at {}", launch.program)),
+        Some(_) => login::check(entry).err().map(|problem| problem.message),
     }
 }
 

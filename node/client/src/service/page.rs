@@ -51,7 +51,7 @@ impl ServedPage {
                 Ok(ticket) => return Ok(ticket.map(|ticket| format!("{}?token={ticket}", self.url()))),
                 Err(error) => error,
             };
-            // A server that has just begun has not saved its port yet.
+            // A server that has just begun has not saved its port yet, so read `web.json` again.
             std::thread::sleep(POLL);
             let remedy = "end `distchat web` or run `distchat service stop`, and try again";
             let silent = failed(format!("the page at {} does not answer ({error}): {remedy}", self.url()));

@@ -76,6 +76,7 @@ pub(super) fn spawn(program: &str, arguments: &[String], _log: &Path) -> Result<
     created.map(drop).map_err(|error| failed(format!("{program} cannot be started: {error}")))
 }
 
+/// Detaches this process from its terminal, so that closing the terminal does not end it.
 pub(super) fn leave_terminal() {
     // This fails under a service manager, which has done it already.
     #[cfg(unix)]

@@ -45,6 +45,7 @@ pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
 }
 
 pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
+    // Only to see that Windows can start this command line.
     entry.text(System::Windows).map(drop)
 }
 

@@ -62,7 +62,7 @@ fn newer_program(service: &Service) -> Option<Launch> {
 
 /// Puts the service's own program in the place of older ones. If it does not come up, they are put back.
 fn take_over(service: &Service) -> Result<Started, Failure> {
-    // This also waits for an older program that is still starting.
+    // If nothing runs, this starts the own program. Otherwise it waits for the running one, which may still be starting.
     let page = service.await_page(|| service.spawn(&service.own.options))?;
     let (replaced_entry, warning) = match update_entry(service) {
         Ok(replaced) => (replaced, None),
@@ -71,6 +71,7 @@ fn take_over(service: &Service) -> Result<Started, Failure> {
     let Some(older) = service.folder.serving().filter(|running| service.own.is_newer_than(running)) else {
         return Ok(Started { page, notice: None, warning });
     };
+    // The new program keeps the older one's options. If those are the installed ones, the system starts it.
     let has_installed_options = replaced_entry.as_ref().is_some_and(|installed| installed.options == older.options);
     let start =
         || if has_installed_options { service.start_entry(&service.own) } else { service.spawn(&older.options) };

@@ -25,7 +25,7 @@ impl Encoding {
         match start {
             [0xff, 0xfe, ..] | [1..0x80, 0, 1..0x80, 0, ..] => Some(Self::Utf16 { big_endian: false }),
             [0xfe, 0xff, ..] | [0, 1..0x80, 0, 1..0x80, ..] => Some(Self::Utf16 { big_endian: true }),
-            // A short line must not wait.
+            // Decide at the end of a short line, such as `y`, since no more bytes may come until it is answered.
             [.., b'\n'] if !start.contains(&0) => Some(Self::Utf8),
             [] | [_] | [_, _] | [_, _, _] => None,
             _ => Some(Self::Utf8),

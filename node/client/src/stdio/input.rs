@@ -12,11 +12,11 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// The longest line worth keeping: a byte order mark, the extra slash of a message that begins with a slash, the message,
 /// and a carriage return.
 pub const LONGEST: usize = BYTE_ORDER_MARK.len() + "/".len() + MAX_BODY + "\r".len();
-/// A longer line is taken for one without an end, such as that of `/dev/zero`.
+/// A line of more bytes than this is assumed never to end, as when reading `/dev/zero`.
 pub const ENDLESS: usize = 256 << 20;
 /// How many bytes are read at once.
 const CHUNK: usize = 16 * 1024;
-/// How many batches of lines may wait for the session. Then the reading pauses.
+/// How many batches of lines may wait for their receiver. Then the reading pauses.
 const MAX_QUEUED_BATCHES: usize = 2;
 
 /// Something from stdin.
@@ -63,10 +63,8 @@ impl Splitter {
     fn split(&mut self, text: &[u8], is_last: bool, found: &mut Vec<StdinEvent>) {
         let Some(separator) = self.separator else {
             self.start.extend_from_slice(text);
-            let first = self.start.get(..=LONGEST).unwrap_or(&self.start);
-            let has_line_feed = first.contains(&b'\n');
-            if has_line_feed || first.len() > LONGEST || is_last {
-                self.separator = Some(if first.contains(&b'\r') && !has_line_feed { b'\r' } else { b'\n' });
+            self.separator = choose_separator(&self.start, is_last);
+            if self.separator.is_some() {
                 let start = std::mem::take(&mut self.start);
                 self.split(&start, is_last, found);
             }
@@ -135,13 +133,26 @@ impl Splitter {
     }
 }
 
+/// Chooses the byte that ends the lines of a text that begins so. `None` if more of the text is needed.
+fn choose_separator(start: &[u8], is_last: bool) -> Option<u8> {
+    let examined = start.get(..=LONGEST).unwrap_or(start);
+    if examined.contains(&b'\n') {
+        return Some(b'\n');
+    }
+    let may_get_line_feed = examined.len() <= LONGEST && !is_last;
+    if may_get_line_feed {
+        return None;
+    }
+    Some(if examined.contains(&b'\r') { b'\r' } else { b'\n' })
+}
+
 /// Reads the stream until it ends, a line passes the limit, or nobody wants more.
 fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<StdinEvent>>) {
     let mut splitter = Splitter::default();
     let mut found = Vec::new();
     let mut bytes = vec![0; CHUNK];
     loop {
-        let end = match stream.read(&mut bytes) {
+        let has_ended = match stream.read(&mut bytes) {
             Ok(0) => {
                 splitter.end(&mut found);
                 true
@@ -167,7 +178,7 @@ fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<StdinEvent
                 return;
             }
         }
-        if end {
+        if has_ended {
             return;
         }
     }
@@ -181,7 +192,7 @@ pub fn wait_for_stdin(time: Option<std::time::Duration>) -> bool {
     let stdin = std::io::stdin();
     let timeout = time.and_then(|time| Timespec::try_from(time).ok());
     let ready = rustix::io::retry_on_intr(|| poll(&mut [PollFd::new(&stdin, PollFlags::IN)], timeout.as_ref()));
-    // After an error, the read tells what is wrong.
+    // Zero means that the time is up. An error counts as input, so that the following read reports it.
     ready != Ok(0)
 }
 

@@ -1,7 +1,6 @@
 //! Writes text to stdout and stderr, with threads that do nothing else.
 //!
-//! The reader may be slow, and so may a disk. The queue of text is bounded, and the session takes in nothing new while
-//! it is full.
+//! The reader may be slow, and so may a disk. The queue of text is bounded, and whoever writes waits while it is full.
 
 use std::io::{ErrorKind, Write};
 
@@ -84,6 +83,7 @@ impl Pipe {
         self.items.try_send(OutputItem::Text(text)).is_ok()
     }
 
+    /// Returns why the thread has ended. A failure is returned only once, and counts as a closed pipe afterwards.
     async fn close_reason(&mut self) -> OutputClosed {
         match self.failure.take() {
             Some(failure) => failure.await.map_or(OutputClosed::ByReader, OutputClosed::from),
@@ -158,7 +158,7 @@ pub fn is_unread() -> bool {
     false
 }
 
-/// The session's stdout.
+/// Stdout for a program that keeps printing. It collects lines, and hands them to a [`Pipe`] together.
 pub struct SessionOutput {
     pending: String,
     pipe: Pipe,

@@ -42,16 +42,17 @@ fn latest_weekday(name: &str, until: Date) -> Option<Date> {
 /// Reads two words of `text` as a day and a month, of which either may come first.
 fn in_either_order(text: &str, one: &str, other: &str, year: Option<&str>, today: Date) -> Result<Date, ParseError> {
     match (date(one, other, year, today), date(other, one, year, today)) {
-        // With dots, the day comes first everywhere.
-        (Some(one), Some(other)) if one != other && !text.contains('.') => {
-            Err(ParseError::Ambiguous(one.to_string(), other.to_string()))
+        // A date with dots is not ambiguous: its day comes first.
+        (Some(day_first), Some(month_first)) if day_first != month_first && !text.contains('.') => {
+            Err(ParseError::Ambiguous(day_first.to_string(), month_first.to_string()))
         }
-        (one, other) => one.or(other).ok_or(ParseError::Malformed),
+        (day_first, month_first) => day_first.or(month_first).ok_or(ParseError::Malformed),
     }
 }
 
 fn date(day: &str, month: &str, year: Option<&str>, today: Date) -> Option<Date> {
     let day = ["st", "nd", "rd", "th"].iter().find_map(|end| day.strip_suffix(end)).unwrap_or(day).parse().ok()?;
+    // Any year will do for the names of the months.
     let named =
         || (1..=12).find(|number| Date::new(2000, *number, 1).is_ok_and(|first| is_named(first, MONTH_NAME, month)));
     let month = month.parse().ok().or_else(named)?;

@@ -24,19 +24,19 @@ const UNITS: [(&[&str], u64); 8] = [
     (&["y", "yr", "year"], YEAR),
 ];
 
-/// A duration: numbers with their units, the largest unit first.
+/// A duration: numbers, each with the milliseconds of its unit. The largest unit comes first.
 pub(super) struct Terms(Vec<(Number, u64)>);
 
 impl Terms {
     pub(super) fn read(text: &str) -> Result<Self, ParseError> {
-        let word = |word| match &*str::to_lowercase(word) {
+        let in_digits = |word| match &*str::to_lowercase(word) {
             "a" | "an" | "one" => "1",
             "two" => "2",
             "three" => "3",
             "and" => "",
             _ => word,
         };
-        let text = text.split_whitespace().map(word).collect::<Vec<_>>().join(" ");
+        let text = text.split_whitespace().map(in_digits).collect::<Vec<_>>().join(" ");
         let mut terms = Vec::new();
         let mut rest = &*text;
         while terms.is_empty() || !rest.is_empty() {
@@ -72,6 +72,7 @@ impl Terms {
             let (sum, factor) = match unit {
                 // The calendar counts only whole days and months.
                 _ if number.has_decimals() => (&mut millis, unit),
+                // A year becomes 12 months, and a week 7 days.
                 MONTH.. => (&mut months, unit / MONTH),
                 DAY.. => (&mut days, unit / DAY),
                 _ => (&mut millis, unit),
@@ -113,6 +114,7 @@ pub fn lifetime(text: &str) -> Result<Lifetime, String> {
     let usage = "give a time with its unit, from 1h to 3650d: such as 90m, 12h, 7d or 4w";
     let terms = Terms::read(text).map_err(|why| why.explain(usage))?;
     let millis = terms.millis().map_err(|why| why.explain(usage))?;
+    // The library's parser checks the range.
     format!("{}m", millis / MINUTE).parse().map_err(|_| usage.to_owned())
 }
 

@@ -2,7 +2,7 @@
 
 use super::ParseError;
 
-/// An exact decimal number.
+/// An exact decimal number. 1.25 has the `digits` 125, and 2 `decimals`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Number {
     digits: u128,
@@ -28,6 +28,7 @@ impl Number {
                 ));
             }
             [whole, fraction] => (whole.to_owned(), fraction),
+            // A whole number, plain or in groups of thousands.
             [first, ref groups @ ..]
                 if groups.iter().all(|group| group.len() == 3) && !has_mixed_separators(&number) =>
             {

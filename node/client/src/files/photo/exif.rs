@@ -63,6 +63,7 @@ impl Tiff<'_> {
         Some(entries.take_while(|entry| entry + ENTRY_LENGTH <= self.bytes.len()).collect())
     }
 
+    /// Returns where an entry's value stands.
     fn value(&self, entry: usize) -> Option<Range<usize>> {
         // The size of one value, by the number of its TIFF type.
         let unit = match self.number(entry + TYPE_AT, SHORT)? {
@@ -95,20 +96,20 @@ impl Tiff<'_> {
         let entries = self.entries(directory)?;
         let pointer = *entries.iter().find(|&&entry| self.number(entry, SHORT) == Some(GPS_TAG))?;
         let gps_offset = self.number(pointer + VALUE_AT, LONG)?;
-        let mut tags = self.entries(gps_offset)?;
-        tags.truncate(MAX_TAGS);
-        if !tags.iter().any(|&tag| self.is_coordinate(tag)) {
+        let mut gps_entries = self.entries(gps_offset)?;
+        gps_entries.truncate(MAX_TAGS);
+        if !gps_entries.iter().any(|&entry| self.is_coordinate(entry)) {
             return None;
         }
 
-        let values: Vec<_> = tags.iter().filter_map(|&tag| self.value(tag)).collect();
-        let gps_directory = tags.first()? - SHORT..tags.last()? + ENTRY_LENGTH;
+        let values: Vec<_> = gps_entries.iter().filter_map(|&entry| self.value(entry)).collect();
+        let gps_directory = gps_offset..gps_entries.last()? + ENTRY_LENGTH;
         self.bytes[gps_directory].fill(0);
         for value in values {
             self.bytes[value].fill(0);
         }
 
-        // The later entries, and the offset of the next directory, move up.
+        // Remove the pointer: the later entries, and the offset of the next directory, move up.
         let end = self.bytes.len().min(entries.last()? + ENTRY_LENGTH + LONG);
         self.bytes.copy_within(pointer + ENTRY_LENGTH..end, pointer);
         self.bytes[end - ENTRY_LENGTH..end].fill(0);

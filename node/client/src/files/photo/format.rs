@@ -1,10 +1,10 @@
-//! Tells formats by their first bytes, and walks through them.
+//! Recognises a file's format by its first bytes, and searches the file for a GPS position in that format's way.
 
 use super::{Findings, WINDOW, embedded, jpeg, png, video};
 
 /// How many bytes tell a format.
 pub(super) const SNIFF_LENGTH: usize = 512;
-/// Stands for the rest of a file.
+/// A length that skips the rest of a file.
 pub(super) const REST: u64 = u64::MAX;
 
 /// The formats that may have a position, and are not understood: where their signature is, and the signature.
@@ -36,13 +36,14 @@ const MATROSKA_SIGNATURE: &[u8] = b"\x1a\x45\xdf\xa3";
 pub(super) enum Format {
     Jpeg,
     Png,
-    /// TIFF, and most raw formats. Their directories may be anywhere, but those of cameras come first.
+    /// TIFF, and most raw formats. Only the start is searched, where cameras put their metadata. More may be anywhere, so
+    /// the file also counts as unchecked.
     Tiff,
     /// MP4, QuickTime, HEIC and AVIF.
     Boxes(video::Boxes),
     /// MKV and WebM.
     Matroska,
-    /// WebP, GIF and sidecars, which have Exif and XMP as they are.
+    /// WebP, GIF and separate XMP files. Their Exif and XMP are not encoded, so a plain search finds them.
     Embedding,
     Other,
 }

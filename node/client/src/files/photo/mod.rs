@@ -35,6 +35,7 @@ pub struct Findings {
     pub is_unchecked: bool,
     /// The file may have photos in it, which the filter leaves.
     pub(crate) is_archive: bool,
+    /// How many blocks of metadata were found so far.
     blocks: usize,
 }
 
@@ -97,11 +98,12 @@ impl PositionFilter {
             ..format::SNIFF_LENGTH => Vec::new(),
             // Too little to search yet. Only bytes that need no look pass.
             length if length < 2 * WINDOW => self.release(0),
+            // Keep one window back, so that metadata which begins before it is in view.
             length => self.release(length - WINDOW),
         }
     }
 
-    /// Returns the rest.
+    /// Ends the file, and returns the bytes that were held back.
     pub fn finish(&mut self) -> Vec<u8> {
         self.release(self.held.len())
     }

@@ -45,7 +45,7 @@ fn clear(chunk: &mut [u8], findings: &mut Findings) -> Option<()> {
     let (kind, data) = content.split_at_mut(4);
     let mut has_changed = clear_position(data, findings);
     let is_text = kind.ends_with(b"Xt");
-    // What is compressed or encoded would not fit into its place again, so the whole chunk goes.
+    // A position that only shows after decoding cannot be overwritten in place, so the whole chunk is blanked.
     if !has_changed && is_text && text_has_position(kind, data, findings)? {
         kind.copy_from_slice(BLANK_TYPE);
         data.fill(0);

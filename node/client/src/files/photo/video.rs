@@ -1,5 +1,7 @@
 //! Videos, and the images that share their container. The frames of a video are skipped, so a track of positions among
 //! them is only reported.
+//!
+//! MP4, QuickTime, HEIC and AVIF consist of nested *boxes*. Matroska (MKV, WebM) consists of *elements*: an id, a size, and data.
 
 use super::format::REST;
 use super::{Findings, WINDOW, big_endian, embedded, find};
@@ -27,8 +29,10 @@ pub(super) struct Boxes {
 }
 
 impl Boxes {
+    /// Clears the metadata of the current box that begins before `end`. Returns where the search goes on.
     pub(super) fn step(&mut self, bytes: &mut [u8], end: usize, findings: &mut Findings) -> u64 {
-        if self.left == 0 {
+        let is_at_new_box = self.left == 0;
+        if is_at_new_box {
             let length = match bytes.get(..TYPE_AT).map(big_endian) {
                 // The length 1 means that the real one follows the type, in eight bytes.
                 Some(1) => bytes.get(BOX_HEADER..BOX_HEADER + 8).map(big_endian),
@@ -58,6 +62,7 @@ impl Boxes {
 
 /// Clears the box with which the bytes begin, if it is a location. Returns where the search goes on.
 pub(super) fn clear_box(bytes: &mut [u8], findings: &mut Findings) -> usize {
+    // The length has four bytes. The first is zero in any box of interest.
     let Some((&mut [0, a, b, c, ref mut kind @ ..], rest)) = bytes.split_first_chunk_mut::<BOX_HEADER>() else {
         return 1;
     };
@@ -72,7 +77,7 @@ pub(super) fn clear_box(bytes: &mut [u8], findings: &mut Findings) -> usize {
             kind.copy_from_slice(b"free");
             body.fill(0);
         }
-        // A text in Apple's list of values, whose keys are elsewhere.
+        // A text in Apple's list of values. Its key is elsewhere, so only its form shows that it is a position.
         (b"data", [0, 0, 0, 1, _, _, _, _, text @ ..]) if is_short && is_coordinates(text) => text.fill(0),
         (kind, body) => {
             findings.is_unchecked |= may_have_position(kind, body);
@@ -151,7 +156,7 @@ fn clear_tags(tags: &mut [u8]) -> bool {
     has_position
 }
 
-/// Returns the width and the value of a Matroska size, unless it stands for "unknown".
+/// Reads the size of an element. Returns how many bytes the size itself takes, and its value, unless that is "unknown".
 fn element_size(bytes: &[u8]) -> Option<(usize, u64)> {
     let width = bytes.first().filter(|first| **first != 0)?.leading_zeros() as usize + 1;
     // Each byte adds seven bits to the value. If all of them are set, the size is unknown.

@@ -15,18 +15,18 @@ pub(super) fn clear(xml: &mut [u8]) -> bool {
     while at < xml.len() {
         let length = xml[at..].iter().take_while(|byte| byte.is_ascii_alphanumeric() || b":-_".contains(byte)).count();
         let name = String::from_utf8_lossy(&xml[at..at + length]).to_ascii_lowercase();
-        let local = match name.split_once(':') {
+        let local_name = match name.split_once(':') {
             None | Some(("xmlns", _)) => "",
-            Some((_, local)) => local,
+            Some((_, local_name)) => local_name,
         };
         // The last is how DJI spells it.
-        let is_coordinate = ["latitude", "longitude", "longtitude"].iter().any(|end| local.ends_with(end));
-        let is_gps = is_coordinate || local.starts_with("gps");
+        let is_coordinate = ["latitude", "longitude", "longtitude"].iter().any(|end| local_name.ends_with(end));
+        let is_gps = is_coordinate || local_name.starts_with("gps");
         let gps_property = if is_gps { property(xml, at..at + length) } else { None };
         match gps_property {
             Some(property) => {
                 let is_set = xml[at + length..property.end].iter().any(|byte| matches!(byte, b'1'..=b'9'));
-                has_position |= is_set && (is_coordinate || local == "gpscoordinates");
+                has_position |= is_set && (is_coordinate || local_name == "gpscoordinates");
                 at = property.end;
                 properties.push(property);
             }

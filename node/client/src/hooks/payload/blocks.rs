@@ -1,6 +1,6 @@
 //! Slack's Block Kit as text. An unknown block shows the texts that it has in the usual fields.
 //!
-//! The JSON parser limits the depth, and each value is rendered once.
+//! The recursion is bounded: the JSON parser limits the depth, and each value is rendered once.
 
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ pub(super) fn joined(parts: impl IntoIterator<Item = String>, between: &str) -> 
     filled.join(between)
 }
 
-/// Returns a value as it is. Tools put numbers and lists where Slack asks for strings.
+/// Returns a value as text, without converting its markup. Tools put numbers and lists where Slack asks for strings.
 pub(super) fn plain(value: &Value) -> String {
     match value {
         Value::String(text) => mentions::without_marks(text),
@@ -94,6 +94,7 @@ fn list(list: &Value) -> String {
 
 /// Renders the fields in which blocks usually have their texts.
 fn other_block(element: &Value) -> String {
+    // The field `text` is a string, which the first call renders, or a text object, which the third one does.
     let mut rows = vec![text(element), text(&element["title"]), text(&element["text"]["text"])];
     rows.extend(items(&element["fields"]).map(text));
     rows.push(render(&element["elements"]));
@@ -103,7 +104,7 @@ fn other_block(element: &Value) -> String {
     joined(rows, "\n")
 }
 
-/// An element of rich text, which has no escapes.
+/// Renders an element of rich text. Its text is literal, so it is not converted as mrkdwn.
 fn span(element: &Value) -> String {
     let field = |name: &str| plain(&element[name]);
     let mut text = match element["type"].as_str().unwrap_or_default() {

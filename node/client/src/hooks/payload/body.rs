@@ -55,7 +55,7 @@ fn names_payload(header: &[u8]) -> bool {
 fn form_payload(form: &str, declared_charset: Option<&str>) -> Result<Value, Invalid> {
     let field = form.split('&').find_map(|field| field.strip_prefix("payload=")).ok_or(Invalid::Format)?;
     let field = charset::decode(&percent_decoded(field.as_bytes()), declared_charset)?;
-    // Shell scripts often do not encode the form, so that an `&` in the text seems to end it.
+    // Shell scripts often do not encode the form, so an `&` in the text cuts the field short. Then try the whole form.
     let unencoded = || lenient::parse(form.strip_prefix("payload=")?).ok();
     match lenient::parse(&field) {
         Ok(payload) => Ok(payload),

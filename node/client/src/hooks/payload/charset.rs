@@ -18,7 +18,7 @@ pub(super) fn decode(bytes: &[u8], declared: Option<&str>) -> Result<String, Inv
 }
 
 fn encoding_of(bytes: &[u8], declared: Option<&str>) -> Result<&'static Encoding, Invalid> {
-    // This charset has seven bits, so it always passes for UTF-8.
+    // ISO-2022-JP uses only ASCII bytes, so it would pass for UTF-8. Only its label can tell.
     if bytes.is_ascii() && declared.and_then(encoding_named) == Some(ISO_2022_JP) {
         return Ok(ISO_2022_JP);
     }
@@ -27,7 +27,7 @@ fn encoding_of(bytes: &[u8], declared: Option<&str>) -> Result<&'static Encoding
     }
     if let Some(label) = declared {
         let encoding = encoding_named(label).ok_or_else(|| Invalid::Charset(label.to_owned()))?;
-        // Tools declare these whatever they send.
+        // Tools declare these charsets by default, regardless of the bytes. So such a label is ignored.
         let is_default = [UTF_8, UTF_16LE, UTF_16BE, WINDOWS_1252].contains(&encoding);
         if !is_default {
             return Ok(encoding);

@@ -62,7 +62,7 @@ fn copy_unicode_escapes<'a>(mut rest: &'a str, json: &mut String) -> &'a str {
     rest
 }
 
-/// A single quote ends a string only where the JSON can go on.
+/// A single quote ends a string only before the punctuation of JSON. Anywhere else it is an apostrophe.
 fn is_apostrophe(quote: char, after: &str) -> bool {
     quote == '\'' && !after.trim_start().starts_with([',', ':', '}', ']'])
 }

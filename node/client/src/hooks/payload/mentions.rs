@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{addressed, is_unspaced, links};
 
-/// A noncharacter: Unicode reserves it for use within a program.
+/// Stands before and after an explicit mention. Unicode reserves this character for use within a program.
 const MARK: char = '\u{fdd0}';
 const SILENT_AT: &str = "@\u{2060}";
 const ROOM_WORDS: [&str; 4] = ["all", "channel", "everyone", "here"];
@@ -29,6 +29,7 @@ pub(super) fn without_marks(text: &str) -> String {
 /// `link_names` is Slack's option with which a plain `@channel` notifies, too. Nothing is silenced then.
 pub(super) fn resolve(marked: &str, link_names: bool) -> String {
     let mut text = String::new();
+    // Each explicit mention, and its first offset in `text`.
     let mut first_places = BTreeMap::new();
     for (index, piece) in marked.split(MARK).enumerate() {
         let is_explicit = index % 2 == 1;
@@ -127,7 +128,8 @@ pub(super) fn restore_code_and_links(message: &str) -> String {
         let Some(before) = piece.strip_suffix(SILENT_AT) else { return restored + piece };
         backticks += before.matches('`').count();
         at += before.len();
-        // It must be code both for release 0.6, which only counts backticks, and for this release.
+        // The `@` is restored only if no receiver is notified: neither release 0.6, which finds code by counting backticks,
+        // nor this release.
         let is_between_backticks = backticks % 2 == 1 && backticks < all_backticks;
         let is_code = is_between_backticks && !notifying.contains(&at);
         let is_link = links.iter().any(|link| link.contains(&at));

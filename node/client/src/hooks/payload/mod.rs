@@ -44,11 +44,11 @@ pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> 
     let blocks_repeat_lead = !blocks.is_empty() && words(&blocks).contains(&words(&lead));
     let mut rows = if blocks_repeat_lead { vec![blocks] } else { vec![lead, blocks] };
     rows.push(fields(&payload));
-    let has_lead = rows.iter().any(|row| !row.trim().is_empty());
+    let has_text_before = rows.iter().any(|row| !row.trim().is_empty());
     for item in items(&payload["attachments"]) {
         let content = attachment(item);
         // A colour alone is no text, but it can be the status of the text before it.
-        if !content.is_empty() || has_lead {
+        if !content.is_empty() || has_text_before {
             rows.push(with_status(content, &item["color"]));
         }
     }
@@ -120,6 +120,7 @@ fn attachment(attachment: &Value) -> String {
     joined(rows, "\n")
 }
 
+/// Puts the circle for a colour before the content. A quote, a list or code must still begin its own line.
 fn with_status(content: String, colour: &Value) -> String {
     let Some(circle) = colour::circle(&plain(colour)) else { return content };
     let gap = if split::starts_with_marker(&content) { "\n" } else { " " };

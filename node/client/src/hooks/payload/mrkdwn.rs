@@ -33,7 +33,7 @@ fn may_start_emoji(before: &str) -> bool {
     !before.ends_with(|c: char| c.is_ascii_alphanumeric() || ":/=".contains(c))
 }
 
-/// This chat's links always show their target.
+/// Writes a link as `label (url)`, since this chat has no links that hide their target.
 pub(super) fn link(label: &str, url: &str) -> String {
     match label.trim() {
         label if url.is_empty() || url == label || url.strip_prefix("mailto:") == Some(label) => label.to_owned(),
@@ -49,7 +49,7 @@ fn bracketed(text: &str) -> Option<(String, &str)> {
     let (inner, rest) = text.split_at_checked(end)?;
     let rest = rest.strip_prefix('>')?;
     let (target, label) = inner.split_once('|').unwrap_or((inner, ""));
-    // Without a label, `a < #1 > b` is a comparison.
+    // Without a label, spaces are kept, and rule the target out below: `a < #1 > b` is a comparison.
     let target = if label.is_empty() { target } else { target.trim() };
     let label = label.trim();
     let replacement = match target.split_at_checked(1)? {
@@ -80,6 +80,7 @@ fn is_url(target: &str) -> bool {
 fn emoji(text: &str) -> Option<(String, &str)> {
     let (name, rest) = text.strip_prefix(':')?.split_once(':')?;
     let emoji = super::emoji::named(name)?;
+    // A skin tone that follows, such as `:skin-tone-2:`, is dropped.
     let toneless = rest.strip_prefix(":skin-tone-").and_then(|tone| tone.get(1..)?.strip_prefix(':'));
     Some((emoji.as_str().to_owned(), toneless.unwrap_or(rest)))
 }

@@ -19,7 +19,7 @@ pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
         let (part, after) = cut(rest, space);
         let opening = match is_code {
             true => "\n```\n",
-            // Earlier releases see these markers only at the start of a line.
+            // Earlier releases see a marker only at the start of a line, so it must not follow the bot's name directly.
             false if starts_with_marker(part) => "\n",
             false => "",
         };
@@ -42,7 +42,10 @@ pub(super) fn starts_with_marker(text: &str) -> bool {
 /// Returns a first part of at most `space` bytes, and the rest. A line or word ends it only in the second half of that space.
 fn cut(text: &str, space: usize) -> (&str, &str) {
     let (longest_part, rest) = text.split_at(text.floor_char_boundary(space));
-    let end = |blank| longest_part.rfind(blank).filter(|at| !rest.is_empty() && *at > space / 2);
+    if rest.is_empty() {
+        return (text, "");
+    }
+    let end = |blank| longest_part.rfind(blank).filter(|at| *at > space / 2);
     let length = if let Some(line_end) = end('\n') {
         line_end
     } else if let Some(word_end) = end(' ') {
