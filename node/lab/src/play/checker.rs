@@ -32,7 +32,7 @@ pub struct CheckerVerdict {
     pub violations: usize,
 }
 
-/// `is_overdue` says that the nodes have had all the time that they may take.
+/// `is_overdue` says that the time in which connected nodes must come to agree is up.
 pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdue: bool) -> CheckerVerdict {
     let posts = &recording.posts;
     let transcripts: BTreeSet<&[usize]> = nodes.iter().map(|node| &*node.transcript.posts).collect();
@@ -62,8 +62,8 @@ fn misordered_posts(transcript: &[usize], posts: &[Post]) -> Vec<usize> {
     for (place, post) in transcript.iter().enumerate() {
         places[*post].get_or_insert(place);
     }
-    // A seen post that this transcript lacks has the place `None`, which is never greater.
-    let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| places[*seen] > places[*post]);
+    let comes_after = |one: usize, other: usize| matches!((places[one], places[other]), (Some(a), Some(b)) if a > b);
+    let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| comes_after(*seen, *post));
     transcript.iter().copied().filter(is_early).collect()
 }
 

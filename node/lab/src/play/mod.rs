@@ -19,7 +19,10 @@ const HEALING_MS: u64 = 120_000;
 const MAX_PACKETS: usize = 20_000;
 
 /// A design. It reads the time and the conditions from the recording, and adds its packets and remarks.
+///
+/// Nodes, posts and flights are given by their indices in the recording.
 trait Model {
+    /// Returns when its next event is due.
     fn next_at(&self) -> Option<u64>;
     /// Does what is due. Returns whether a node may have changed.
     fn advance(&mut self, recording: &mut Recording) -> bool;
@@ -27,7 +30,7 @@ trait Model {
     /// Sends a post, which may be forged.
     fn post(&mut self, node: usize, post: usize, recording: &mut Recording);
     /// Called once a link has changed. What was under way on it is dropped.
-    fn link(&mut self, a: usize, b: usize, recording: &mut Recording);
+    fn link_changed(&mut self, a: usize, b: usize, recording: &mut Recording);
     fn drop_packet(&mut self, flight: usize, recording: &mut Recording);
     fn crash(&mut self, node: usize, recording: &mut Recording);
     fn power_on(&mut self, node: usize, recording: &mut Recording);
@@ -102,6 +105,7 @@ impl Player {
         Ok(())
     }
 
+    /// Moves the time to the next event, to the deadline or to `end`, whichever comes first.
     fn step(&mut self, end: u64) -> Result<(), String> {
         let mut next = end;
         if let Some(event_at) = self.model.next_at() {
@@ -122,6 +126,7 @@ impl Player {
         Ok(())
     }
 
+    /// Records the verdict, the conditions and the nodes, as far as they have changed.
     fn observe(&mut self) {
         let recording = &mut self.recording;
         let now = recording.now;
@@ -226,7 +231,7 @@ impl Player {
             } else {
                 self.recording.conditions.cut_link(a, b);
             }
-            self.model.link(a, b, &mut self.recording);
+            self.model.link_changed(a, b, &mut self.recording);
         }
     }
 }

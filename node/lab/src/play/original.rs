@@ -1,5 +1,6 @@
 //! A model of the original design, an Elixir server process (a GenServer) on each node. It *casts* a post to each connected
 //! node: it sends the post, and expects no answer. It appends in the order of arrival, and starts by copying the first node's list.
+//! That request is a *call*: the caller waits for the answer.
 //!
 //! Links are TCP connections: reliable and ordered while they are up, and ended by a cut. Otherwise the model favours the design:
 //! it reconnects at once, its supervisor never gives up, and two starting nodes never wait for each other.
@@ -195,7 +196,7 @@ impl Model for Original {
         }
     }
 
-    fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
+    fn link_changed(&mut self, a: usize, b: usize, recording: &mut Recording) {
         self.lose(recording, |_, flight| flight.goes(a, b) || flight.goes(b, a));
         self.fail_calls(recording);
     }

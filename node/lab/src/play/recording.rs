@@ -97,6 +97,7 @@ pub(crate) enum Payload {
     Real(u64, SimPacket),
     /// The original design's packet for a new post.
     Cast(usize),
+    /// The original design's request for a node's whole list, and the answer.
     GetList,
     List(Transcript),
 }

@@ -26,12 +26,13 @@ const COMMIT_TIME: Duration = Duration::from_millis(40);
 
 pub(super) struct Replicas {
     world: World,
+    /// Each message's index in [`Recording::posts`].
     posts: BTreeMap<MessageId, usize>,
     /// The hashes of forged frames.
     forgeries: BTreeSet<u64>,
 }
 
-/// Changes whenever a node does, and is cheaper to compare than a transcript.
+/// A few counts that tell whether a node has changed. They are cheaper to compare than its transcript.
 #[derive(PartialEq)]
 struct HostOutline {
     tasks_started: u32,
@@ -62,6 +63,7 @@ impl Replicas {
         }
         world.begin();
         let mut replicas = Self { world, posts: BTreeMap::new(), forgeries: BTreeSet::new() };
+        // Run the warm-up.
         replicas.advance(recording);
         replicas
     }
@@ -196,7 +198,7 @@ impl Model for Replicas {
             recording.violations += 1;
             recording.tell(format!("An invariant is broken: {broken}"));
         }
-        // The first call also switches the notes on, so the warm-up is not recorded.
+        // The world takes notes only once it has a list. It gets the first one here, so the warm-up is not recorded.
         for note in self.world.notes.replace(Vec::new()).unwrap_or_default() {
             self.record(note, recording);
         }
@@ -221,7 +223,7 @@ impl Model for Replicas {
         self.world.input(node, Input::Say { ticket, said: vec![(kind::TEXT, body)] });
     }
 
-    fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
+    fn link_changed(&mut self, a: usize, b: usize, recording: &mut Recording) {
         for (from, to) in [(a, b), (b, a)] {
             self.world.act(if recording.is_linked(a, b) {
                 PlannedAction::Mend(from, to)

@@ -31,9 +31,8 @@ impl World {
             PlannedAction::Say(host, lines, length) => self.say(host, lines, length),
             PlannedAction::Cut(from, to) => {
                 self.network.cut(from, to);
-                for (at, other) in [(from, to), (to, from)] {
-                    self.connection_lost(at, other);
-                }
+                self.connection_lost(from, to);
+                self.connection_lost(to, from);
             }
             PlannedAction::Mend(from, to) => {
                 self.network.mend(from, to);
@@ -51,7 +50,7 @@ impl World {
             PlannedAction::Leave(host) => self.leave(host),
             PlannedAction::LeaveRoom(host, time) => {
                 self.leave_room(host);
-                self.after(time, SimEvent::TaskOn { at: self.hosts[host].process_id(), by_hand: true });
+                self.after(time, SimEvent::TaskOn { me: self.hosts[host].process_id(), by_hand: true });
             }
             PlannedAction::SetClock(host, ahead_ms) => {
                 if self.hosts[host].process.is_some() {
@@ -166,9 +165,9 @@ impl World {
         match process.intensity.crashed(epoch + now) {
             Decision::Restart(pause) => {
                 // Commits on their way to the disk get there first.
-                let at = (now + pause).max(idle_at);
+                let restart_at = (now + pause).max(idle_at);
                 self.trace.tell(now, || format!("h{host}'s task crashes"));
-                self.at(at, SimEvent::TaskOn { at: process_id, by_hand: false });
+                self.at(restart_at, SimEvent::TaskOn { me: process_id, by_hand: false });
             }
             Decision::GiveUp => {
                 process.failed = true;
@@ -176,24 +175,25 @@ impl World {
                 self.hits.hit(Fault::GaveUp);
                 self.trace.tell(now, || format!("h{host}'s task has crashed too often and stays down"));
                 let wait = MAX_MANUAL_RESTART_DELAY.mul_f64(self.random.share());
-                self.after(wait, SimEvent::TaskOn { at: process_id, by_hand: true });
+                self.after(wait, SimEvent::TaskOn { me: process_id, by_hand: true });
             }
         }
         self.leave_unanswered(host);
     }
 
-    pub(crate) fn task_on(&mut self, at: ProcessId, by_hand: bool) {
-        let idle_at = self.hosts[at.host].disk.idle_at();
-        let down = self.hosts[at.host].is_task_down();
-        if !self.runs(at) || !down || self.hosts[at.host].left {
+    /// Restarts the room's task. `by_hand` says that the user does that, so the supervisor forgets the earlier crashes.
+    pub(crate) fn task_on(&mut self, me: ProcessId, by_hand: bool) {
+        let idle_at = self.hosts[me.host].disk.idle_at();
+        let down = self.hosts[me.host].is_task_down();
+        if !self.runs(me) || !down || self.hosts[me.host].left {
             return;
         }
         // The new task loads the room from the disk, so the old one's commits must be there first.
         if idle_at > self.now {
-            return self.at(idle_at + Duration::from_micros(1), SimEvent::TaskOn { at, by_hand });
+            return self.at(idle_at + Duration::from_micros(1), SimEvent::TaskOn { me, by_hand });
         }
         let seed = self.random.bytes();
-        let host = &mut self.hosts[at.host];
+        let host = &mut self.hosts[me.host];
         host.start_task(self.now, seed);
         let Some(process) = &mut host.process else { return };
         if by_hand {
@@ -201,13 +201,13 @@ impl World {
         }
         let waiting = std::mem::take(&mut process.mailbox);
         let peers: Vec<_> = process.neighbours().map(ProcessId::peer).collect();
-        self.trace.tell(self.now, || format!("h{}'s task runs again", at.host));
-        self.note(|| Note::Restarted { host: at.host, by_hand });
+        self.trace.tell(self.now, || format!("h{}'s task runs again", me.host));
+        self.note(|| Note::Restarted { host: me.host, by_hand });
         for peer in peers {
-            self.input(at.host, Input::PeerUp(peer));
+            self.input(me.host, Input::PeerUp(peer));
         }
         for input in waiting {
-            self.input(at.host, input);
+            self.input(me.host, input);
         }
     }
 
@@ -215,7 +215,7 @@ impl World {
     pub fn restart_by_hand(&mut self, host: usize) {
         let process_id = self.hosts[host].process_id();
         if self.hosts[host].is_task_down() {
-            self.after(Duration::ZERO, SimEvent::TaskOn { at: process_id, by_hand: true });
+            self.after(Duration::ZERO, SimEvent::TaskOn { me: process_id, by_hand: true });
         }
     }
 
@@ -267,7 +267,7 @@ impl World {
         self.leave_unanswered(host);
     }
 
-    /// Stops demanding the messages that were only on the disk that is gone.
+    /// Notes that these messages are gone from a host's disk. Those that no other correct host has need not survive the run.
     fn write_off(&mut self, host: usize, gone: &BTreeSet<Key>) {
         for key in gone {
             let is_elsewhere = self.correct().any(|other| other.number != host && other.has_on_disk(key));
@@ -310,12 +310,12 @@ impl World {
         self.after(wait, SimEvent::Mischief(host));
     }
 
-    /// Plans when `at` notices that its connection to `other` is gone. Each end notices it in its own time.
-    fn connection_lost(&mut self, at: usize, other: usize) {
-        let at = self.hosts[at].process_id();
+    /// Plans when `host` notices that its connection to `other` is gone. Each end notices it in its own time.
+    fn connection_lost(&mut self, host: usize, other: usize) {
+        let me = self.hosts[host].process_id();
         let other = self.hosts[other].process_id();
         let wait = MAX_DETECTION_DELAY.mul_f64(self.random.share());
-        self.after(wait, SimEvent::Connected { at, other, up: false });
+        self.after(wait, SimEvent::Connected { me, other, up: false });
     }
 
     /// Connects two hosts if that is possible.
@@ -325,16 +325,17 @@ impl World {
         if !self.can_connect(here, there) {
             return;
         }
-        for (at, other) in [(here, there), (there, here)] {
-            let known = self.hosts[at.host].connection_to(other.host);
+        for (me, other) in [(here, there), (there, here)] {
+            let known = self.hosts[me.host].connection_to(other.host);
             if known == Some(other) {
                 continue;
             }
+            // The other host has restarted, and this one has not noticed yet.
             if let Some(former) = known {
-                self.close_connection(at, former);
+                self.close_connection(me, former);
             }
             let soon = Duration::from_millis(self.random.between(1, 30));
-            self.after(soon, SimEvent::Connected { at, other, up: true });
+            self.after(soon, SimEvent::Connected { me, other, up: true });
         }
     }
 
@@ -350,42 +351,42 @@ impl World {
         drops(a, b) || drops(b, a)
     }
 
-    pub fn connected(&mut self, at: ProcessId, other: ProcessId, up: bool) {
-        if !self.runs(at) {
+    pub fn connected(&mut self, me: ProcessId, other: ProcessId, up: bool) {
+        if !self.runs(me) {
             return;
         }
         if up {
-            self.open_connection(at, other);
+            self.open_connection(me, other);
         } else {
-            self.close_connection(at, other);
+            self.close_connection(me, other);
         }
     }
 
-    fn open_connection(&mut self, at: ProcessId, other: ProcessId) {
-        if !self.can_connect(at, other) {
+    fn open_connection(&mut self, me: ProcessId, other: ProcessId) {
+        if !self.can_connect(me, other) {
             // The other side may already believe that it is connected.
-            self.connection_lost(other.host, at.host);
+            self.connection_lost(other.host, me.host);
             return;
         }
-        if self.hosts[at.host].connection_to(other.host).is_some() {
+        if self.hosts[me.host].connection_to(other.host).is_some() {
             return;
         }
-        let Some(process) = &mut self.hosts[at.host].process else { return };
+        let Some(process) = &mut self.hosts[me.host].process else { return };
         process.connected.insert(other.host, other.incarnation);
-        *self.meetings.entry((at.host, other.host)).or_default() += 1;
-        self.input(at.host, Input::PeerUp(other.peer()));
+        *self.meetings.entry((me.host, other.host)).or_default() += 1;
+        self.input(me.host, Input::PeerUp(other.peer()));
     }
 
-    fn close_connection(&mut self, at: ProcessId, other: ProcessId) {
+    fn close_connection(&mut self, me: ProcessId, other: ProcessId) {
         // A connection survives a cut that is mended before either end notices it.
-        let has_survived = self.can_connect(at, other) && self.hosts[other.host].is_connected_to(at);
-        if has_survived || !self.hosts[at.host].is_connected_to(other) {
+        let has_survived = self.can_connect(me, other) && self.hosts[other.host].is_connected_to(me);
+        if has_survived || !self.hosts[me.host].is_connected_to(other) {
             return;
         }
-        let Some(process) = &mut self.hosts[at.host].process else { return };
+        let Some(process) = &mut self.hosts[me.host].process else { return };
         process.connected.remove(&other.host);
-        self.input(at.host, Input::PeerDown(other.peer()));
-        self.connection_lost(other.host, at.host);
-        self.after(REDIAL_DELAY, SimEvent::TryConnect(at.host.min(other.host), at.host.max(other.host)));
+        self.input(me.host, Input::PeerDown(other.peer()));
+        self.connection_lost(other.host, me.host);
+        self.after(REDIAL_DELAY, SimEvent::TryConnect(me.host.min(other.host), me.host.max(other.host)));
     }
 }

@@ -3,8 +3,8 @@
 
 use distchat_crdt::{AuthorId, Signature, Signer, Verifier};
 
-/// An author, identified by a number. Its key is no secret: anybody who knows the number could sign. So no liar in a
-/// run may sign for an author whose key it does not have.
+/// An author, identified by a number. Its key is no secret: anybody who knows the number could sign. So the code of a
+/// liar must never sign with another host's `Author`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Author(pub(crate) u16);
 

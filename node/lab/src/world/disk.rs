@@ -12,6 +12,7 @@ use distchat_crdt::{AuthorId, AuthorLog, Claim, Commit, Key, MAX_OWN_TIPS, Snaps
 pub struct Durable {
     /// Messages' bytes.
     pub bodies: BTreeMap<Key, Vec<u8>>,
+    /// The heads, claims and authors are derived from the messages by the room, which needs them for its restart.
     heads: BTreeSet<Key>,
     claims: BTreeSet<Claim>,
     authors: BTreeMap<AuthorId, AuthorLog>,
@@ -54,7 +55,7 @@ impl Durable {
 pub struct Writing {
     /// The replica's number for it.
     pub number: u64,
-    /// Which task of the room waits for it.
+    /// Which task waits for it: the host's count of started tasks when it was submitted.
     pub task: u32,
     /// Whether it contains what the host's own author said, who waits for the acknowledgement.
     pub said: bool,

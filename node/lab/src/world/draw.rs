@@ -66,6 +66,7 @@ fn draw_edges(random: &mut Random, correct: usize, liars: usize) -> BTreeSet<(us
     for n in 1..correct {
         edges.insert((random.below(n), n));
     }
+    // How likely any further pair is connected.
     let density = match random.below(3) {
         0 => 1.,
         1 => 0.,

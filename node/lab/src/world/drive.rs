@@ -79,16 +79,16 @@ impl World {
         if process.tick_at.is_none_or(|tick| at < tick) {
             process.tick_at = Some(at);
             let process_id = self.hosts[host].process_id();
-            self.at(at, SimEvent::Tick { at: process_id });
+            self.at(at, SimEvent::Tick { me: process_id });
         }
     }
 
-    pub fn tick(&mut self, at: ProcessId) {
-        if !self.runs(at) {
+    pub fn tick(&mut self, me: ProcessId) {
+        if !self.runs(me) {
             return;
         }
         let now = self.now;
-        let Some(process) = &mut self.hosts[at.host].process else { return };
+        let Some(process) = &mut self.hosts[me.host].process else { return };
         // Events cannot be cancelled, so a tick that was replaced by an earlier one is ignored here.
         if process.tick_at != Some(now) {
             return;
@@ -96,10 +96,10 @@ impl World {
         process.tick_at = None;
         let due = process.replica.as_ref().and_then(|replica| replica.next_deadline());
         if due.is_some_and(|due| process.started + due <= now) {
-            self.set_crowd(at.host);
-            self.input(at.host, Input::Tick);
+            self.set_crowd(me.host);
+            self.input(me.host, Input::Tick);
         } else {
-            self.schedule_tick(at.host);
+            self.schedule_tick(me.host);
         }
     }
 
@@ -188,7 +188,7 @@ impl World {
             self.hosts.iter().filter(|host| host.liar.is_none()).map(|host| host.clock(self.now).wall_ms).max();
         let limit = latest.unwrap_or(0) + FUTURE_LIMIT_MS;
         let dragged = messages.iter().find(|message| message.time().millis() > limit).map(Message::time);
-        // If any clock was set, it may once have shown such a time.
+        // A clock that was set may once have shown such a time, so then nothing is demanded.
         let clocks_set = self.hits.of(Fault::ClockSet) > 0;
         self.demand(dragged.is_none() || clocks_set, || format!("h{host} was made to write at {dragged:?}"));
     }
@@ -240,12 +240,12 @@ impl World {
         }
         self.trace.tell(self.now, || format!("{} asks {}: {}", me.host, there.host, brief_request(&request)));
         if !self.hosts[me.host].is_connected_to(there) || !self.switches.anti_entropy {
-            return self.after(Duration::from_millis(1), SimEvent::Unanswered { at: me, peer: there, id });
+            return self.after(Duration::from_millis(1), SimEvent::Unanswered { me, peer: there, id });
         }
         let arrivals =
             self.network.send(self.now, (me.host, there.host), FRAMING_BYTES + request_bytes(&request), &mut self.hits);
         if arrivals == LOST {
-            return self.after(REQUEST_TIME, SimEvent::Unanswered { at: me, peer: there, id });
+            return self.after(REQUEST_TIME, SimEvent::Unanswered { me, peer: there, id });
         }
         for at in arrivals.into_iter().flatten() {
             let ticket = self.ticket();
@@ -268,9 +268,9 @@ impl World {
         let Some((response, delay)) = response else {
             return self.after(REQUEST_TIME, call.timeout());
         };
-        // Only a liar that drips answers late, and its answer has a new message.
-        let is_drip = delay > Duration::ZERO;
-        if is_drip && self.repaired {
+        // A liar delays an answer only to put a new message into it. The replicas must then converge anew.
+        let has_new_message = delay > Duration::ZERO;
+        if has_new_message && self.repaired {
             self.count_hellos();
         }
         self.trace.tell(self.now, || format!("{} answers {}: {}", me.host, call.asker.host, brief_response(&response)));
@@ -310,7 +310,7 @@ impl World {
         let slow = self.now < host.slow_until;
         self.demand(is_on_disk, || format!("h{} wants to read what is not on its disk", me.host));
         let takes = if slow { self.random.time_up_to(Duration::from_secs(2)) } else { Duration::from_micros(200) };
-        self.after(takes, SimEvent::Read { at: me, task, input: Input::Read { id, bodies } });
+        self.after(takes, SimEvent::Read { me, task, input: Input::Read { id, bodies } });
     }
 
     /// Finishes a host's oldest commit, unless the power was cut since it was submitted.
@@ -338,7 +338,7 @@ impl World {
         let is_deliverable = self.runs(to) && self.hosts[to.host].is_connected_to(from);
         if !is_deliverable {
             if let SimPacket::Request { ticket, .. } = packet {
-                self.refuse(ticket);
+                self.time_out(ticket);
             }
             return;
         }
@@ -377,13 +377,14 @@ impl World {
         self.demand(cost <= limit, || format!("liar{liar} cost h{victim} {cost} bytes, more than {limit}"));
     }
 
-    /// Handles a gossip frame. If it is good, it is passed on.
+    /// Like [`Self::input`], for a gossip frame. An accepted frame is passed on, and no frame waits for a task that is down.
     fn on_gossip(&mut self, me: ProcessId, peer: Peer, frame: Arc<SimFrame>) {
         let clock = self.hosts[me.host].clock(self.now);
         let Some(replica) = self.hosts[me.host].replica_mut() else {
             return;
         };
         self.steps += 1;
+        // The verdict comes at once, so it needs no ticket to find its frame.
         let input = Input::Frame { peer: peer.clone(), ticket: 0, bytes: frame.bytes.clone() };
         let outputs = replica.handle(clock, input);
         for output in outputs {
@@ -424,16 +425,16 @@ impl World {
         }
     }
 
-    /// The process is not there to answer, which the asker learns later.
-    pub(super) fn refuse(&mut self, ticket: u64) {
+    /// Ends a request that has reached nobody. The asker learns that later.
+    pub(super) fn time_out(&mut self, ticket: u64) {
         if let Some(call) = self.calls.remove(&ticket) {
             self.after(REQUEST_TIME, call.timeout());
         }
     }
 
-    pub fn unanswered(&mut self, at: ProcessId, peer: ProcessId, id: u64) {
-        if self.runs(at) {
-            self.input(at.host, Input::Answered { peer: peer.peer(), id, response: None });
+    pub fn unanswered(&mut self, me: ProcessId, peer: ProcessId, id: u64) {
+        if self.runs(me) {
+            self.input(me.host, Input::Answered { peer: peer.peer(), id, response: None });
         }
     }
 
@@ -454,8 +455,8 @@ impl World {
             self.hits.hit(Fault::LiarDropped);
             self.trace.tell(self.now, || format!("h{host} drops {name}"));
             let me = self.hosts[host].process_id();
-            self.after(Duration::ZERO, SimEvent::Connected { at: me, other: offender, up: false });
-            self.after(Duration::from_millis(20), SimEvent::Connected { at: offender, other: me, up: false });
+            self.after(Duration::ZERO, SimEvent::Connected { me, other: offender, up: false });
+            self.after(Duration::from_millis(20), SimEvent::Connected { me: offender, other: me, up: false });
         }
     }
 }

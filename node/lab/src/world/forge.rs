@@ -1,4 +1,6 @@
 //! Messages that a liar makes. Each follows the format, but none is what an honest author would write.
+//!
+//! A *voucher* is a signed message that names another as `prev`. If both have one author, the other needs no valid signature.
 
 use distchat_crdt::{AuthorId, Draft, Key, MessageId, RoomId, Signature, Signer, Timestamp, kind};
 
@@ -15,6 +17,7 @@ pub(crate) struct Forge {
     author: Author,
     seq: u64,
     prev: Option<Key>,
+    /// Counts the drafts, so that each has its own text.
     made: u64,
 }
 
@@ -70,6 +73,7 @@ impl Forge {
             draft.seen.push(made_up());
         }
         draft.seen.sort_unstable();
+        // Every other message has a made-up `prev`, too.
         if draft.seq % 2 == 1 {
             draft.prev = Some(made_up());
         }

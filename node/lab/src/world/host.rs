@@ -180,6 +180,7 @@ impl SimHost {
             heard: BTreeSet::new(),
             said: Vec::new(),
             tick_at: None,
+            // Nothing has been said yet.
             delivered: true,
             hellos: 0,
         });

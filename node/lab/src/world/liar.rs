@@ -85,7 +85,7 @@ impl Liar {
         Self { lies, lie_rate, random, forge: Forge::new(Author(number as u16)), memory: Vec::new(), drips: DRIPS }
     }
 
-    /// Lets the liar drip again, after everything else is repaired.
+    /// Renews the liar's `DRIPS` at the repair.
     pub fn goes_on(&mut self) {
         self.drips = DRIPS;
     }
@@ -215,6 +215,7 @@ impl Liar {
 
     fn twist_greeting(&mut self, mut greeting: Greeting, hits: &mut Hits) -> Greeting {
         if self.decides_on(Fault::Withheld, hits) {
+            // An asker who hears that both have the same fetches nothing.
             greeting.rooms = List::cut(vec![RoomGreeting::Equal(0)]);
         } else if self.decides_on(Fault::LyingHello, hits) {
             if self.random.chance(0.3) {
@@ -354,8 +355,8 @@ impl Liar {
     }
 }
 
-/// Returns the same messages with invalid signatures. The newest is checked first, so sparing it deceives code that trusts
-/// all if the first is valid.
+/// Returns the same messages with invalid signatures. A replica checks the newest message first. Sparing that one
+/// exposes a replica that then trusts the others.
 fn bad_signatures(messages: &[u8], spares_newest: bool) -> Vec<u8> {
     let Ok(messages) = Message::decode_all(messages) else { return Vec::new() };
     let newest = messages.iter().map(Message::key).max();

@@ -49,33 +49,33 @@ use self::{
 /// How long after a request or its answer is lost the asker is told. An answer that is only slow does not time out here.
 const REQUEST_TIME: Duration = Duration::from_secs(10);
 
-/// Something that is going to happen.
+/// Something that is going to happen. `me` is the process to which it happens.
 pub enum SimEvent {
     /// A packet arrives, if both processes are still the same.
     Arrive { from: ProcessId, to: ProcessId, packet: SimPacket },
     /// A process learns that it is connected to another, or that it no longer is.
-    Connected { at: ProcessId, other: ProcessId, up: bool },
+    Connected { me: ProcessId, other: ProcessId, up: bool },
     /// The transport gives up on a request.
-    Unanswered { at: ProcessId, peer: ProcessId, id: u64 },
+    Unanswered { me: ProcessId, peer: ProcessId, id: u64 },
     /// The oldest commit on its way is on disk, unless the host's count of power cuts has changed since.
     Written { host: usize, power_cuts: u32 },
-    /// Data has been read for a task.
-    Read { at: ProcessId, task: u32, input: Input },
+    /// Data has been read for a task, which is named by its host's count of started tasks.
+    Read { me: ProcessId, task: u32, input: Input },
     /// A replica's deadline.
-    Tick { at: ProcessId },
-    /// The plan's next action.
+    Tick { me: ProcessId },
+    /// The plan's action with this index.
     Act(usize),
     /// A host's power is back.
     PowerOn(usize),
     /// A crashed task is started again.
-    TaskOn { at: ProcessId, by_hand: bool },
+    TaskOn { me: ProcessId, by_hand: bool },
     /// Two hosts try to connect.
     TryConnect(usize, usize),
     /// A liar does something of its own accord.
     Mischief(usize),
 }
 
-/// What hosts send to each other.
+/// What hosts send to each other. `ticket` is a key of [`World::calls`], and `id` is the asker's number for its request.
 #[derive(Clone)]
 pub enum SimPacket {
     Frame(Arc<SimFrame>),
@@ -99,7 +99,7 @@ pub struct Call {
 impl Call {
     /// Returns the event that tells the asker that no answer will come.
     fn timeout(&self) -> SimEvent {
-        SimEvent::Unanswered { at: self.asker, peer: self.answerer, id: self.id }
+        SimEvent::Unanswered { me: self.asker, peer: self.answerer, id: self.id }
     }
 }
 
@@ -127,8 +127,10 @@ pub struct World {
     pub power_cuts: Vec<u32>,
     pub network: SimNetwork,
     pub random: Random,
+    /// The open requests, by ticket.
     pub calls: BTreeMap<u64, Call>,
     pub ledger: Ledger,
+    /// How often each fault has had an effect.
     pub hits: Hits,
     pub trace: Trace,
     /// What has happened since an observer last took this. `None` if nobody observes.
@@ -140,7 +142,7 @@ pub struct World {
     pub costs: BTreeMap<(usize, usize), usize>,
     /// How often each host was connected to each other one.
     pub meetings: BTreeMap<(usize, usize), usize>,
-    /// How many hellos each host had sent when the count began.
+    /// How many hellos each host had sent at the last [`Self::count_hellos`].
     pub hellos: Vec<u64>,
     /// How many inputs the replicas have handled.
     pub steps: u64,
@@ -188,6 +190,7 @@ impl World {
         }
     }
 
+    /// Starts the hosts that are present, and schedules the plan's actions.
     pub fn begin(&mut self) {
         for host in 0..self.hosts.len() {
             if self.hosts[host].present {
@@ -248,6 +251,7 @@ impl World {
         self.at(self.now + wait, event);
     }
 
+    /// Returns a new number, which a replica repeats in its answer to an input.
     pub(crate) fn ticket(&mut self) -> u64 {
         self.last_number += 1;
         self.last_number
@@ -269,16 +273,16 @@ impl World {
     fn happen(&mut self, event: SimEvent) {
         match event {
             SimEvent::Arrive { from, to, packet } => self.arrive(from, to, packet),
-            SimEvent::Connected { at, other, up } => self.connected(at, other, up),
-            SimEvent::Unanswered { at, peer, id } => self.unanswered(at, peer, id),
+            SimEvent::Connected { me, other, up } => self.connected(me, other, up),
+            SimEvent::Unanswered { me, peer, id } => self.unanswered(me, peer, id),
             SimEvent::Written { host, power_cuts } => self.written(host, power_cuts),
-            SimEvent::Read { at, task, input } => {
-                let is_same_task = self.runs(at) && self.hosts[at.host].tasks_started == task;
+            SimEvent::Read { me, task, input } => {
+                let is_same_task = self.runs(me) && self.hosts[me.host].tasks_started == task;
                 if is_same_task {
-                    self.input(at.host, input);
+                    self.input(me.host, input);
                 }
             }
-            SimEvent::Tick { at } => self.tick(at),
+            SimEvent::Tick { me } => self.tick(me),
             SimEvent::Act(n) => {
                 if !self.repaired {
                     let (_, action) = self.plan.actions[n].clone();
@@ -290,13 +294,14 @@ impl World {
                     self.power_on(host);
                 }
             }
-            SimEvent::TaskOn { at, by_hand } => self.task_on(at, by_hand),
+            SimEvent::TaskOn { me, by_hand } => self.task_on(me, by_hand),
             SimEvent::TryConnect(a, b) => self.try_connect(a, b),
             SimEvent::Mischief(host) => self.mischief(host),
         }
     }
 }
 
+/// Returns how many hellos a host's process has sent. A hello begins a round of anti-entropy.
 pub fn hellos(host: &SimHost) -> u64 {
     host.process.as_ref().map_or(0, |process| process.hellos)
 }

@@ -46,8 +46,8 @@ impl World {
         let Some(SimEvent::Arrive { from, to, packet }) = self.events.remove(&number) else { return };
         match packet {
             SimPacket::Frame(_) => {}
-            SimPacket::Request { ticket, .. } => self.refuse(ticket),
-            SimPacket::Response { id, .. } => self.after(REQUEST_TIME, SimEvent::Unanswered { at: to, peer: from, id }),
+            SimPacket::Request { ticket, .. } => self.time_out(ticket),
+            SimPacket::Response { id, .. } => self.after(REQUEST_TIME, SimEvent::Unanswered { me: to, peer: from, id }),
         }
     }
 }

@@ -10,7 +10,7 @@ use super::link::SimLink;
 /// What happens to the hosts of a run, or what they do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PlannedAction {
-    /// A host's user says this many things at once, each about this long.
+    /// A user posts: the host, how many messages at once, and about how many bytes each has.
     Say(usize, usize, usize),
     /// Packets from the first host to the second vanish.
     Cut(usize, usize),

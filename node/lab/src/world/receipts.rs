@@ -21,20 +21,18 @@ impl World {
     /// Checks that a replica is right when it believes that everything said there has arrived: it must be on another
     /// disk.
     pub(crate) fn check_delivered(&mut self, host: usize) {
-        let nobody_lies = self.nobody_lies();
+        let are_reliable = self.receipts_are_reliable();
         let Some(process) = &mut self.hosts[host].process else { return };
         let Some(replica) = &process.replica else { return };
         let before = std::mem::replace(&mut process.delivered, replica.delivered());
         let is_newly_delivered = process.delivered && !before;
-        if !is_newly_delivered || !nobody_lies {
+        if !is_newly_delivered || !are_reliable {
             return;
         }
-        // The disk that confirmed it may be gone.
-        let is_a_disk_gone = self.is_a_disk_gone();
         let said = process.said.clone();
         let arrived =
             self.hosts.iter().any(|other| other.number != host && said.iter().all(|key| other.has_on_disk(key)));
-        self.demand(arrived || is_a_disk_gone, || format!("h{host} has a receipt for what is on no other disk"));
+        self.demand(arrived, || format!("h{host} has a receipt for what is on no other disk"));
     }
 
     /// Checks a receipt from an author: everything said up to `through` must be on the disk of one of this author's
