@@ -89,7 +89,7 @@ impl Blob {
         PreOrderOutboard { root: self.content.root.0.into(), tree: tree(self.content), data }
     }
 
-    /// Returns a range together with the hashes that prove it. The error is the range that is damaged.
+    /// *Encodes* a range: returns its bytes together with the hashes that prove them. The error is the range that is damaged.
     pub(super) fn encode(&self, range: &Range<u64>) -> Result<Vec<u8>, Range<u64>> {
         let mut encoded = Vec::with_capacity((range.end - range.start) as usize + PROOF_CAPACITY);
         self.encode_to(&self.medium, range, &mut encoded)?;
@@ -152,6 +152,7 @@ impl Blob {
                 Ok(()) => range.end..range.end,
                 Err(damaged) => damaged,
             };
+            // A damaged hash may cover bytes before `at`, too.
             held |= ByteRanges::from(at..damaged.start.max(at));
             at = damaged.end.max(at + BLOCK);
             if stop.is_cancelled() {

@@ -1,4 +1,5 @@
-//! All copies of a profile, and the quota of the fetched ones.
+//! The copies of shared files that a profile has, and the quota of the fetched ones. A copy's *rank* is when its file was
+//! shared or asked for. To make space, the copies with the lowest rank are *evicted*: removed.
 
 use std::{
     collections::BTreeMap,
@@ -41,7 +42,7 @@ pub(crate) struct Catalog {
 }
 
 impl Catalog {
-    /// Lists the copies of a profile. If that fails, returns those found so far, and a warning. Blocks.
+    /// Lists the copies in a profile. If that fails, returns those found so far, and a warning. Blocks.
     pub(crate) fn load(profile: Option<&Path>, quota: u64) -> (Self, Option<String>) {
         let folder = profile.map(|profile| profile.join("files"));
         let mut copies = BTreeMap::new();
@@ -174,13 +175,15 @@ impl Catalog {
         Ok((location, medium))
     }
 
-    /// Makes an upload the copy in a room. Returns whether there was none in that role before. Blocks.
+    /// Moves an upload into place as the copy `id`, and replaces any earlier copy. Returns false only if the
+    /// earlier copy had the same role. Blocks.
     pub(super) fn add_upload(&self, id: CopyId, mut location: Location, role: CopyRole) -> Result<bool, FileError> {
         let _changing = lock(&self.changing);
         let before = self.get(&id).map(|copy| copy.state().role);
         // If a guest shares what the user has shared before, the copy must stay safe from eviction.
         let role = if before == Some(CopyRole::Own) { CopyRole::Own } else { role };
         let is_new = before != Some(role);
+        // The role is part of the file's name, so the rename below would not replace a copy with another role.
         if is_new {
             self.remove_while_locked(&id)?;
         }

@@ -110,7 +110,7 @@ impl Location {
 #[derive(Clone, Debug)]
 pub(super) struct CopyState {
     pub(super) role: CopyRole,
-    /// `None` until an unfinished copy from an earlier run has been scanned.
+    /// The bytes that are here. `None` until an unfinished copy from an earlier run has been scanned.
     pub(super) held: Option<ByteRanges>,
     /// Whether its space on disk is reserved. From then on, any but an own copy counts towards the quota.
     pub(super) is_allocated: bool,
@@ -139,6 +139,7 @@ impl FileCopy {
         self.state().held.unwrap_or_else(ByteRanges::empty)
     }
 
+    /// Whether the copy is finished, and no damage has been found in it since.
     pub(super) fn is_whole(&self) -> bool {
         self.state().role.is_finished() && ranges::covers(&self.held(), &(0..self.id.content.size))
     }
@@ -263,8 +264,8 @@ impl FileCopy {
     }
 }
 
-/// Lets a large file have holes. Otherwise NTFS fills it with zeros up to the first write, which is at its end. The call
-/// for this is unsafe, so the system's own tool makes it. If that fails, the fetch only starts later. Blocks.
+/// Lets a large file have holes. Otherwise NTFS fills it with zeros up to the first write, which is at its end. The system
+/// call needs unsafe code, so `fsutil` makes it. If that fails, the fetch waits for the zeros. Blocks.
 #[cfg(windows)]
 fn make_sparse(path: &Path, size: u64) {
     use std::os::windows::process::CommandExt;

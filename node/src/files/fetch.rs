@@ -1,4 +1,6 @@
 //! One attempt to fetch a file: carries out its [`FetchPlan`] until the copy is whole, or no peer has more.
+//!
+//! There is *supply* while some peer holds bytes that are missing here.
 
 use std::{
     collections::BTreeMap,
@@ -30,11 +32,11 @@ use crate::{
 };
 
 const TICK: Duration = Duration::from_millis(100);
-/// How long an attempt waits for peers that are fetching, too.
+/// How long an attempt without supply waits for peers that are fetching, too, and may soon have more.
 const LINGER: Duration = Duration::from_secs(2);
 /// Over how long the rate is averaged.
 const RATE_WINDOW: Duration = Duration::from_secs(2);
-/// After how many bytes the copy is synced. One long sync at the end would hold up the writing of messages.
+/// After how many bytes the copy is synced to disk. One long sync at the end would hold up the writing of messages.
 const SYNC_EVERY: u64 = 16 << 20;
 /// How many bytes all fetches together may have under way.
 const MAX_BYTES_IN_FLIGHT: usize = 24 << 20;
@@ -53,7 +55,9 @@ pub(super) enum AttemptEnd {
 /// What all fetches share.
 #[derive(Debug)]
 pub(super) struct FetchLimits {
+    /// One permit for each byte that is under way.
     memory: Semaphore,
+    /// One permit for each open request to a peer.
     streams: Mutex<BTreeMap<PeerId, Weak<Semaphore>>>,
 }
 
@@ -101,6 +105,7 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
     let mut plan = FetchPlan::new(id.content, &held, rand::random());
 
     let mut exchanges = FuturesUnordered::new();
+    // At most one sync to disk, which runs beside the exchanges.
     let mut syncing = FuturesUnordered::new();
     let mut copy: Option<Arc<FileCopy>> = None;
     let mut synced_bytes = plan.done();
@@ -160,7 +165,7 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
     }
     // Nothing was allocated if the earlier copy already had every byte.
     let copy = copy.or(earlier_copy).ok_or(FileError::NotHeld)?;
-    // The user may have shared it from another device. That device may be gone, so the quota must not evict this copy.
+    // A file that the user has shared from another device counts as own, and is never evicted: that device may be gone.
     let role = if job.file.author == service.shared.signer.author() { CopyRole::Own } else { CopyRole::Fetched };
     service.blocking(move |_| finish(&copy, role, rank_ms)).await
 }

@@ -120,8 +120,8 @@ impl Files {
         if file.size == 0 {
             return Ok(());
         }
-        // A whole copy in an earlier room or another period will do. For a whole copy in `slot`, `mark_wanted` must still
-        // raise the rank.
+        // A whole copy in an earlier room or another period will do. A whole copy in `slot` still goes to `mark_wanted`, which
+        // notes the request so that the copy is evicted later than others.
         let existing = self.copy_id(&file);
         let is_in_other_part = slot.as_ref().is_none_or(|slot| slot.id.topic() != existing.topic);
         if is_in_other_part && self.service.catalog.has_whole(&existing) {
@@ -227,7 +227,7 @@ impl Files {
         Ok(file)
     }
 
-    /// Returns a file, and the room in which it is fetched, if that is open.
+    /// Returns the room in which a file is fetched, if that room is open, and the file.
     async fn source(&self, key: Key) -> Result<(Option<Arc<Slot>>, SharedFile), FileError> {
         let found = self.stored(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
         let current = self.room.slot();
@@ -246,6 +246,7 @@ impl Files {
             file,
             earlier,
         };
+        // Each part of the room returns up to `most` files, so the merged list is cut again.
         Ok(self.stored(selection).await?.into_iter().take(most).map(status).collect())
     }
 

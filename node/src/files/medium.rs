@@ -40,7 +40,7 @@ impl Medium {
 
     /// Writes parts one behind the other.
     pub(super) fn write_parts(&self, at: u64, mut parts: &mut [IoSlice<'_>]) -> io::Result<()> {
-        // Linux writes the parts without joining them. What it leaves, and elsewhere everything, is joined below.
+        // Linux can write the parts without joining them, but may stop early. Whatever is left is joined, and written below.
         let written = match self {
             #[cfg(target_os = "linux")]
             Self::Disk(file) => rustix::io::retry_on_intr(|| rustix::io::pwritev(file, parts, at))?,

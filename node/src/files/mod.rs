@@ -78,8 +78,10 @@ pub(crate) struct FileService {
     /// Wakes the scheduler.
     wanted: Notify,
     limits: FetchLimits,
+    /// The peers' requests. They are kept here, so that [`serve`] finds them again after a crash.
     requests: tokio::sync::Mutex<mpsc::Receiver<FileRequest>>,
-    /// Locked between adding an upload and posting its message, so that the copy is not removed as a deleted file.
+    /// Locked between adding an upload and posting its manifest. If the same content was deleted before, [`reconcile`]
+    /// would otherwise remove the new copy.
     posting: tokio::sync::Mutex<()>,
     tasks: TaskTracker,
     stop: CancellationToken,
@@ -91,6 +93,7 @@ struct FileInPart {
     /// The room in which it is fetched. A period's file is fetched in that period, so that the copy is erased with it. Any
     /// other file is fetched in the newest room, so that no peer needs to have an earlier room open.
     source: Topic,
+    /// The earlier room in which it was shared, if any.
     earlier: Option<RoomName>,
 }
 
@@ -200,7 +203,7 @@ impl FileService {
     }
 
     /// Returns the copy that stands for some content in a room. It may belong to any of the room's parts: a whole copy
-    /// comes first, then one that is being fetched, then one whose fetch was begun.
+    /// comes first, then one that is being fetched, then one that is unfinished or has failed.
     fn copy_id(&self, room: &Slot, content: ContentId) -> CopyId {
         let current = CopyId { topic: room.id.topic(), content };
         if room.access.lineage.is_plain() {

@@ -23,7 +23,7 @@ use crate::model::file::FileError;
 const ENOUGH_HOLDERS: usize = 12;
 /// How many fast holders are used at a time. More would only share the same link.
 const MAX_FAST_HOLDERS: usize = 3;
-/// How many peers that are not known to hold anything are asked at a time.
+/// How many *searches* run at a time: questions to peers that are not known to hold anything.
 const MAX_SEARCHES: usize = 6;
 /// The pause before a peer is asked again what it holds. It doubles while the answer stays the same.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -46,7 +46,7 @@ pub(super) enum PeerAnswer {
 /// What a fetch knows about one peer.
 #[derive(Debug)]
 struct Supplier {
-    /// `None` if it has nothing and is not fetching, as far as is known.
+    /// The bytes that it has. Empty if it has only begun to fetch, and `None` if it has no copy, as far as is known.
     held: Option<ByteRanges>,
     window: Window,
     open: Vec<OpenRequest>,
@@ -54,6 +54,7 @@ struct Supplier {
     last_end: Option<u64>,
     /// When it was asked what it holds, if it has not answered yet.
     asked: Option<Instant>,
+    /// When it may be asked again, which is `pause` after its last answer.
     ask_at: Instant,
     pause: Duration,
     has_answered: bool,
@@ -84,7 +85,7 @@ impl FetchPlan {
         Self { content, missing, suppliers: BTreeMap::new(), order: Vec::new(), random: SmallRng::seed_from_u64(seed) }
     }
 
-    /// Sets who is in the room, and whether each is the sender, who is asked first.
+    /// Sets who is in the room, and whether each is the file's sender, who is asked first.
     pub(super) fn set_peers(&mut self, now: Instant, mut peers: Vec<(PeerId, bool)>) {
         peers.shuffle(&mut self.random);
         peers.sort_by_key(|(_, is_sender)| !is_sender);
@@ -160,7 +161,7 @@ impl FetchPlan {
         let mut requests = Vec::new();
         for peer in &self.order {
             let Some(supplier) = self.suppliers.get_mut(peer) else { continue };
-            // Only the other holders count against this one.
+            // The limit applies to the other holders, so take this one out of the count until its requests are chosen.
             if supplier.is_fast_and_in_use(now) {
                 fast_in_use -= 1;
             }

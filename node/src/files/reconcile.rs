@@ -17,7 +17,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// How many of a room's newest files are fetched unasked, unless all are kept.
+/// How many of a room's newest files are fetched unasked. A node that fetches all files reads them in pages of this size.
 const NEWEST_FILES: usize = 200;
 /// The pause between two rounds, in which the changes of a busy room gather.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -62,7 +62,8 @@ fn report_failure(service: &FileService, error: FileError) {
 async fn reconcile(service: &Arc<FileService>, topic: Topic, change: FileChange) -> Result<(), FileError> {
     // The files of a room that forgets are in its periods, and not in its anchor.
     let Some(slot) = service.slot(&topic).filter(|slot| !slot.access.is_anchor()) else { return Ok(()) };
-    if change == FileChange::Any {
+    let may_affect_copies = change == FileChange::Any;
+    if may_affect_copies {
         let mut ids: BTreeSet<CopyId> = service.catalog.in_room(topic).iter().map(|copy| copy.id).collect();
         ids.extend(lock(&service.wants).in_room(topic));
         for id in ids {
@@ -98,6 +99,7 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
     };
 
     let Some(copy) = copy else { return Ok(()) };
+    // An automatic or failed fetch is not resumed here.
     let should_be_whole = role != Some(CopyRole::Part);
     if should_be_whole && !copy.is_whole() {
         let cause = if role == Some(CopyRole::Wanted) { FetchCause::UserRequest } else { FetchCause::Automatic };

@@ -44,7 +44,7 @@ async fn attempt(service: &Arc<FileService>, job: FetchJob) {
     }
     let Some(result) = lock(&service.wants).attempted(Instant::now(), &job, end) else { return };
     if result.is_err() {
-        // What has arrived is kept, but the next start does not try again.
+        // What has arrived is kept, in a role that the next start does not resume. A copy without content is removed.
         let id = job.id;
         let kept = service.blocking(move |service| match service.catalog.get(&id) {
             Some(copy) if copy.state().is_allocated => copy.update(CopyRole::Part, KEEP_RANK),
@@ -64,6 +64,7 @@ impl FileService {
         Ok(())
     }
 
+    /// Notes the state of a fetch, and tells the users if more than its numbers has changed.
     pub(super) fn report(&self, job: &FetchJob, state: FileState) {
         let update = lock(&self.wants).report(job, state);
         if let Some(update) = update {
@@ -74,7 +75,7 @@ impl FileService {
     /// Ends a fetch, and tells the users.
     pub(super) fn end(&self, id: &super::CopyId, result: Result<(), FileError>) {
         let failure = match &result {
-            // A deleted file may be shared again, so its fetch is not remembered as failed.
+            // `Unknown` means that the file was deleted. It may be shared again, so its fetch is not remembered as failed.
             Ok(()) | Err(FileError::Unknown) => None,
             Err(error) => Some(error.clone()),
         };

@@ -60,6 +60,7 @@ async fn answer(service: &Arc<FileService>, request: Request, memory: &Arc<Semap
     if asks_what_is_held {
         return Response::Held(ranges::list(&copy.held()).take(MAX_HELD).collect()).into();
     }
+    // The permits go with the reply, so that its bytes count until it is sent.
     let memory = memory.clone().acquire_many_owned((range.end - range.start) as u32).await.ok();
     let _read = reads.acquire().await;
     let response = match service.read(copy, range, Blob::encode).await {

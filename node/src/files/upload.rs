@@ -23,7 +23,7 @@ use crate::{
     util::durable,
 };
 
-/// After how many bytes the content is synced. One long sync at the end would hold up the writing of messages.
+/// After how many bytes the content is synced to disk. One long sync at the end would hold up the writing of messages.
 const SYNC_EVERY: u64 = 64 << 20;
 
 /// The content of a file that is about to be shared. Dropping it discards that.
@@ -56,6 +56,7 @@ impl Upload {
         let content = ContentId { root: empty_root(), size: 0 };
         let manifest =
             Manifest { content, media_type: media_type(&name).to_owned(), name, caption: caption.to_owned() };
+        // Only a name or media type of 64 KiB has no encoding, which `safe_name` and `media_type` rule out.
         room.check_length(&manifest.body().unwrap_or_default())?;
         let (location, medium) = service.blocking(|service| service.catalog.begin_upload()).await?;
         let upload = Self { service, room, manifest, location, medium, guest: None };

@@ -20,7 +20,7 @@ use crate::{
     room::Slot,
 };
 
-/// How many fetches may be unfinished. Automatic ones leave a tenth to the user.
+/// How many fetches may be unfinished. The last tenth is reserved for the user's requests.
 const MAX_WANTS: usize = 10_000;
 /// How many attempts run at a time in each [`Lane`].
 const MAX_RUNNING_PER_LANE: usize = 4;
@@ -36,6 +36,7 @@ pub(super) struct FetchJob {
     pub(super) id: CopyId,
     pub(super) slot: Arc<Slot>,
     pub(super) file: SharedFile,
+    /// When the file was shared or asked for. A later time is fetched first, and evicted last.
     pub(super) rank_ms: u64,
     /// Cancelled when the file is no longer wanted, or the room is left.
     pub(super) stop: CancellationToken,
@@ -47,7 +48,7 @@ impl FetchJob {
         Self { id, slot: slot.clone(), file, rank_ms, stop: slot.stop.child_token() }
     }
 
-    /// The peers in the room, and whether each is the sender.
+    /// The peers in the room, and whether each is the file's sender.
     pub(super) fn peers(&self) -> Vec<(PeerId, bool)> {
         self.slot.status.borrow().peers.iter().map(|peer| (peer.peer, peer.author == self.file.author)).collect()
     }
@@ -227,7 +228,7 @@ impl Wants {
         self.want_of(job)?.set(state)
     }
 
-    /// Notes the end of an attempt. Returns the result of the fetch, if that has ended, too.
+    /// Notes the end of an attempt. Returns the result of the fetch if that has ended, too. The caller then removes it.
     pub(super) fn attempted(
         &mut self,
         now: Instant,

@@ -10,7 +10,7 @@ use distchat_crdt::file::{BLOCK, wire::MAX_RANGE};
 use crate::net::REQUESTS_PER_PEER;
 
 const MIN_WINDOW: u64 = 2 * BLOCK;
-/// How long a response may wait in queues, besides an eighth of the least latency.
+/// A response may wait in queues for this long, plus an eighth of the least latency.
 const QUEUEING: Duration = Duration::from_millis(40);
 /// A response that exceeds the flow control limit of its stream takes a second round trip. Below this latency, that is cheap.
 const LOW_LATENCY: Duration = Duration::from_millis(10);
@@ -20,8 +20,8 @@ const ONE_TRIP_RANGE: u64 = 15 * BLOCK;
 const MIN_WAIT: Duration = Duration::from_secs(3);
 /// The latency of a holder that has not sent any content yet.
 const ASSUMED_LATENCY: Duration = Duration::from_millis(500);
-/// Requests to fast holders are made so long that a fetch needs about this many. Each request costs as much processor time
-/// as two blocks, so on a busy machine short ones would only add to the delay.
+/// Requests to fast holders are lengthened until a fetch sends about this many in a second. Each costs as much processor
+/// time as two blocks, so on a busy machine more of them would only add to the delay.
 const REQUESTS_PER_SECOND: u64 = 50;
 
 #[derive(Debug)]
@@ -47,10 +47,12 @@ impl Window {
         if open_requests == 0 || fits { Some(length) } else { None }
     }
 
+    /// Whether the holder has ever delivered a range in less time than [`QUEUEING`].
     pub(super) fn is_fast(&self) -> bool {
         self.least_latency.is_some_and(|least| least < QUEUEING)
     }
 
+    /// Adjusts the window to a response with this many bytes.
     pub(super) fn answered(&mut self, bytes: u64, latency: Duration) {
         let least = self.least_latency.unwrap_or(latency).min(latency);
         self.least_latency = Some(least);

@@ -44,7 +44,7 @@ pub struct Limits {
     pub circuits: usize,
     /// How many bytes it reads in a second, from all nodes together. Beyond that, they wait.
     pub bandwidth: u64,
-    /// How many tags a node can name: one for each room, and seven for one that forgets.
+    /// How many tags a node can name: one for each room, and seven for a room that forgets, whose periods have their own.
     pub tags: usize,
     /// How many bytes the mailbox holds.
     pub stored: u64,

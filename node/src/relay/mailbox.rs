@@ -28,6 +28,11 @@ const NEW_DATABASE: i64 = 0;
 
 const SETTINGS: &str = "
 PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA secure_delete = ON;";
+/// - `mailbox` has one row: the mailbox's id, and the number and bytes of all items.
+/// - `item` has the items. `position` is a time in microseconds, and `expires` one in seconds, both since 1970.
+/// - `usage` has the number and bytes of each tag's items.
+///
+/// The triggers keep both kinds of totals up to date.
 const SCHEMA: &str = "
 BEGIN;
 CREATE TABLE mailbox AS SELECT random() AS id, 0 AS items, 0 AS bytes;
@@ -50,6 +55,7 @@ COMMIT;";
 
 #[derive(Clone)]
 pub(super) struct Mailbox {
+    /// Random. A node that sees another id knows that the mailbox was replaced, and that its positions mean nothing there.
     pub(super) id: u64,
     items: Arc<Mutex<Items>>,
 }
@@ -150,6 +156,7 @@ impl Items {
         Ok(Response::Deposited)
     }
 
+    /// Returns a page of a tag's items that come after a position.
     pub(super) fn fetch(&self, now_ms: u64, tag: Tag, after: u64) -> rusqlite::Result<Response> {
         // A position beyond the end is from before the clock was set back. That node gets everything again.
         let mut last = if after < self.next_position(now_ms)? { after } else { 0 };

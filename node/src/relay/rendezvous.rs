@@ -2,6 +2,8 @@
 //!
 //! A node is a *stranger* until it has said hello with the token, and is *welcomed*. A welcome holds for one TCP connection.
 //! A QUIC connection only shows from which address the node's UDP packets come.
+//!
+//! A node's *group* is itself and the nodes that have a tag in common with it. A stranger has none.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -71,7 +73,7 @@ impl ConnectedNode {
 }
 
 impl Rendezvous {
-    /// Returns the connection that the new one replaces. A node dials again only if it has given up the old one.
+    /// Adds a connection, and returns the one that it replaces. A node dials again only if it has given up the old one.
     pub(super) fn opened(&mut self, now: Instant, peer: PeerId, connection: Connection) -> Option<Connection> {
         let is_tcp = tcp(&connection.remote).is_some();
         self.mark_group_changed(peer);
@@ -97,9 +99,10 @@ impl Rendezvous {
         }
     }
 
-    /// Replaces a node's tags. Both its old group and its new one will be told.
+    /// Welcomes a node, or replaces its tags. Both its old group and its new one will be told.
     pub(super) fn welcome(&mut self, now: Instant, peer: PeerId, tags: &[Tag], port: Option<u16>) {
         self.mark_group_changed(peer);
+        // This takes the node out of its old group.
         self.dismiss(now, peer);
         let Some(node) = self.nodes.get_mut(&peer).filter(|node| node.tcp.is_some()) else { return };
         let tags = node.tags.insert(tags.iter().copied().collect());
@@ -126,7 +129,6 @@ impl Rendezvous {
         }
     }
 
-    /// The nodes with a tag in common, including this one.
     fn group(&self, peer: &PeerId) -> BTreeSet<PeerId> {
         let Some(tags) = self.nodes.get(peer).and_then(|node| node.tags.as_ref()) else { return BTreeSet::new() };
         tags.iter().filter_map(|tag| self.by_tag.get(tag)).flatten().chain([peer]).copied().collect()
@@ -157,6 +159,7 @@ impl Rendezvous {
         overdue
     }
 
+    /// Notes that the nodes with this tag have a new item in the mailbox.
     pub(super) fn deposited(&mut self, tag: Tag) {
         for peer in self.by_tag.get(&tag).into_iter().flatten() {
             if let Some(node) = self.nodes.get_mut(peer) {

@@ -57,16 +57,17 @@ enum DiskResult {
 pub(super) struct Server {
     shared: Arc<Shared>,
     swarm: RelaySwarm,
+    /// Cuts the socket of a connection that its node has given up.
     teardown: Teardown,
     rendezvous: Rendezvous,
     /// The nodes that have shown the token. The swarm reads this, to refuse circuits to all others.
     served: watch::Sender<BTreeSet<PeerId>>,
-    /// Each node's unanswered `Request::Wait`, and when it came.
+    /// Each node's open `Request::Wait`, and when it came. It is answered once there is news, or after [`LONGEST_WAIT`].
     waiting: BTreeMap<PeerId, (Instant, Channel)>,
-    /// The number of circuits from one node to another. libp2p may report the end of one twice.
+    /// The number of circuits from one node to another. It keeps the metrics right if libp2p reports an end twice.
     circuits: BTreeMap<(PeerId, PeerId), u64>,
     disk_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
-    /// What was logged in this minute.
+    /// What was logged in this [`CLEANUP_INTERVAL`].
     logged: BTreeSet<String>,
 }
 
@@ -222,7 +223,7 @@ impl Server {
                 let address = endpoint.get_remote_address();
                 let connection = Connection { id: connection_id, remote: address.clone() };
                 if let Some(old) = self.rendezvous.opened(now, peer_id, connection) {
-                    // Sockets are cut by their address. If both have the same, that would cut the new one, too.
+                    // A socket is cut by its remote address, so not if the new connection has the same one.
                     if old.remote != *address
                         && let Some(abandoned) = tcp(&old.remote)
                     {
@@ -266,7 +267,7 @@ impl Server {
             }
             CircuitEvent::CircuitReqDenied { src_peer_id, status: StatusCode::ResourceLimitExceeded, .. }
             | CircuitEvent::ReservationReqDenied { src_peer_id, .. } => {
-                // A missing token looks like an exceeded limit, because a rate limiter checks it.
+                // libp2p reports a missing token as an exceeded limit, because the token is checked by one of its rate limiters.
                 self.count_refusal(if self.serves(&src_peer_id) { Refusal::Circuits } else { Refusal::Token });
             }
             _ => {}
@@ -305,6 +306,7 @@ impl Server {
             _ if !self.serves(&peer) => self.respond(channel, Response::Refused(Refusal::Token)),
             Request::Wait => {
                 self.waiting.insert(peer, (Instant::now(), channel));
+                // New items wait for the next tick, so that one answer covers many.
                 if self.rendezvous.has_changed(&peer) {
                     self.send_news(&peer);
                 }

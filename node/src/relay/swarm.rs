@@ -19,8 +19,8 @@ use crate::net::{
     relay::{Requests, multiaddr, requests, scoped::Scoped, wire::MAX_PEERS},
 };
 
-/// A node compares a reservation's end with its own clock, so this must exceed any error of either clock. A reservation
-/// ends with its connection anyway.
+/// A *reservation* lets others open circuits to a node. The node compares the expiry with its own clock, so this must exceed
+/// any error of either clock. A reservation ends with its connection anyway.
 const RESERVATION_DURATION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// What a relay speaks over TCP. A QUIC connection only shows a node's address.
@@ -62,8 +62,8 @@ pub(super) fn build(
     let circuits = circuits::Behaviour::new(me, config);
     let protocols = Protocols { circuits, requests: requests(ProtocolSupport::Inbound), ping: net::pings() };
     let transport = net::relay_transport(&keypair, teardown, shared.bandwidth.clone()).map_err(RelayError::listen)?;
-    // libp2p's lazy negotiation stays off. It opens a stream without waiting for the other end, so circuits to a suspended
-    // node would pile up instead of being refused.
+    // Do not add libp2p's lazy negotiation to these settings. It opens a stream without waiting for the other end, so
+    // circuits to a suspended node would pile up instead of being refused.
     let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(net::IDLE);
     let only_over_tcp = Scoped::new(protocols, |_, remote| net::tcp(remote).is_some());
     let mut swarm = Swarm::new(transport, only_over_tcp, me, settings);
