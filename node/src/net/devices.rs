@@ -19,7 +19,8 @@ pub(super) type DevicesCodec = ShortFrames<Request, Response, { 64 * 1024 }>;
 pub(crate) enum Request {
     /// Only between peers that have proved the same author.
     Hello(Identity),
-    /// Asks for the key. The name is sent once the answerer has proved that it knows the code, too.
+    /// Asks for the author's key, with proof of the link code that the user has copied from the answering device. `name` is
+    /// the new device's. It is sent once the answerer has proved that it knows the code, too.
     Link { proof: Proof, name: Option<String> },
 }
 
@@ -37,6 +38,7 @@ pub(crate) enum Response {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+// Decoding errors show this name.
 #[serde(rename = "Outcome", expecting = "enum Outcome")]
 pub(crate) enum LinkOutcome {
     Waiting,
@@ -48,6 +50,7 @@ pub(crate) enum LinkOutcome {
 /// What makes a profile a device.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Grant {
+    /// The author's secret key.
     pub(crate) seed: Secret<[u8; 32]>,
     /// The new device's id.
     pub(crate) id: DeviceId,

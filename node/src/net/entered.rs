@@ -15,8 +15,8 @@ use std::{
 use distchat_crdt::AuthorId;
 use libp2p::PeerId;
 
-/// The handles of the rooms that each peer has entered, and the author as which it entered last. Bounded by the numbers of
-/// connections and rooms.
+/// The rooms that each peer has entered, and the author as which it entered last. A room is named by its *handle*, the number
+/// that the network task has given it. Bounded by the numbers of connections and rooms.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Entered {
     members: Arc<RwLock<Members>>,
@@ -90,6 +90,9 @@ impl Entered {
     }
 
     /// Forgets peers that are not connected any more. A room may have recorded one after it disconnected.
+    ///
+    /// This marks no change. It is the first step of the network task's review of the members, and a mark would call for
+    /// another review, without end.
     pub(super) fn retain_connected(&self, connected: impl Fn(&PeerId) -> bool) {
         self.strangers().retain(|(peer, _)| connected(peer));
         self.write().retain(|peer, _| connected(peer));
@@ -104,7 +107,7 @@ impl Entered {
         });
     }
 
-    /// Whether the members may have changed since the last call, other than by [`Self::retain_connected`].
+    /// Whether the members may have changed since the last call, so that the network task must review them.
     pub(super) fn take_changed(&self) -> bool {
         self.changed.swap(false, Ordering::Relaxed)
     }

@@ -81,6 +81,7 @@ impl request_response::Codec for FileCodec {
         for part in payload.chunks(MAX_WRITE_LEN) {
             io.write_all(part).await?;
         }
+        // Only now may another response use this memory.
         drop(reply.memory);
         Ok(())
     }

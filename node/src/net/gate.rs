@@ -50,7 +50,8 @@ pub(crate) struct Visit {
     pub(crate) author: Option<AuthorId>,
     pub(crate) is_far: bool,
     pub(crate) is_waiting: bool,
-    /// Whether anything of the room can reach the peer. The peer may wait all the same, if the room was opened anew.
+    /// Whether anything of the room can reach the peer. The peer may be waiting as well: closing and reopening a room ends
+    /// its admissions, but gossipsub keeps the subscriptions.
     pub(crate) is_inside: bool,
 }
 
@@ -82,7 +83,8 @@ pub(crate) struct UnadmittedPeer {
     pub(crate) waits_for: BTreeSet<Topic>,
 }
 
-/// A way in which the messages of others have reached a guarded room.
+/// An *arrival*: a way in which the messages of others have reached a public room. The node learns a room's homes from
+/// its arrivals.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ArrivalRoute {
     /// `is_away`: the peer has said that this network is no home of the room.
@@ -120,7 +122,7 @@ struct PeerAccess {
     candidate: UnadmittedPeer,
     /// Whether the signature of an enter was checked. A peer gets one try.
     is_checked: bool,
-    /// The rooms that the peer is in, open here or not. Gossip limits their number.
+    /// The rooms to which the peer has subscribed, open here or not. Gossip limits their number.
     topics: BTreeSet<Topic>,
     /// Those of `topics` that gossipsub knows of.
     known_to_gossip: BTreeSet<Topic>,
@@ -176,8 +178,8 @@ impl Gate {
         self.state().has_homes
     }
 
-    /// Whether the gate filters this peer's gossip. It does for every peer whose route it knows. With home networks it does
-    /// for the others as well, which can then never be admitted.
+    /// Whether the gate filters this peer's gossip. The gate knows every peer whose connection has an IP address. Any other
+    /// peer cannot be admitted: it is shut out if the node has home networks, and otherwise not filtered.
     pub(super) fn applies_to(&self, peer: &PeerId) -> bool {
         let state = self.state();
         state.has_homes || state.peers.contains_key(peer)
@@ -211,7 +213,7 @@ impl Gate {
     ///
     /// * any peer in an earlier private room,
     /// * a far peer in a public room,
-    /// * a near peer that waits for a public room, if the node has no home networks.
+    /// * a near peer that waits for a public room, if the node has no home networks. Such a peer was far before.
     pub(crate) fn visits(&self) -> Vec<Visit> {
         let state = self.state();
         let earlier_rooms = state.rooms.iter().filter(|(_, guard)| **guard == Guard::Earlier);
@@ -221,7 +223,6 @@ impl Gate {
         for PeerAccess { candidate, known_to_gossip, admitted, .. } in state.peers.values() {
             let UnadmittedPeer { peer, route, author, waits_for, .. } = candidate;
             let mut topics = earlier_topics.clone();
-            // Without home networks, a near peer waits only if it was far before.
             if route.is_far || !state.has_homes {
                 topics.extend(waits_for.iter().filter(|topic| state.is_public(topic)));
             }
@@ -311,7 +312,7 @@ impl Gate {
         self.state().rooms.iter().filter(|(_, guard)| **guard == Guard::Team(team)).map(|(topic, _)| *topic).collect()
     }
 
-    /// Notes that a room is open. Returns the peers that are in it and need no admission.
+    /// Notes that a room is open. Returns the peers that have subscribed to it and need no admission. The others now wait.
     pub(super) fn open(&self, topic: Topic, guard: Guard) -> Vec<PeerId> {
         let mut state = self.state();
         state.rooms.insert(topic, guard);
@@ -435,7 +436,7 @@ impl Gate {
                 }
             }
         }
-        // A peer that this node has dialled stays so when it dials back. A dial through a relay does not count.
+        // The route stays outbound when a peer that this node has dialled dials back. A dial through a relay does not count.
         let was_dialled = !candidate.route.is_inbound && !candidate.route.is_far;
         candidate.route = Route { is_inbound: route.is_inbound && !was_dialled, ..route };
         self.notify();

@@ -17,6 +17,7 @@
 //! * A room's *inbox* is its queue of [`NetInput`]s. It has nothing to do with the user's inbox.
 //! * A peer *enters* a room by proving that it knows the room. It is then a *member*, and until then a *stranger*.
 //! * A *hello* is the sync request that compares fingerprints. One hello can serve several rooms.
+//! * A *member record* is a node's signed statement that it is in a room, with its nick and addresses.
 //! * The *reception* answers the peers that try to enter a room that is not open here: see [`pins`].
 //! * To *charge* a peer is to count an offence or a cost against it.
 //!
@@ -287,7 +288,7 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    /// This process's peer id. It is a new one after every start.
+    /// This node's peer id. It is a new one after every start.
     pub(crate) fn peer_id(&self) -> PeerId {
         self.me
     }
@@ -333,7 +334,7 @@ impl Network {
 
     /// Sets what this node's member record says in the room with this handle.
     pub(crate) fn introduce(&self, handle: u32, room: RoomId, signer: Arc<dyn Signer>, nick: &str) {
-        self.members.table().introduce(handle, room, signer, nick);
+        self.members.table().set_identity(handle, room, signer, nick);
     }
 
     /// The members of that room whose records are here. Of several records of one author, the last counts.
@@ -461,7 +462,8 @@ impl Network {
         let _ = self.commands.send(NetCommand::LetIn { peer, team }).await;
     }
 
-    /// Waits until this team has no [stale](teams::clearance) peer. `None` stands for all teams. Cancel safe.
+    /// Waits until this team has no [stale](teams::clearance) peer, and expels those that stay stale for too long. `None`
+    /// stands for all teams. Cancel safe.
     pub(crate) async fn settle(&self, team: Option<TeamId>) {
         if let Some(gate) = self.gate().filter(|gate| !gate.teams.is_settled(team)) {
             let settled = gate.teams.settle(team, |peer| self.commands.try_send(NetCommand::Expel { peer }).is_ok());
@@ -474,7 +476,7 @@ impl Network {
         self.peers.clone()
     }
 
-    /// Sends signs of presence to those of these peers that have entered the room with this handle, and know such signs.
+    /// Sends signs of presence to peers. Skips those that have not entered the room, or do not speak the presence protocol.
     pub(crate) fn send_signs(&self, handle: u32, peers: Vec<PeerId>, signs: Signs) {
         if self.commands.try_send(NetCommand::Signs { handle, peers, signs }).is_err() {
             self.signs_dropped();

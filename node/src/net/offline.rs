@@ -63,7 +63,7 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
 }
 
 fn on_command(command: NetCommand, last_handle: &mut u32, book: &AddressBook, members: &Members) {
-    // Here and below, this fails if the caller no longer waits for the result.
+    // Sending a result fails only if the caller no longer waits for it.
     match command {
         NetCommand::Connect { done, .. } => {
             let _ = done.send(Err(ConnectError::Offline));

@@ -46,6 +46,7 @@ pub(crate) struct SavedAddresses {
 /// A handle to the address book.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AddressBook {
+    /// An edit returns whether it has changed anything, so that the file must be written.
     pub(crate) saved: Saved<SavedAddresses>,
 }
 
@@ -102,6 +103,7 @@ impl AddressBook {
         self.saved.read().vpn.contains(address)
     }
 
+    /// Notes that a node was reached at this address, and adds the address if it is new.
     pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
         self.saved.edit(|SavedAddresses { addresses, .. }| {
             let is_recent = |worked_ms: &u64| now_ms.abs_diff(*worked_ms) < REFRESH_INTERVAL.as_millis() as u64;
@@ -110,7 +112,9 @@ impl AddressBook {
             }
             if addresses.len() >= MAX_ADDRESSES && !addresses.contains_key(address) {
                 let oldest = addresses.iter().min_by_key(|(_, at)| **at).map(|(address, _)| address.clone());
-                addresses.retain(|address, _| Some(address) != oldest.as_ref());
+                if let Some(oldest) = oldest {
+                    addresses.remove(&oldest);
+                }
             }
             addresses.insert(address.clone(), now_ms);
             true

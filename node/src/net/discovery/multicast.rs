@@ -1,4 +1,6 @@
 //! Sends and receives packets that look like mDNS to the network, on one interface at a time.
+//!
+//! Discovery uses the sockets. Network tests also send a *call*: a few packets with a random number, the *nonce*.
 
 use std::{
     io,
@@ -150,6 +152,7 @@ pub async fn call(link: &Link, packet: &[u8]) -> io::Result<()> {
     // If mDNS's port is taken, any other will do. `listen` reports that problem, while an error here would be blamed on a
     // firewall.
     let socket = open(PORT).or_else(|_| open(0))?;
+    // `send` sets this, too. Here it makes an unusable interface fail at once.
     socket.set_multicast_if_v4(&link.address)?;
     let mut sent = Ok(());
     for n in 0..CALLS {

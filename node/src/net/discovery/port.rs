@@ -29,8 +29,8 @@ pub(crate) fn addresses(port: u16) -> Vec<Multiaddr> {
 
 /// Finds a port that is free for TCP and UDP: one of `preferred`, or else a further one.
 ///
-/// TCP listeners share their ports, so two nodes that start together could both take one. The returned UDP socket
-/// keeps the other node away, and must be held until this one listens by TCP.
+/// libp2p's TCP listeners share their ports (`SO_REUSEPORT`), so two nodes that start together could both take one. The
+/// returned UDP socket keeps the other node away, and must be held until this one listens by TCP.
 pub(crate) fn reserve(preferred: impl Iterator<Item = u16>) -> Option<(u16, Socket)> {
     let further = std::iter::repeat_with(|| rand::random_range(FURTHER_PORTS)).take(TRIES);
     for port in preferred.chain(further) {

@@ -25,7 +25,7 @@ use crate::util::{poller::Poller, private};
 
 /// How long to wait after the directory was unusable. Somebody may repair it, or its disk.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
-/// How often unchanged neighbours are reported again.
+/// How often unchanged neighbours are reported again, because the dialler forgets peers of which it hears nothing.
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 /// How many other nodes are listed.
 const MAX_NEIGHBOURS: usize = 256;
@@ -77,7 +77,7 @@ pub(crate) async fn run(
         sleep(RESTART_PAUSE).await;
     }
     let why = "the run directory's task crashed too often: profiles on this computer may not find each other";
-    // Here and below, this fails if the network task has ended, which does not need neighbours any more.
+    // This fails if the network task has ended, which does not need neighbours any more.
     let _ = events.send(RunDirEvent::Unusable(why.to_owned())).await;
 }
 

@@ -25,7 +25,8 @@ use crate::util::token_bucket::{Rate, TokenBucket};
 const FRAME_COST: u64 = 512;
 /// The limit for all authors together.
 const ALL_AUTHORS: Rate = Rate { per_second: 12 * 1024 * 1024, burst: 4 * 1024 * 1024 };
-/// How many eighths of its own author's share a node publishes. It is less than others accept, because their clocks differ.
+/// How many eighths of its own author's share a node publishes. The rest is a margin, because peers measure at other
+/// moments.
 const OWN_EIGHTHS: u64 = 7;
 /// While many authors are connected, each may have an equal part of the total, times this factor, because not all talk at
 /// once.
@@ -68,6 +69,7 @@ impl AuthorLimits {
     pub(super) fn allows(&mut self, now: Instant, author: &AuthorId) -> bool {
         let all_spent = self.all.wait(now).is_some();
         let rate = self.rate(now, Speaker::Other(*author));
+        // An author without a bucket has said nothing yet, or was forgotten.
         let Some(share) = self.authors.get_mut(author) else {
             return !all_spent || self.connected.contains(author);
         };
@@ -87,7 +89,7 @@ impl AuthorLimits {
         let cost = bytes as u64 + FRAME_COST;
         self.all.spend(now, cost);
         if self.authors.len() >= MAX_AUTHORS && !self.authors.contains_key(&author) {
-            // Forget the author with the most left, who loses the least by it.
+            // Forget the author with the most left, whose bucket is closest to a new one.
             let left = self.authors.iter_mut().map(|(author, share)| (share.left(now), *author));
             if let Some((_, fullest)) = left.max() {
                 self.authors.remove(&fullest);
@@ -112,6 +114,7 @@ impl AuthorLimits {
         self.own.spend(now, cost);
     }
 
+    /// A speaker's share: what the others' loudness allows, but no more than the speaker's part of the total.
     fn rate(&mut self, now: Instant, speaker: Speaker) -> Rate {
         let part = OVERBOOKING_FACTOR * ALL_AUTHORS.per_second / (self.connected.len() as u64).max(1);
         let Rate { per_second, burst } = self.rates.rate(now, speaker);

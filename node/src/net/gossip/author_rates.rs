@@ -37,7 +37,7 @@ pub(super) struct AuthorRates {
     /// When the current period began.
     since: Instant,
     counted: BTreeMap<Speaker, u64>,
-    /// The two loudest speakers of this period, the louder one first.
+    /// The two loudest speakers of this period, the louder one first. The second sets the limit of the first.
     loudest: [Volume; 2],
     /// The same for the period before.
     previous_loudest: [Volume; 2],
@@ -81,7 +81,8 @@ impl AuthorRates {
         let passed = now.saturating_duration_since(self.since);
         if passed >= PERIOD {
             let loudest = std::mem::take(&mut self.loudest);
-            self.previous_loudest = if passed < 2 * PERIOD { loudest } else { Default::default() };
+            let was_silent_since = passed >= 2 * PERIOD;
+            self.previous_loudest = if was_silent_since { Default::default() } else { loudest };
             self.counted.clear();
             self.since = now;
         }

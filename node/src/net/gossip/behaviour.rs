@@ -53,7 +53,7 @@ pub(in crate::net) struct Gossip {
     topics: OwnTopics,
     /// The key with which each topic's frames are encrypted.
     keys: BTreeMap<Topic, GossipKey>,
-    /// Topics from which this node has unsubscribed at some time, at most [`MAX_TOPICS`].
+    /// Topics from which this node has unsubscribed at some time, at most [`MAX_TOPICS`]. See [`Self::has_subscriber`].
     once_left: BTreeSet<Topic>,
     /// Filters what peers send, before gossipsub sees it.
     intake: Intake,
@@ -339,8 +339,8 @@ impl NetworkBehaviour for Gossip {
         self.forwarding.forward_due(&mut self.gossipsub, cx);
 
         // gossipsub rests only when it has nothing to do. No waker is needed: new work comes through a call from the
-        // network task, which ends the rest, and the task then polls again. Its upkeep timer provides for the rare beats
-        // in between.
+        // network task, which ends the rest, and the task then polls again. The task's upkeep timer also leads to a poll,
+        // so a resting gossipsub still gets an occasional heartbeat.
         let may_rest = !self.heartbeat.is_due(now, self.peer_limits.has_connections());
         if may_rest {
             return Poll::Pending;

@@ -34,7 +34,7 @@ impl Chunks {
             return Some(FromHandler::Message { rpc, invalid_messages });
         }
         let mut subscriptions = std::mem::take(&mut rpc.subscriptions).into_iter().peekable();
-        // The frame's other contents come last, because they may concern any of its topics.
+        // gossipsub does not export the type of a frame, so an empty one is made from a copy.
         let mut empty_frame = rpc.clone();
         empty_frame.messages.clear();
         empty_frame.control_msgs.clear();
@@ -42,6 +42,7 @@ impl Chunks {
             let chunk: Vec<_> = subscriptions.by_ref().take(CHUNK_TOPICS).collect();
             let is_last = subscriptions.peek().is_none();
             if is_last {
+                // The frame's other contents come last, because they may concern any of its topics.
                 rpc.subscriptions = chunk;
                 let event = FromHandler::Message { rpc, invalid_messages };
                 self.0.push_back(Chunk { peer, connection: id, event });

@@ -34,15 +34,17 @@ impl Gated {
         filter.set_peer(peer);
         rpc.subscriptions.retain(|subscription| {
             let Some(topic) = room_topic(&subscription.topic_hash) else { return false };
-            if is_one_of(&subscription.action, &["Subscribe"]) {
-                let is_within_limit = filter.can_subscribe(&subscription.topic_hash);
-                if !is_within_limit {
-                    return false;
-                }
-                return self.gate.subscribed(&peer, topic);
+            let is_unsubscribe = !is_one_of(&subscription.action, &["Subscribe"]);
+            if is_unsubscribe {
+                self.gate.unsubscribed(&peer, &topic);
+                return true;
             }
-            self.gate.unsubscribed(&peer, &topic);
-            true
+            // The gate remembers the subscriptions that it withholds, so gossipsub's limit must apply here, too.
+            let is_within_limit = filter.can_subscribe(&subscription.topic_hash);
+            if !is_within_limit {
+                return false;
+            }
+            self.gate.subscribed(&peer, topic)
         });
         // A graft is a request to join the mesh.
         let is_held = |topic: Option<Topic>| topic.is_some_and(|topic| self.gate.holds(&peer, &topic));

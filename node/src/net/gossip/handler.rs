@@ -61,6 +61,7 @@ impl ConnectionHandler for PacedHandler {
             ready!(pause.as_mut().poll(cx));
             self.pause = None;
         }
+        // The limit may have been raised during a pause, whose timer must not serve the next one.
         self.pause = None;
         self.inner.poll(cx)
     }
@@ -81,7 +82,8 @@ impl ConnectionHandler for PacedHandler {
             self.outbound_streams += 1;
         }
         if self.inbound_streams >= MAX_STREAMS || self.outbound_streams >= MAX_STREAMS {
-            self.limit.ended();
+            // gossipsub does not report this. The network task finds the note, and closes the connection.
+            self.limit.note_given_up();
         }
         self.inner.on_connection_event(event);
     }

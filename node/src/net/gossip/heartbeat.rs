@@ -1,8 +1,7 @@
-//! When gossipsub is polled. Its heartbeat runs only then.
+//! Decides when gossipsub is polled. gossipsub's *heartbeat*, the periodic upkeep of its meshes and caches, runs only then.
 //!
 //! A beat wakes several threads and looks at every topic, but has work only for a while after something has happened.
-//! Gossip is
-//! *lively* during that while, and *rests* afterwards.
+//! Gossip is *lively* during that while, and *rests* afterwards.
 //!
 //! A *graft* asks to join a peer's mesh, and a *prune* leaves it. A *back-off* is the time after a prune in which no
 //! graft may follow.
@@ -54,6 +53,7 @@ impl Heartbeat {
         self.drained = None;
     }
 
+    /// Notes that gossipsub was polled until it had nothing more to report.
     pub(super) fn drained(&mut self, now: Instant) {
         self.drained = Some(now);
     }

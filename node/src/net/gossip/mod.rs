@@ -112,6 +112,7 @@ fn gossipsub(own: topics::OwnTopics, filter: topics::SubscriptionFilter) -> Resu
 
 fn config() -> Result<Config, libp2p::gossipsub::ConfigBuilderError> {
     ConfigBuilder::default()
+        // Frames need no signature of libp2p: the room validates the signed messages in them.
         .validation_mode(ValidationMode::Anonymous)
         .validate_messages()
         .message_id_fn(message_id)
@@ -119,6 +120,7 @@ fn config() -> Result<Config, libp2p::gossipsub::ConfigBuilderError> {
         .max_control_message_size(MAX_CONTROL)
         .max_publish_messages(MAX_MESSAGES_PER_FRAME)
         .connection_handler_queue_len(QUEUE)
+        // An author sends to all subscribers. The others forward to their mesh of 5 to 12 peers.
         .flood_publish(true)
         .mesh_n(6)
         .mesh_n_low(5)
@@ -126,7 +128,7 @@ fn config() -> Result<Config, libp2p::gossipsub::ConfigBuilderError> {
         // Message ids are not announced (see `control`).
         .gossip_lazy(0)
         .gossip_factor(0.0)
-        // So the cache only keeps frames until they are validated.
+        // So the cache only keeps frames until they are validated, for three heartbeats at most.
         .history_length(3)
         .heartbeat_initial_delay(Duration::from_millis(100))
         .heartbeat_interval(Duration::from_secs(1))

@@ -142,7 +142,7 @@ impl PeerLimits {
 
     /// Returns the connections that gossipsub no longer uses.
     pub(super) fn given_up(&self) -> Vec<ConnectionId> {
-        let ended = self.connections.iter().filter(|(_, connection)| connection.limit.has_ended());
-        ended.map(|(id, _)| *id).collect()
+        let given_up = self.connections.iter().filter(|(_, connection)| connection.limit.is_given_up());
+        given_up.map(|(id, _)| *id).collect()
     }
 }

@@ -74,11 +74,11 @@ impl Blame {
 #[derive(Debug)]
 pub(super) struct ReadLimit {
     own: Mutex<TokenBucket>,
-    /// The same limit, but charged only with the costs for which the peer is to blame. A room member may forward what
-    /// is new to it, but not to this node.
+    /// The same limit, but charged only with the costs for which the peer is to blame. For example, a member cannot know
+    /// that this node has already got the messages that it forwards.
     blame: Mutex<Blame>,
     member: AtomicBool,
-    ended: AtomicBool,
+    given_up: AtomicBool,
     strangers: Strangers,
 }
 
@@ -91,7 +91,7 @@ impl ReadLimit {
     pub(super) fn new(now: Instant, strangers: Strangers) -> Self {
         let own = Mutex::new(TokenBucket::full(STRANGER_RATE, now));
         let blame = Mutex::new(Blame::new(STRANGER_RATE, now));
-        Self { own, blame, member: AtomicBool::new(false), ended: AtomicBool::new(false), strangers }
+        Self { own, blame, member: AtomicBool::new(false), given_up: AtomicBool::new(false), strangers }
     }
 
     /// Notes that the peer has entered a room.
@@ -103,7 +103,7 @@ impl ReadLimit {
         }
     }
 
-    /// Accounts for a frame of this many bytes.
+    /// Accounts for a frame, or an extra charge, of this many bytes. [`READ_COST`] is added to either.
     pub(super) fn spend(&self, now: Instant, bytes: u64) {
         locked(&self.blame).spend(now, READ_COST + bytes);
         self.spend_without_blame(now, bytes);
@@ -128,12 +128,12 @@ impl ReadLimit {
     }
 
     /// Notes that gossipsub reads and writes nothing more on the connection.
-    pub(super) fn ended(&self) {
-        self.ended.store(true, Ordering::Relaxed);
+    pub(super) fn note_given_up(&self) {
+        self.given_up.store(true, Ordering::Relaxed);
     }
 
-    pub(super) fn has_ended(&self) -> bool {
-        self.ended.load(Ordering::Relaxed)
+    pub(super) fn is_given_up(&self) -> bool {
+        self.given_up.load(Ordering::Relaxed)
     }
 
     /// Whether the peer keeps sending more than its share although it is read slowly.

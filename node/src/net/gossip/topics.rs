@@ -1,4 +1,4 @@
-//! Decides which topics matter to this node.
+//! Decides which topics matter to this node. A topic is *foreign* if it belongs to no room that is open here.
 //!
 //! gossipsub remembers every message for two minutes, whatever its topic, and checks only afterwards whether it has
 //! subscribed to that topic. So a stranger could fill its memory with messages of eight bytes in invented topics. To prevent

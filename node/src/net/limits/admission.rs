@@ -143,6 +143,7 @@ impl InboundConnections {
     }
 
     /// Chooses the connection that makes way for `inbound`. `count` tells how many connections an address has.
+    /// With `too_much_quic`, it must be one over QUIC.
     fn choose_evicted(
         &mut self,
         inbound: &InboundConnection,
@@ -161,8 +162,8 @@ impl InboundConnections {
         let worst = candidates.clone().map(|(_, other)| rank(other)).max().ok_or(Denied::Full)?;
         let mut from_own_origin = count(&inbound.origin);
         if too_much_quic {
-            // Here the newcomer counts, too. Otherwise honest peers, from an address each, would displace each other for
-            // ever.
+            // For the few QUIC places, the newcomer counts towards its address. So it cannot displace a member that is alone
+            // at its own address: honest peers would do that to each other for ever.
             from_own_origin += 1;
         }
         // If no address has more connections than the newcomer's own, the newcomer itself is the one too many.
@@ -175,6 +176,7 @@ impl InboundConnections {
         if is_rotation {
             let has_rotated_lately = self.rotated.is_some_and(|at| now.saturating_duration_since(at) < ROTATION);
             if has_rotated_lately {
+                // Only a peer that has not entered a room yet can still make way.
                 equals.retain(|(_, other)| !entered(&other.peer));
             } else {
                 self.rotated = Some(now);
@@ -184,7 +186,7 @@ impl InboundConnections {
             return Err(Denied::Full);
         }
         let at = self.rng.random_range(0..equals.len());
-        let &(id, chosen) = equals.get(at).ok_or(Denied::Full)?;
+        let (id, chosen) = equals.swap_remove(at);
         Ok((chosen.peer, *id))
     }
 

@@ -1,4 +1,5 @@
-//! Limits the length of a peer's answers to what it has earned.
+//! Limits the length of the answers to a peer to what that peer has earned. An answer is *taken* once the connection has
+//! accepted all of it.
 //!
 //! A request of a hundred bytes may ask for a mebibyte. Nobody should be able to make a node send a lot of data that the
 //! asker does not even read. So each connection begins with a small allowance and earns more: with the bytes that it sends,

@@ -1,4 +1,4 @@
-//! Limits what a peer may cost: the bytes of its answers, and its offences.
+//! Limits what a peer may cost: the bytes of the answers that it gets, and its offences.
 
 use std::{
     collections::BTreeMap,
@@ -18,8 +18,8 @@ use crate::util::token_bucket::Rate;
 pub(crate) const ANSWERS: Rate = Rate { burst: 64 * 1024 * 1024, per_second: 64 * 1024 * 1024 };
 /// The minimum cost of an answer in bytes: looking it up is work even if it is short.
 const MIN_COST: u64 = 1024;
-/// The factor by which an offer's bytes are charged if they brought nothing new. A bad signature must be checked
-/// individually, and a mebibyte holds thousands. So a peer can afford two mebibytes of them a second.
+/// An *offer* is a request that carries messages. Its bytes are charged this many times if they brought nothing new, because
+/// bad signatures must be checked one by one. [`ANSWERS`] then allows two mebibytes of such offers a second.
 const USELESS_OFFER_FACTOR: u64 = 32;
 /// How many offences are tolerated.
 const MAX_OFFENCES: u32 = 8;
@@ -69,7 +69,7 @@ fn greeting_len(greeting: &RoomGreeting) -> usize {
 
 fn summary_len(summary: &Summary) -> usize {
     match summary {
-        Summary::Keys(_, shorts) => shorts.len() + KEY_LEN,
+        Summary::Keys(_, short_hashes) => short_hashes.len() + KEY_LEN,
         Summary::Branch(_, branch) => branch.hashes.len() + 2 * KEY_LEN,
     }
 }

@@ -22,10 +22,9 @@ use libp2p::{
 use super::admission::{Admission, Denied, Evicted};
 use crate::net::{counters::LiveCounters, entered::Entered};
 
-/// How many connections to found peers a node opens. With those that others open, 200 nodes form a full mesh.
+/// How many connections a node opens to peers that discovery has found. With those that others open, 200 nodes form a full mesh.
 pub(crate) const MAX_FOUND_DIALLED: usize = 128;
-/// How many connections a node may open itself. [`super::admission`] limits those that others open. Some are
-/// kept for the user's addresses.
+/// How many connections a node may open itself: those, and a few more for addresses that the user gave.
 const MAX_DIALLED: usize = MAX_FOUND_DIALLED + 16;
 /// How many connections there may be with one peer, whichever side opened them.
 const MAX_PER_PEER: usize = 4;

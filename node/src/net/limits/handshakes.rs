@@ -71,7 +71,8 @@ impl Transport for Handshakes {
                 TransportEvent::Incoming { send_back_addr, .. } => Origin::of(send_back_addr),
                 _ => None,
             };
-            // Only an incoming connection has an upgrade, and it has an IP address. So the fallback is never used.
+            // An *upgrade* is libp2p's future for a connection's setup. Only `Incoming` has one, and always an IP address.
+            // So the fallback is never used.
             let origin = from.unwrap_or(Origin(IpAddr::from([0, 0, 0, 0])));
             let handshakes = self.handshakes.clone();
             // A connection that is refused before this future is first polled has taken nobody's place.

@@ -12,7 +12,7 @@ pub(super) type PresenceCodec = ShortFrames<Frame, (), MAX_FRAME>;
 /// The signs of a peer that has entered the room.
 #[derive(Debug)]
 pub(crate) struct ReceivedSigns {
-    /// The room's own handle.
+    /// The number that this node's network task has given the room.
     pub(crate) handle: u32,
     pub(crate) peer: PeerId,
     pub(crate) signs: Signs,

@@ -54,6 +54,7 @@ pub(in crate::net) async fn help(request: Request, asker: IpAddr, mdns: bool) ->
     }
 }
 
+/// Sends this node's nonce on `link`, which leads to the asker, and meanwhile listens for both nonces on all `links`.
 async fn multicast(link: &Link, links: &[Link], asker_nonce: u64, own_nonce: u64) -> Heard {
     let mut listen_error = None;
     let mut sockets = Vec::new();

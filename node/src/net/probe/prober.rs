@@ -215,6 +215,7 @@ impl Prober {
                 }
             }
         };
+        // libp2p's own timeout begins only once the request has a stream.
         timeout(2 * ANSWER_TIMEOUT, answered).await.unwrap_or_else(|_| Err(AskError::Lost("timed out".to_owned())))
     }
 
@@ -295,10 +296,15 @@ fn cause(error: &DialError) -> Unmet {
         io::ErrorKind::HostUnreachable | io::ErrorKind::NetworkUnreachable | io::ErrorKind::PermissionDenied => {
             Unmet::NoWay(text)
         }
-        // Timeouts of the transports and of QUIC have no error kind of their own.
-        _ if text.to_lowercase().contains("timeout") || text.to_lowercase().contains("timed out") => Unmet::Silence,
+        _ if mentions_timeout(&text) => Unmet::Silence,
         _ => Unmet::Failed(text),
     }
+}
+
+/// Timeouts of the transports and of QUIC have no error kind of their own.
+fn mentions_timeout(error: &str) -> bool {
+    let error = error.to_lowercase();
+    error.contains("timeout") || error.contains("timed out")
 }
 
 /// Returns the kind of the innermost system error, and the text of the innermost error of any type.

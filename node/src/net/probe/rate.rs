@@ -1,4 +1,4 @@
-//! Limits how often a helper accepts requests.
+//! Limits how often a node accepts requests to help with a network test.
 
 use std::{
     collections::BTreeMap,

@@ -1,4 +1,7 @@
 //! The frames of the probe protocol as values. PROTOCOL.md specifies their encoding.
+//!
+//! The *asker* tests its network, and the *helper* is the node that answers. A *nonce* is a random number by which each
+//! side recognises the packets of this test.
 
 use serde::{Deserialize, Serialize};
 

@@ -33,7 +33,7 @@ use crate::model::private::{
 
 /// How long a relay holds back the answer to [`wire::Request::Wait`] at most.
 pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
-/// How long the first attempt to punch takes at most.
+/// How long the first attempt takes at most to *punch* a direct connection through two routers.
 const FIRST_PUNCH_TIME: Duration = Duration::from_secs(5);
 /// How many requests may be open on a link.
 const MAX_REQUESTS: usize = 16;
@@ -59,12 +59,12 @@ pub(crate) fn multiaddr(address: &RelayAddress) -> Multiaddr {
     Multiaddr::from(host).with(Protocol::Tcp(address.port()))
 }
 
-/// What the node wants of one relay. Its rooms may know it by several hosts or tokens, of which one must work.
+/// What the node wants of one relay. The node's rooms may know that relay by several hosts or tokens, of which one must work.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WantedLink {
     pub(crate) addresses: BTreeSet<RelayAddress>,
     pub(crate) tags: BTreeSet<Tag>,
-    /// The aliases, for warnings.
+    /// The aliases of the rooms that use the relay, for warnings. Without any, the user is not warned if the link fails.
     pub(crate) rooms: BTreeSet<RoomName>,
 }
 
@@ -80,6 +80,7 @@ pub(crate) struct LinkStatus {
     pub(crate) welcome: Option<(Token, u64)>,
     /// For each tag, a number that changes whenever there may be new items.
     pub(crate) mail: BTreeMap<Tag, u64>,
+    /// How many other nodes the relay lists for this node's tags.
     pub(crate) peers: usize,
     pub(crate) nat: Option<Nat>,
     pub(crate) round_trip: Option<Duration>,
@@ -87,6 +88,7 @@ pub(crate) struct LinkStatus {
     pub(crate) clock_offset_ms: Option<i64>,
 }
 
+/// A connected peer that was met through a relay.
 #[derive(Clone, Debug)]
 pub(super) struct Far {
     pub(super) peer: PeerId,

@@ -1,4 +1,5 @@
-//! Hole punching, with one instance of libp2p's DCUtR for each circuit.
+//! Hole punching: two nodes that have a circuit dial each other at the same moment, to get a direct connection through
+//! their routers. libp2p's protocol for that is DCUtR, of which each circuit gets its own instance.
 //!
 //! A single instance (dcutr 0.15) would name the addresses of every network that a laptop was on, and those that any peer
 //! claims to see. It would also remember each attempt for ever.
@@ -54,6 +55,7 @@ impl NetworkBehaviour for Punch {
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
+        // Of an incoming circuit, only the local address names the relay.
         if !is_circuit(local) {
             return Ok(Either::Right(dummy::ConnectionHandler));
         }

@@ -1,4 +1,4 @@
-//! Runs a libp2p behaviour on only some of a swarm's connections. It knows nothing of the others.
+//! Runs a libp2p behaviour on only some of a swarm's connections. The behaviour knows nothing of the others.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,10 +32,10 @@ impl<B> Scoped<B> {
 
     fn add_if_in_scope(&mut self, id: ConnectionId, peer: PeerId, remote: &Multiaddr) -> bool {
         let is_in_scope = (self.scope)(&peer, remote);
-        if !is_in_scope {
-            return false;
+        if is_in_scope {
+            self.connections.entry(peer).or_default().insert(id);
         }
-        self.connections.entry(peer).or_default().insert(id)
+        is_in_scope
     }
 
     fn is_in_scope(&self, peer: &PeerId, id: ConnectionId) -> bool {

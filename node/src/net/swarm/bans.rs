@@ -88,6 +88,7 @@ impl NetworkTask {
     /// Closes all connections with a peer, and refuses new ones for a while.
     fn refuse(&mut self, peer: PeerId) {
         let now = Instant::now();
+        // If the list is full, its oldest refusal ends early.
         if let Some(released) = self.bans.offences.refuse(now, peer) {
             self.swarm.behaviour_mut().refused.unblock_peer(released);
         }
@@ -104,6 +105,7 @@ impl NetworkTask {
     }
 
     pub(super) fn expel(&mut self, peer: PeerId) {
+        // Only the end of a connection lifts this block, so a peer that has none must not get it.
         if self.peers.contains(&peer) {
             // A peer that is refused already stays so for its whole time.
             let is_newly_blocked = self.swarm.behaviour_mut().refused.block_peer(peer);

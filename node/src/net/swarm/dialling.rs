@@ -69,6 +69,7 @@ impl NetworkTask {
 
     fn on_neighbours(&mut self, neighbours: Neighbours) {
         let now = Instant::now();
+        // The nodes in the first listing have started before this one.
         let are_older = self.dialer.begin_listing();
 
         let own: Vec<_> = self.listeners.addresses().filter_map(ip).collect();
@@ -115,9 +116,9 @@ impl NetworkTask {
     /// `error`.
     fn dial_or_fail(&mut self, dial: Dial, mut addresses: Vec<Multiaddr>, mut error: DialError) {
         while !addresses.is_empty() {
-            // A connection through a relay must not prevent an ordinary one.
-            let is_far = |peer| self.may_be_far(&peer) && self.peers.path(&peer) != Some(Path::Ordinary);
-            let condition = if dial.peer.is_some_and(is_far) {
+            // libp2p skips a peer that is connected or being dialled. If that is only through a relay, this dial is needed.
+            let may_be_only_far = |peer| self.may_be_far(&peer) && self.peers.path(&peer) != Some(Path::Ordinary);
+            let condition = if dial.peer.is_some_and(may_be_only_far) {
                 PeerCondition::Always
             } else {
                 PeerCondition::DisconnectedAndNotDialing
@@ -248,9 +249,10 @@ fn dial_failure(dial: &Dial, error: &DialError) -> Failure {
         DialError::LocalPeerId { .. } => Failure::Myself,
         DialError::WrongPeerId { .. } => Failure::OtherPeer,
         DialError::DialPeerConditionFalse(_) => Failure::Unneeded,
-        // This node itself denied the connection, because it has too many.
+        // This node itself denied the connection, because it has too many. For an address that the user wants, that counts
+        // as a failure below, so that the user is told.
         DialError::Denied { .. } if matches!(dial.target, Target::Found(_)) => Failure::Unneeded,
-        // The swarm leaves out addresses on which it listens itself, so this node is at that address.
+        // The swarm leaves out addresses on which it listens itself. So this node is at that address, and no found peer is.
         DialError::NoAddresses => match dial.target {
             Target::Wanted(_) => Failure::Myself,
             Target::Found(_) => Failure::OtherPeer,

@@ -97,6 +97,7 @@ impl NetworkTask {
             ChatEvent::Gossip(gossipsub::Event::SlowPeer { peer_id, .. }) => debug!(peer = %peer_id, "slow"),
             ChatEvent::Gossip(gossipsub::Event::Subscribed { topic, .. }) => {
                 if let Some(topic) = room_topic(&topic) {
+                    // A sleeping room must wake to sync with the new subscriber.
                     self.rooms.make_due(&topic);
                 }
             }
@@ -150,8 +151,9 @@ impl NetworkTask {
         }
         if path == Path::Ordinary {
             self.connected_ordinarily(peer, address, is_inbound, was_far);
-            self.say_near(now, &peer);
+            self.send_near_notice(now, &peer);
         } else if is_first {
+            // The dialler is not told of a far peer, so that it keeps trying the peer's own addresses.
             self.note_route(peer, address, is_inbound);
         } else {
             // The gate keeps the route that it has, but the peer's best path may be another now.
@@ -195,6 +197,7 @@ impl NetworkTask {
             // The peer's best path may be another now.
             End::Remains if self.may_be_far(&peer) => self.peers_changed(),
             End::Remains => {}
+            // The remaining connections must go, too: see `End::Reset`.
             End::Reset => {
                 // This fails if the peer has disconnected by itself.
                 let _ = self.swarm.disconnect_peer_id(peer);
@@ -220,8 +223,8 @@ impl NetworkTask {
         if ready {
             self.peers_changed();
         }
-        // Rooms may know a peer from requests that it sent before it identified itself. They know nothing of
-        // strangers.
+        // Rooms may know a peer from requests that it sent before it identified itself. They do not know a peer that
+        // has neither entered nor identified itself.
         let had_entered = self.rooms.entered.remove_peer(&peer);
         if had_entered || ready {
             self.rooms.deliver_all(|| NetInput::PeerDown { peer });
@@ -246,6 +249,7 @@ impl NetworkTask {
         {
             self.supervised.members().connected(Instant::now(), peer, ip);
         }
+        // An address counts as working only once its peer is ready.
         self.update_book();
         self.peers_changed();
         self.rooms.deliver_all(|| NetInput::PeerUp { peer });
@@ -254,6 +258,7 @@ impl NetworkTask {
         }
     }
 
+    /// Publishes the peers and their paths to the rest of the node.
     fn peers_changed(&self) {
         self.report_far();
         self.out.peers.send_replace(self.peers.ready().collect());

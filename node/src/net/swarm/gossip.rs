@@ -22,7 +22,7 @@ use crate::net::{
 /// How many frames are published at a time. The connections must then have their turn, because the queue for each peer
 /// ([`QUEUE`]) has no space for more.
 const PUBLISH_BATCH: usize = QUEUE / 4;
-/// To how many peers gossip is forwarded because they may be the only connection to others.
+/// How many peers count as *bridges*. They get every frame, because they may be the only connection to others.
 const MAX_BRIDGES: usize = 32;
 
 impl NetworkTask {
@@ -96,10 +96,11 @@ impl NetworkTask {
         self.swarm.behaviour_mut().chat.gossip.discard(&ticket);
     }
 
+    /// Passes the rooms' verdicts to gossip, which forwards or drops the frames.
     pub(super) fn judge(&mut self, judged: impl Iterator<Item = JudgedFrame>) {
         let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
-        for judged in judged {
-            match judged {
+        for frame in judged {
+            match frame {
                 JudgedFrame::Read { ticket, verdict, new_bytes } => {
                     let room = self.rooms.handle_of(&ticket.topic);
                     let crowd = room.and_then(|handle| self.supervised.members().crowd(handle));
@@ -119,7 +120,7 @@ impl NetworkTask {
         by_topic.into_iter().collect()
     }
 
-    /// Tells gossip who the members are.
+    /// Tells gossip which peers have entered rooms, who their authors are, and which of them are bridges.
     pub(super) fn review_members(&mut self) {
         self.rooms.entered.retain_connected(|peer| self.peers.contains(peer));
         let members = self.rooms.entered.members();

@@ -62,6 +62,11 @@ impl Listeners {
         self.active.iter().map(|(_, address)| address)
     }
 
+    pub(super) fn quic_port(&self) -> Option<u16> {
+        let mut parts = self.addresses().flatten();
+        parts.find_map(|part| if let Protocol::Udp(port) = part { Some(port) } else { None })
+    }
+
     /// Starts a listener for each address. A failure is an error, with two exceptions:
     ///
     /// * After a crash, a QUIC port may not be free yet. It is tried again later.
@@ -73,8 +78,8 @@ impl Listeners {
         start: Start,
     ) -> Result<(), NetError> {
         let is_restart = matches!(start, Start::Again);
-        let mut reservation = match start {
-            Start::First(reservation) => reservation,
+        let mut port_holder = match start {
+            Start::First(port_holder) => port_holder,
             Start::Again => None,
         };
         let has_configured_listeners = self.supervised.has_configured_listeners();
@@ -82,7 +87,8 @@ impl Listeners {
             let mut listener = None;
             let mut retry = None;
             let is_quic = address.iter().any(|part| matches!(part, Protocol::Udp(_)));
-            let must_work = has_configured_listeners || self.slots.is_empty();
+            let is_first = self.slots.is_empty();
+            let must_work = has_configured_listeners || is_first;
             // A default port was checked when it was reserved.
             let check_port = has_configured_listeners;
             match listen_on(swarm, &address, check_port) {
@@ -96,8 +102,8 @@ impl Listeners {
                 Err(error) => self.supervised.out.warn("listen-failed", error.to_string()),
             }
             self.slots.push(ListenSlot { address, listener, retry });
-            // The first listener holds the port for TCP now. QUIC comes next, and needs the UDP port of the reservation.
-            drop(reservation.take());
+            // The first listener holds the port for TCP now. QUIC comes next, and needs the UDP port that this socket holds.
+            drop(port_holder.take());
         }
         self.save();
         Ok(())
@@ -111,8 +117,8 @@ impl Listeners {
         expected.filter_map(|slot| slot.listener).all(|id| self.active.iter().any(|(active, _)| *active == id))
     }
 
-    /// Tries again to listen on the previous ports, and after [`PORT_WAIT`] on the configured addresses, or on any free
-    /// ports.
+    /// Tries again to listen on the ports of the crashed task. After [`PORT_WAIT`], it tries the configured address instead,
+    /// or any free port if none is configured.
     pub(super) fn retry(&mut self, swarm: &mut Swarm<Behaviour>, now: Instant) {
         for (nth, slot) in self.slots.iter_mut().enumerate() {
             let Some(retry) = &mut slot.retry else { continue };
@@ -136,7 +142,8 @@ impl Listeners {
         }
     }
 
-    /// Whether this listener is a reservation at a relay, as opposed to a port on this machine.
+    /// Whether this listener is a reservation at a relay, as opposed to a port on this machine. To libp2p both are
+    /// listeners, but only ports have a slot here.
     pub(super) fn is_reservation(&self, listener: ListenerId) -> bool {
         self.slots.iter().all(|slot| slot.listener != Some(listener))
     }

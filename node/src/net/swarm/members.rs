@@ -1,4 +1,5 @@
-//! Exchanges member records with peers, and dials the members that they name.
+//! Exchanges member records with peers, and dials the members that they name. A record says who is in a room, and at which
+//! addresses. A *relayed* one was passed on by a peer for another member.
 
 use std::{sync::Arc, time::Instant};
 

@@ -56,6 +56,18 @@ impl Connection {
         (self.path, is_quic, self.since)
     }
 
+    /// Whether the peer, too, still had the far connection `gone` when this one opened. The peer was then never without a
+    /// connection, and still knows this node's topics.
+    fn takes_over_from(&self, gone: &Self) -> bool {
+        match self.path {
+            // Punching needs a circuit that works.
+            Path::Punched => true,
+            // It opened before `gone`, or in a race with it.
+            Path::Ordinary => !gone.is_settled(self.since),
+            Path::Circuit => false,
+        }
+    }
+
     fn is_settled(&self, now: Instant) -> bool {
         now.saturating_duration_since(self.since) >= SETTLED_AFTER
     }
@@ -164,18 +176,13 @@ impl Peers {
             self.0.remove(id);
             return End::Last { ready, address: gone.address };
         }
-        // A punched connection shows that both sides knew of the circuit, and so does an ordinary one that opened at about
-        // the same time. The peer then has this node's topics already.
-        let replaces = |other: &Connection| match other.path {
-            Path::Punched => true,
-            Path::Ordinary => !gone.is_settled(other.since),
-            Path::Circuit => false,
-        };
-        let is_far_now = || peer.connections.values().all(|other| other.path != Path::Ordinary);
-        match gone.path {
-            Path::Ordinary if is_far_now() => return End::Reset,
-            Path::Punched | Path::Circuit if peer.connections.values().any(replaces) => return End::Remains,
-            _ => {}
+        if gone.path == Path::Ordinary {
+            let is_far_now = peer.connections.values().all(|other| other.path != Path::Ordinary);
+            if is_far_now {
+                return End::Reset;
+            }
+        } else if peer.connections.values().any(|other| other.takes_over_from(&gone)) {
+            return End::Remains;
         }
         let was_oldest = peer.connections.values().all(|remaining| remaining.since >= gone.since);
         if gone.is_settled(now) && was_oldest { End::Reset } else { End::Remains }
@@ -235,11 +242,14 @@ impl Peers {
     /// otherwise each side might close the one that the other keeps.
     pub(super) fn replaced(&self, now: Instant, id: &PeerId, chooses: bool) -> Vec<ConnectionId> {
         let all = || self.0.get(id).into_iter().flat_map(|peer| &peer.connections);
-        let best = all().min_by_key(|(_, connection)| connection.rank()).filter(|(_, best)| best.is_settled(now));
-        let Some((kept, best)) = best else { return Vec::new() };
+        let Some((kept, best)) = all().min_by_key(|(_, connection)| connection.rank()) else { return Vec::new() };
+        // The other side may still refuse a new connection.
+        if !best.is_settled(now) {
+            return Vec::new();
+        }
         let is_replaced = |connection: &Connection| match (best.path, connection.path) {
             (_, Path::Ordinary) => false,
-            // Only the side that has dialled knows for sure which connection is the ordinary one.
+            // The side that has dialled the ordinary connection closes the rest. The other side may take it for punched.
             (Path::Ordinary, _) => all().any(|(_, other)| other.path == Path::Ordinary && !other.is_inbound),
             (Path::Punched, Path::Circuit) => true,
             (Path::Punched, Path::Punched) => chooses,

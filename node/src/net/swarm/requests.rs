@@ -1,4 +1,7 @@
 //! Passes the requests and responses of the sync protocol between rooms and peers.
+//!
+//! A *hello* compares fingerprints, and those of several rooms to one peer are *merged* into one request. A *fetch* is
+//! answered by a *page* of messages, which the [`Pacer`] may hold back on a slow link.
 
 use std::time::Instant;
 
@@ -91,7 +94,7 @@ pub(super) struct SyncAnswer {
     channel: ResponseChannel<Response>,
     response: Response,
     grant: Grant,
-    /// Set if the request was a numbered fetch, whose answer may be paced.
+    /// Set if the request was a fetch whose page may be paced.
     page: Option<PageId>,
 }
 
@@ -111,7 +114,7 @@ impl NetworkTask {
         };
         let (held, requests): (Vec<_>, Vec<_>) = requests.into_iter().partition(is_held);
         for OutgoingRequest { handle, peer, id, .. } in held {
-            // To the room, a held peer is one that does not have it open.
+            // To the room, a peer that the gate holds back looks like one that does not have the room open.
             let response = if self.peers.contains(&peer) {
                 Ok(Response::Refused(Refusal::Unknown))
             } else {
@@ -142,7 +145,7 @@ impl NetworkTask {
     }
 
     fn send(&mut self, Merged { peer, request, parts }: Merged) {
-        // If the peer is not connected, libp2p's behaviour would dial it on its own.
+        // The swarm may know of a disconnection before `self.peers` does, and would then dial the peer on its own.
         if !self.swarm.is_connected(&peer) {
             return self.give_up(peer, parts, RequestError::Gone);
         }
@@ -211,6 +214,7 @@ impl NetworkTask {
             (Request::Enter(enter), Some(gate)) => gate.holds_enter(&peer, enter),
             _ => false,
         };
+        // The reception answers as if the room were not open, so a held peer learns nothing.
         let asked = if is_held {
             self.rooms.ask_reception(peer, request, max_bytes)
         } else {
@@ -265,7 +269,8 @@ impl NetworkTask {
                 match split(parts, response) {
                     Ok(shares) => {
                         for (part, response) in shares {
-                            self.rooms.deliver(part.handle, NetInput::Response { peer, id: part.id, response });
+                            let input = NetInput::Response { peer, id: part.id, response: Ok(response) };
+                            self.rooms.deliver(part.handle, input);
                         }
                     }
                     Err(parts) => {

@@ -50,6 +50,7 @@ impl NetworkTask {
     async fn publish_in_steps(&mut self, publications: &mut Publications) -> Result<(), Elapsed> {
         let mut slow = HashSet::new();
         loop {
+            // The question comes first, because frames from before the shutdown may still be queued.
             let asked = self.ask_what_has_arrived(&slow);
             timeout(PEER_TIMEOUT, self.wait_for_answers(&asked, 1)).await?;
             let have_all_answered = timeout(SLOW_PEER_WAIT, self.wait_for_answers(&asked, asked.len())).await.is_ok();

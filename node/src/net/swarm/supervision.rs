@@ -141,7 +141,7 @@ impl Supervised {
         }
     }
 
-    /// Records that the user no longer wants a bare address.
+    /// Records that the user no longer wants an address. It is *bare*: it has no peer id.
     pub(super) fn unwanted(&self, bare: &Multiaddr) {
         self.state().wanted.retain(|(address, _)| !is_at(address, bare));
     }

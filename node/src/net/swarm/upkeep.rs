@@ -14,9 +14,10 @@ use tracing::debug;
 use super::NetworkTask;
 use crate::net::counters::{Counters, LiveCounters};
 
-/// The shortest time between two turns.
+/// The shortest time between two *turns*, in each of which the work is done once.
 const TICK: Duration = Duration::from_secs(1);
-/// How often unchanged members are reviewed: discovery may have found or lost them. In a crowd that is costly.
+/// How often [`NetworkTask::review_members`] runs although no member has come or gone: discovery may have found or lost
+/// one. In a crowd, a review in every turn would be costly.
 const REVIEW_MEMBERS: Duration = Duration::from_secs(10);
 /// How often member records are refreshed.
 const REFRESH_MEMBERS: Duration = Duration::from_secs(300);
@@ -36,7 +37,8 @@ impl Pace {
     fn pause(self) -> Duration {
         match self {
             Self::Busy => TICK,
-            // Gossip can become lively without an event for the task. This is half the time in which a flood is recognised.
+            // A flood of frames that gossipsub drops gives the task no event. It counts as a flood after 10 s, so the task
+            // looks twice in that time.
             Self::Quiet => Duration::from_secs(5),
             Self::Alone => Duration::from_secs(60),
         }
@@ -142,7 +144,7 @@ impl NetworkTask {
     }
 }
 
-/// Work that is done in only some of the ticks.
+/// Work that is done in only some of the turns.
 struct Every {
     period: Duration,
     last_run: Instant,

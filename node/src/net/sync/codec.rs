@@ -30,7 +30,7 @@ use super::{
 const LENGTH_BYTES: usize = 4;
 /// The longest request that carries no messages, in bytes.
 const MAX_QUESTION: usize = 256 * 1024;
-/// The first bytes of a request that carries messages: a map with one entry, with this key.
+/// The first bytes of an *offer*, the request that carries messages: a map with one entry, with this key.
 const OFFER_PREFIX: &[u8] = b"\xa1\x65offer";
 /// How deep a frame may be nested. The deepest valid one has about ten levels.
 const MAX_DEPTH: usize = 32;
@@ -158,6 +158,7 @@ impl Codec {
     async fn read_frame<T: AsyncRead + Unpin>(&self, io: &mut T) -> io::Result<Request> {
         let announced = timeout(self.grace, read_length(io, MAX_FRAME)).await.map_err(|_| Malformed::TooSlow)?;
         let length = announced?;
+        // All requests share a limited memory. If it runs out, a faster request may put this one off.
         let mut read = self.long_reads.begin();
         let put_off = read.put_off();
         tokio::select! {
@@ -211,7 +212,7 @@ impl request_response::Codec for Codec {
             }
         };
         if read == Err(Malformed::Crowded) {
-            // The asker reads the answer only after it has sent its whole request.
+            // The rest is read and discarded, because the asker reads the answer only after it has sent its whole request.
             let _ = timeout(self.grace, copy(io, &mut sink())).await;
         }
         Ok(read)

@@ -1,5 +1,7 @@
 //! Collects the hellos that quiet rooms send at the same moment. The rooms hand them over one by one, and they leave
 //! together, so that each peer gets one request for many rooms.
+//!
+//! A *hello* is the sync request that compares fingerprints.
 
 use std::time::{Duration, Instant};
 

@@ -25,7 +25,7 @@ const MAX_TOTAL_LOAD: Load = Load { requests: 512, offers: 32 };
 pub(crate) struct Inbound {
     quotas: BTreeMap<PeerId, PeerQuota>,
     load: Load,
-    /// Responses that peers have not taken yet.
+    /// Responses that peers have not *taken* yet: their connections have not accepted all the bytes.
     unsent: SendBuffer<InboundRequestId>,
     /// The funds for the initial allowances of new connections.
     funds: Funds,
@@ -33,9 +33,9 @@ pub(crate) struct Inbound {
 
 #[derive(Debug)]
 struct PeerQuota {
-    /// Limits the cost of the peer's answers.
+    /// Limits the bytes a second of all answers to the peer.
     budget: TokenBucket,
-    /// Limits the length of each answer.
+    /// Limits the length of each answer to what the peer has earned.
     allowance: Allowance,
     load: Load,
 }

@@ -3,8 +3,8 @@
 //! A room without activity is *asleep*: it has no task, but its inbox remains. Putting anything into the inbox wakes
 //! the room. Requests that would only get the same answer as before are answered without waking it.
 //!
-//! New inputs wait until everything in the inbox has been processed. So an inbox is small: a few inputs, with about as many
-//! bytes of messages as can be verified and stored in a hundredth of a second.
+//! An inbox is first in, first out, so a long one would let one peer's flood delay everybody. It therefore holds a few inputs,
+//! with about as many bytes of messages as can be verified and stored in a hundredth of a second.
 
 use std::{
     fmt::Debug,
@@ -38,8 +38,8 @@ pub(crate) trait RoomWaker: Debug + Send + Sync {
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response>;
 }
 
-/// An input, and how many bytes of messages it carries. It is queued in a box, because even an empty channel of tokio has
-/// space for 32 values.
+/// An input, and how many bytes of messages it carries. It is queued in a box, to keep idle rooms small: even an empty
+/// channel of tokio allocates space for 32 values.
 #[derive(Debug)]
 struct SizedInput {
     input: NetInput,
@@ -95,18 +95,18 @@ impl Inputs {
 /// The sending end of a room's inbox, with the room's waker.
 #[derive(Clone, Debug)]
 pub(crate) struct Inbox {
-    sender: InputSender,
+    queue: InputSender,
     waker: Arc<dyn RoomWaker>,
 }
 
 impl Inbox {
-    pub(crate) fn new(sender: InputSender, waker: Arc<dyn RoomWaker>) -> Self {
-        Self { sender, waker }
+    pub(crate) fn new(queue: InputSender, waker: Arc<dyn RoomWaker>) -> Self {
+        Self { queue, waker }
     }
 
     /// Whether the receiving end is gone.
     pub(super) fn is_closed(&self) -> bool {
-        self.sender.sender.is_closed()
+        self.queue.sender.is_closed()
     }
 
     pub(super) fn waker(&self) -> &dyn RoomWaker {
@@ -115,11 +115,11 @@ impl Inbox {
 
     /// Reserves a place, or fails if the inbox is full or closed.
     pub(crate) fn place(&self) -> Result<InboxPermit<'_>, TrySendError<()>> {
-        let permit = self.sender.sender.try_reserve()?;
-        if self.sender.queued_bytes.load(Ordering::Relaxed) >= FULL_BYTES {
+        let permit = self.queue.sender.try_reserve()?;
+        if self.queue.queued_bytes.load(Ordering::Relaxed) >= FULL_BYTES {
             return Err(TrySendError::Full(()));
         }
-        Ok(InboxPermit { permit, queued_bytes: &self.sender.queued_bytes, waker: &*self.waker })
+        Ok(InboxPermit { permit, queued_bytes: &self.queue.queued_bytes, waker: &*self.waker })
     }
 }
 

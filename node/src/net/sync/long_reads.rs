@@ -44,7 +44,7 @@ pub(super) struct LongReads {
     waiting: Semaphore,
     /// The requests that hold a part of the memory, by number.
     holding: Mutex<BTreeMap<u64, Arc<ReadProgress>>>,
-    last: AtomicU64,
+    next_number: AtomicU64,
 }
 
 impl Default for LongReads {
@@ -53,7 +53,7 @@ impl Default for LongReads {
             memory: Semaphore::new(MEMORY_KIB),
             waiting: Semaphore::new(MAX_WAITING),
             holding: Mutex::default(),
-            last: AtomicU64::new(0),
+            next_number: AtomicU64::new(0),
         }
     }
 }
@@ -77,7 +77,7 @@ impl ReadProgress {
         self.bytes.load(Ordering::Relaxed) * 1000 / took
     }
 
-    /// Whether this request can be put off in favour of another.
+    /// Whether this request can be put off in favour of another. One that waits for memory is not slow by its own fault.
     fn can_be_put_off(&self, now: Instant) -> bool {
         now.saturating_duration_since(self.began) >= UNDISTURBED && !self.is_waiting.load(Ordering::Relaxed)
     }
@@ -97,7 +97,7 @@ impl LongReads {
             is_waiting: AtomicBool::new(false),
             put_off: Notify::new(),
         });
-        LongRead { all: self, number: self.last.fetch_add(1, Ordering::Relaxed), progress, held: None }
+        LongRead { all: self, number: self.next_number.fetch_add(1, Ordering::Relaxed), progress, held: None }
     }
 
     /// Nothing can panic while the lock is held.
@@ -239,7 +239,7 @@ mod tests {
         let all = Arc::<LongReads>::default();
         stall(&all).await;
         let mut slow = all.begin_at(Instant::now() - 10 * UNDISTURBED);
-        let waited_ms = timeout(Duration::from_millis(50), slow.grow(FREE_BYTES + 1)).await;
-        assert!(waited_ms.is_err() && all.free() == 0);
+        let grown = timeout(Duration::from_millis(50), slow.grow(FREE_BYTES + 1)).await;
+        assert!(grown.is_err() && all.free() == 0);
     }
 }

@@ -8,9 +8,8 @@
 //! late, and shrinks when one is early.
 //!
 //! The right gap keeps the link's queue from growing, but does not shorten it. So while pages seem to be stuck in that
-//! queue (a
-//! *backlog*), turns are left out, and the queue drains. Peers that come together begin with a backlog, because the
-//! answer to each one's hello carries the newest messages.
+//! queue (a *backlog*), turns are left out, and the queue drains. Peers that come together begin with a backlog, because the
+//! answer to each one's first request carries the newest messages.
 //!
 //! A peer whose pages are early time after time is not behind that queue. It earns *credit*: pages that need not wait.
 
@@ -24,7 +23,7 @@ use libp2p::PeerId;
 
 /// The shortest page that askers ask for. The gap is meant for a page of this length, and is scaled for others.
 const PAGE: usize = 8 * 1024;
-/// The longest page that is paced. An asker that wants more has room to shrink its own window.
+/// The longest page that is paced. An asker that wants longer ones can still slow down by itself, by asking for less.
 const MAX_PACED: usize = 2 * PAGE;
 /// The shortest page whose time can be compared with that of others.
 const MIN_TIMED: usize = PAGE * 3 / 4;
@@ -76,7 +75,7 @@ pub(crate) struct PacedPage {
     has_more: bool,
 }
 
-/// Holds a `T` for each page. Their number is limited by [`super::send_buffer`].
+/// Holds a `T`, the response to send, for each page. The number of pages is limited by [`super::send_buffer`].
 #[derive(Debug)]
 pub(crate) struct Pacer<T> {
     flows: BTreeMap<PeerId, Flow<T>>,
@@ -101,7 +100,7 @@ struct Flow<T> {
     quickest: Option<Duration>,
     /// How many pages may be under way out of turn. If negative, that many must be early first.
     credit: i8,
-    /// Whether pacing does nothing for this peer.
+    /// Whether the peer's pages never wait: its link is fast, or slow for reasons that pacing cannot help.
     is_exempt: bool,
 }
 
@@ -118,7 +117,8 @@ impl<T> Pacer<T> {
         Self { flows: BTreeMap::new(), gap: FIRST_GAP, turn: now }
     }
 
-    /// Takes the acknowledgement in a request. Returns the id of the page that it asks for, if it is a numbered fetch.
+    /// Takes the acknowledgement in a request. Returns the id of the page that it asks for. `None` unless it is a fetch
+    /// whose asker numbers its fetches, without which it cannot acknowledge a page.
     pub(crate) fn asked(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<PageId> {
         let Request::Fetch(fetch) = request else { return None };
         let numbers = fetch.numbers()?;
@@ -135,9 +135,10 @@ impl<T> Pacer<T> {
     }
 
     fn acknowledged(&mut self, now: Instant, id: PageId) {
-        let is_holding = self.deadline().is_some();
+        let is_holding = self.flows.values().any(|flow| !flow.held.is_empty());
         let Some(flow) = self.flows.get_mut(&id.peer).filter(|flow| !flow.is_exempt) else { return };
         let Some(at) = flow.sent.iter().position(|(_, sent)| sent.id == id) else { return };
+        // The earlier pages are acknowledged with this one, but only this one is timed.
         let Some((sent, page)) = flow.sent.drain(..=at).next_back() else { return };
         let took = now - sent;
         // The time behind the peer's own previous page says nothing about the others.
@@ -167,10 +168,12 @@ impl<T> Pacer<T> {
         flow.is_exempt = took < FAST_ACK || is_late_by_itself;
         // While no page is held, the gap is not what determines the times.
         if is_holding && !is_first_timing {
-            // The limit keeps one retransmission from counting as a long queue.
+            // The first limit keeps one retransmission from counting as a long queue. The second keeps a page that was not
+            // late from widening the gap.
             let queued =
                 if is_late { (took_alone - quickest).min(2 * QUEUE_DELAY) } else { (took - quickest).min(QUEUE_DELAY) };
-            self.adjust(queued.div_duration_f64(QUEUE_DELAY) - 1.);
+            let lateness = queued.div_duration_f64(QUEUE_DELAY) - 1.;
+            self.adjust(lateness);
         }
     }
 
@@ -188,6 +191,7 @@ impl<T> Pacer<T> {
     pub(crate) fn page(&self, id: PageId, response: &Response) -> Option<PacedPage> {
         let Response::Page(page) = response else { return None };
         let bytes = page.messages.len();
+        // `cuts` divide what did not fit into the page.
         let has_more = !page.cuts.is_empty();
         let is_fetching = has_more || self.flows.get(&id.peer).is_some_and(|flow| flow.handle == id.handle);
         if is_fetching && bytes <= MAX_PACED { Some(PacedPage { id, bytes, has_more }) } else { None }

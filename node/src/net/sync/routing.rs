@@ -1,4 +1,5 @@
-//! Routes inputs to rooms: handles, inboxes, and hellos that several rooms share.
+//! Routes inputs to rooms. A room is known by a number, its *handle*, and reads its inputs from its *inbox*. A *hello* is the
+//! request that compares fingerprints, and several rooms can share one.
 //!
 //! The network task never waits for a room. Inputs that must not be lost wait in the room's backlog until its inbox has
 //! space, ahead of everything else. Behind them wait those that may be lost, in one queue for each peer, so that one peer's
@@ -26,7 +27,7 @@ use tokio::{
 
 use super::{fair_queue::FairQueue, inbox::Inbox};
 use crate::{
-    net::{NetInput, RECEPTION, entered::Entered, error::RequestError},
+    net::{NetInput, RECEPTION, entered::Entered},
     util::time::now_ms,
 };
 
@@ -150,8 +151,8 @@ impl Rooms {
         if matches!(input, NetInput::PeerUp { .. } | NetInput::PeerDown { .. }) && !room.is_awake() {
             return;
         }
-        // If the room has not yet heard that this peer had connected, it need not hear of either.
         if let NetInput::PeerDown { peer } = &input {
+            // If the peer's `PeerUp` still waits, the two cancel out.
             let last = room.backlog.iter().rposition(|waiting| waiting.is_about(peer));
             if let Some(at) = last
                 && matches!(room.backlog.get(at), Some(NetInput::PeerUp { .. }))
@@ -398,6 +399,7 @@ impl PendingAnswer {
                     greeting.rooms.into_inner().swap_remove(0)
                 }
                 Response::Refused(refusal) => RoomGreeting::Refused(refusal),
+                // No room answers a hello in any other way.
                 _ => RoomGreeting::Refused(Refusal::Busy),
             });
         }
@@ -468,14 +470,12 @@ pub(crate) fn merge(requests: Vec<OutgoingRequest>) -> Vec<Merged> {
 }
 
 /// One room's part of a response.
-pub(super) type Share = (RequestPart, Result<Response, RequestError>);
+pub(super) type Share = (RequestPart, Response);
 
-/// Splits the response to a merged request. Fails if it does not fit the request.
+/// Splits the response to a merged request. If it does not fit the request, the parts come back as the error.
 pub(crate) fn split(parts: Vec<RequestPart>, response: Response) -> Result<Vec<Share>, Vec<RequestPart>> {
     match response {
-        Response::Refused(refusal) => {
-            Ok(parts.into_iter().map(|part| (part, Ok(Response::Refused(refusal)))).collect())
-        }
+        Response::Refused(refusal) => Ok(parts.into_iter().map(|part| (part, Response::Refused(refusal))).collect()),
         Response::Hello(greeting) => {
             if greeting.rooms.len() != parts.iter().map(|part| part.rooms).sum::<usize>() {
                 return Err(parts);
@@ -485,12 +485,12 @@ pub(crate) fn split(parts: Vec<RequestPart>, response: Response) -> Result<Vec<S
             for part in parts {
                 let own = rooms.by_ref().take(part.rooms).collect();
                 let response = Response::Hello(Greeting { clock: greeting.clock, rooms: List::cut(own) });
-                shares.push((part, Ok(response)));
+                shares.push((part, response));
             }
             Ok(shares)
         }
         response => match parts[..] {
-            [part] if !part.is_hello() => Ok(vec![(part, Ok(response))]),
+            [part] if !part.is_hello() => Ok(vec![(part, response)]),
             _ => Err(parts),
         },
     }

@@ -223,12 +223,10 @@ fn hellos_to_one_peer_are_merged_and_their_answer_is_split() {
     assert_eq!(merged[1].request, hello(&[201]));
     assert_eq!(merged[2].request, have(101));
     let shares = split(merged[0].parts.clone(), greeting(9, &[1, 2])).unwrap();
-    assert_eq!(shares[0], (RequestPart { handle: 1, id: 10, rooms: 1 }, Ok(greeting(9, &[1]))));
-    assert_eq!(shares[1], (RequestPart { handle: 3, id: 30, rooms: 1 }, Ok(greeting(9, &[2]))));
+    assert_eq!(shares[0], (RequestPart { handle: 1, id: 10, rooms: 1 }, greeting(9, &[1])));
+    assert_eq!(shares[1], (RequestPart { handle: 3, id: 30, rooms: 1 }, greeting(9, &[2])));
     let busy = Response::Refused(Refusal::Busy);
-    assert!(
-        split(merged[0].parts.clone(), busy.clone()).unwrap().iter().all(|(_, response)| *response == Ok(busy.clone()))
-    );
+    assert!(split(merged[0].parts.clone(), busy.clone()).unwrap().iter().all(|(_, response)| *response == busy));
     assert!(split(merged[0].parts.clone(), greeting(9, &[1])).is_err(), "too few");
     assert!(split(merged[0].parts.clone(), Response::Offered(1)).is_err(), "no greeting");
     assert!(split(merged[1].parts.clone(), Response::Offered(1)).is_err());

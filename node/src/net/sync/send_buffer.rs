@@ -30,7 +30,7 @@ impl<Id> Default for SendBuffer<Id> {
 
 impl<Id: Ord> SendBuffer<Id> {
     /// How long the next response to a peer should be. A response may turn out somewhat longer, so only half of
-    /// [`GUARANTEED`] is promised.
+    /// [`GUARANTEED`] is promised. The limit for one peer shortens no response: [`Self::add`] refuses what exceeds it.
     pub(super) fn space(&self, peer: &PeerId) -> u64 {
         let shared = MAX_LEAVING_TO_ALL.saturating_sub(self.total);
         let guaranteed = (GUARANTEED / 2).saturating_sub(self.bytes_to(peer));

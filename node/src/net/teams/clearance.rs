@@ -29,8 +29,10 @@ use crate::model::team::greeting::AdmissionPolicy;
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a removed member stays connected, so that it can be told of its removal.
 const REMOVAL_NOTICE_TIME: Duration = Duration::from_millis(150);
+/// How often [`Clearances::settle`] looks for overdue peers.
 const POLL: Duration = Duration::from_millis(50);
 
+/// The shared table. A closure given to `send_if_modified` returns whether to wake [`Self::settle`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 
@@ -85,7 +87,7 @@ impl Clearances {
         });
     }
 
-    /// Notes that a peer enforces an epoch. Returns whether this has let the peer inside.
+    /// Notes that a peer has confirmed an epoch. Returns true only if the peer is inside now, and was not before.
     pub(crate) fn confirm(&self, team: TeamId, peer: PeerId, author: AuthorId, epoch: Epoch) -> bool {
         let mut is_new = false;
         self.0.send_if_modified(|ClearanceTable { policies, sessions, inside, stale }| {

@@ -1,4 +1,6 @@
 //! The frames in which nodes greet each other about a team, and the [`clearance`] that results.
+//!
+//! In a *greeting* and its answer, two nodes compare their rosters of one team, and confirm its epoch.
 
 pub(crate) mod clearance;
 
@@ -18,6 +20,7 @@ pub(super) type TeamCodec = ShortFrames<Box<Frame>, GreetingResponse, { 256 * 10
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Frame {
+    /// A hash of the team's id and both peer ids, which only a node that knows the team recognises.
     pub(crate) team: Proof,
     pub(crate) author: AuthorId,
     /// The author's signature of the sender's peer id, as in a request to enter a room.

@@ -1,4 +1,5 @@
-//! Checks every yamux frame on its way between the connection and yamux.
+//! Checks every frame on its way between a connection and yamux, the multiplexer that carries many *streams* on it. A
+//! stream's *window* is how many bytes may have arrived unread.
 //!
 //! yamux (0.14) accepts three things that let a peer fill memory:
 //! * It keeps data that arrives after the end of a stream as long as this side has not dropped the stream, though nobody
@@ -46,7 +47,7 @@ const NORMAL_END: u32 = 0;
 const SYN: u16 = 1;
 const FIN: u16 = 4;
 const RST: u16 = 8;
-/// How many streams are tracked that are not closed in both directions. yamux allows [`super::MAX_STREAMS`] and
+/// How many streams are tracked that are not closed in both directions. yamux allows fewer, but it
 /// forgets a stream when this side drops it; the other side may close its direction somewhat later.
 const MAX_OPEN: usize = 512;
 /// How many streams are remembered that this side has reset. Data that the other side sent before it noticed the reset is

@@ -15,8 +15,8 @@ use tokio::time::{Instant, Sleep, sleep};
 
 use super::teardown::Lifeline;
 
-/// A connection is congested if its first bytes, the handshake and a little more, take this long. Its limits are then
-/// multiplied, because TCP's pauses between retransmissions soon exceed [`super::PATIENCE`] there.
+/// A connection is congested if its first bytes, the handshake and a little more, take this long. Its timeouts are then
+/// lengthened, because TCP's pauses between retransmissions soon exceed [`super::PATIENCE`] there.
 const CONGESTED_AFTER: Duration = Duration::from_millis(1500);
 const FIRST_BYTES: usize = 512;
 const CONGESTION_FACTOR: u32 = 6;
@@ -49,8 +49,8 @@ impl Socket for tcp::tokio::TcpStream {
     }
 }
 
-/// A stream that fails if nothing is read from it for too long, if it accepts no data for too long, or if its lifeline is
-/// cut.
+/// A stream that fails if nothing is read from it for too long, if it accepts no data for too long, or if the node *cuts* its
+/// [`Lifeline`], because it knows that the connection is dead.
 ///
 /// If a host is gone, the system keeps a TCP connection to it for a quarter of an hour. Closing the connection gracefully
 /// does not help, because that waits for unsent data, and until then the peer counts as connected. A failure ends the
@@ -94,6 +94,7 @@ impl<S: Socket> StallTimeout<S> {
         let is_congested = self.first_bytes_left > 0 && self.last_read - self.opened > CONGESTED_AFTER;
         self.first_bytes_left = self.first_bytes_left.saturating_sub(bytes);
         if is_congested {
+            // The timeouts are lengthened only once.
             self.first_bytes_left = 0;
             self.stall_limit *= CONGESTION_FACTOR;
             self.silence_limit = self.silence_limit.max(self.stall_limit);

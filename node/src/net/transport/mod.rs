@@ -39,8 +39,8 @@ use super::{counters::LiveCounters, limits::handshakes::Handshakes, relay::Relay
 const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a connection may go without a sign of life from the other host, or without accepting any written data.
 const PATIENCE: Duration = Duration::from_secs(9);
-/// How often a connection is pinged. Where the system watches the connection, pings only detect a program that hangs on a
-/// host that is alive.
+/// How often a connection is pinged. On Linux, TCP keepalive notices a host that is gone, so pings need only detect a
+/// program that hangs.
 const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 90 } else { 3 });
 /// How long a ping may take. It only provokes a sign of life.
 const PING_TIMEOUT: Duration = Duration::from_secs(6);
@@ -103,7 +103,7 @@ fn direct(
 ) -> Result<Transports, String> {
     let is_relay_link: Arc<dyn Fn(&PeerId) -> bool + Send + Sync> = Arc::new(is_relay_link);
     let muxing = Muxing::new(Arc::clone(&counting));
-    let has_growing_windows = Arc::clone(&is_relay_link);
+    let is_relay_link_for_muxer = Arc::clone(&is_relay_link);
     let noise = noise::Config::new(keypair).map_err(|error| error.to_string())?;
     let tcp = OrTransport::new(LinkLocal, tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
         .map(move |stream, _| {
@@ -114,12 +114,13 @@ fn direct(
         })
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise)
-        .multiplex_ext(move |peer, _| muxing.with_relay_link(has_growing_windows(peer)))
+        .multiplex_ext(move |peer, _| muxing.with_relay_link(is_relay_link_for_muxer(peer)))
         .timeout(SETUP_TIMEOUT);
     let quic = quic::tokio::Transport::new(quic_config(keypair)?);
     let both = OrTransport::new(quic, tcp).map(move |output, _| match output {
         Either::Left((peer, quic)) => (peer, StreamMuxerBox::new(Watched::new(quic, Arc::clone(&counting)))),
-        // Each stream of a relay link is a circuit. It is not watched, because one stalled circuit must not end the others.
+        // Each stream of a relay link is a circuit. `Watched` ends a connection when one stream stalls, which would end
+        // all other circuits.
         Either::Right((peer, yamux)) if is_relay_link(&peer) => (peer, StreamMuxerBox::new(yamux)),
         Either::Right((peer, yamux)) => (peer, StreamMuxerBox::new(Watched::new(yamux, Arc::clone(&counting)))),
     });

@@ -72,6 +72,7 @@ fn settings() -> yamux::Config {
 
 /// On a link to a relay, each stream carries a whole connection. One fixed window would limit it to 40 Mbit/s at 50 ms.
 fn link_settings() -> yamux::Config {
+    // More than the 256 peers that a relay lists, and fewer than the 512 streams that `frames` tracks.
     const STREAMS: usize = 448;
     let mut settings = yamux::Config::default();
     settings.set_max_num_streams(STREAMS);

@@ -4,7 +4,7 @@
 //! system call on both sides. But yamux always tries to read when it has nothing more to write. So flushing waits for
 //! that read.
 //!
-//! On a fast link, long frames wait for each other too: there the system calls limit a transfer.
+//! On a fast network, long frames are gathered too, because there the system calls limit a transfer.
 
 use std::{
     io,
@@ -29,7 +29,7 @@ const FAST_PERIOD: Duration = Duration::from_millis(500);
 pub(super) struct Packing<S> {
     io: S,
     unflushed: usize,
-    /// How many bytes were written, and since when.
+    /// How many of the next [`FAST_BYTES`] were written, and since when.
     written: usize,
     since: Instant,
     fast_until: Instant,

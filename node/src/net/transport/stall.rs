@@ -99,7 +99,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
 impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         if let Poll::Ready(written) = Pin::new(&mut self.inner).poll_write(cx, buf) {
-            // A peer that takes a byte now and then has stalled as well: until a frame is sent, nothing behind it expires.
+            // A partial write does not stop the timer. A peer that takes a byte now and then would otherwise keep everything
+            // behind this write in memory.
             let is_partial = matches!(written, Ok(bytes) if bytes < buf.len());
             if !is_partial {
                 self.stall = None;

@@ -1,4 +1,5 @@
-//! Limits how fast a relay reads from all its connections together. They take turns, so a file does not starve the chat.
+//! Limits how fast a relay reads from all its connections together. After a read, a connection pauses until
+//! its bytes are within the common rate. So the connections take turns, and a file does not starve the chat.
 
 use std::{
     io,

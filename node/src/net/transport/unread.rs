@@ -6,7 +6,7 @@
 //!
 //! This also delays the other side's window updates. That is acceptable because honest peers hardly ever reach the limit:
 //! what they send is read as it arrives. The exceptions are gossip, of which one window is read slowly on purpose, and
-//! offers that wait for their turn, for seconds at most (see [`crate::net::sync::codec`]).
+//! long requests that wait for memory, for seconds at most (see [`crate::net::sync::codec`]).
 
 use std::{
     collections::BTreeMap,
@@ -136,6 +136,7 @@ pub(super) struct Stream {
 
 impl Stream {
     pub(super) fn new(inner: yamux::Stream, unread: &Unread) -> Self {
+        // A stream that this side opens has no entry yet.
         unread.lock().streams.entry(inner.id().val()).or_default();
         Self { inner, unread: unread.clone() }
     }

@@ -1,4 +1,7 @@
 //! The peers that were announced by the network, by this machine or by members.
+//!
+//! Announcements may be forged. So an address is *unsure* unless this machine's run directory names it, or the peer was
+//! connected there lately. Dials to unsure addresses are limited.
 
 use std::{
     cmp::Reverse,
@@ -38,15 +41,15 @@ const SPREAD_PER_PEER: Duration = Duration::from_millis(25);
 const BRIEF_CONNECTION: Duration = Duration::from_secs(1);
 const MAX_REFUSED_PAUSE: Duration = Duration::from_secs(60);
 /// How long the node with the higher peer id waits for the other one to dial.
-pub(super) const WAIT: Duration = Duration::from_secs(3);
+pub(super) const YIELD_DELAY: Duration = Duration::from_secs(3);
 /// How long a node that has just started on this machine is left to finish its own dial.
-pub(super) const NEWCOMER: Duration = Duration::from_millis(250);
+pub(super) const NEWCOMER_DELAY: Duration = Duration::from_millis(250);
 /// The first and the longest pause between attempts.
 const FIRST_PAUSE: Duration = Duration::from_millis(500);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 /// How long a peer is remembered of which nothing is heard, and how long a peer that was connected is assumed to be at the
 /// same address.
-pub(super) const FORGET: Duration = Duration::from_secs(10 * 60);
+pub(super) const FORGET_AFTER: Duration = Duration::from_secs(10 * 60);
 
 /// All found peers.
 #[derive(Debug)]
@@ -54,10 +57,11 @@ pub(super) struct FoundPeers {
     me: PeerId,
     peers: BTreeMap<PeerId, FoundPeer>,
     penalties: Penalties,
-    /// The hosts that are being dialled though they may have no peer, and the peer that was announced there.
+    /// The hosts with a dial to an unsure address in progress, and the peer that was announced there.
     unsure: BTreeMap<IpAddr, PeerId>,
     /// The end of the pause: see [`REST_FACTOR`].
     rest_until: Option<Instant>,
+    /// How many peers had no space since [`Self::take_dropped`].
     dropped: u64,
 }
 
@@ -65,11 +69,14 @@ pub(super) struct FoundPeers {
 struct FoundPeer {
     /// The addresses, best first.
     addresses: VecDeque<KnownAddress>,
-    /// How many addresses failed since the last pause, and how many dials since the peer was last connected.
+    /// How many addresses have failed since the last pause. The next pause begins when all have.
     tried: usize,
+    /// How many dials have failed since the peer was last connected.
     failed_dials: u32,
+    /// The earliest time of the next dial.
     next: Instant,
     pause: Duration,
+    /// When the peer was last announced or connected.
     seen: Instant,
     /// When the peer was last connected.
     last_connected: Option<Instant>,
@@ -78,7 +85,7 @@ struct FoundPeer {
     /// How many connections in a row ended at once.
     refusals: u32,
     dialing: bool,
-    /// When the last dial began, until its outcome is known.
+    /// When the last dial began. It is kept to measure the handshake: see [`REST_FACTOR`].
     dialled_at: Option<Instant>,
 }
 
@@ -143,6 +150,7 @@ impl FoundPeers {
         self.unsure.retain(|_, dialled| dialled != peer);
     }
 
+    /// Notes an announcement of a peer. A new address ends the peer's pause.
     pub(super) fn seen(
         &mut self,
         now: Instant,
@@ -166,7 +174,7 @@ impl FoundPeers {
 
         let further_peers = connected.len().saturating_sub(WELL_CONNECTED);
         let spread = SPREAD_PER_PEER.mul_f64(further_peers as f64 * random.random::<f64>());
-        let next = now + self.dial_delay(&peer) + spread;
+        let next = now + self.yield_delay(&peer) + spread;
         let found = self.peers.entry(peer).or_insert_with(|| FoundPeer {
             addresses: VecDeque::new(),
             tried: 0,
@@ -198,12 +206,14 @@ impl FoundPeers {
         found.pause = FIRST_PAUSE;
     }
 
+    /// Of two nodes on this machine, the one that started later dials. `is_older` says that the peer started first.
     pub(super) fn listed(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
         if let Some(found) = self.peers.get_mut(peer) {
-            found.next = if is_older { now } else { found.next.max(now + NEWCOMER) };
+            found.next = if is_older { now } else { found.next.max(now + NEWCOMER_DELAY) };
         }
     }
 
+    /// Notes a new connection, whichever side has dialled.
     pub(super) fn connected(&mut self, now: Instant, peer: &PeerId, address: &Multiaddr) {
         self.penalties.host_answered(address);
         if let Some(found) = self.peers.get_mut(peer) {
@@ -221,13 +231,14 @@ impl FoundPeers {
     }
 
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
-        let yield_delay = self.dial_delay(peer);
+        let yield_delay = self.yield_delay(peer);
         if let Some(found) = self.peers.get_mut(peer) {
             let refused = found
                 .last_connected
                 .is_some_and(|last_connected| now.saturating_duration_since(last_connected) < BRIEF_CONNECTION);
             found.refusals = if refused { found.refusals.saturating_add(1) } else { 0 };
-            let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(found.refusals.saturating_sub(1)));
+            let doublings = found.refusals.saturating_sub(1);
+            let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(doublings));
             let next = now + jittered(random, pause.min(MAX_REFUSED_PAUSE)) + yield_delay;
             found.seen = now;
             found.last_connected = Some(now);
@@ -236,6 +247,7 @@ impl FoundPeers {
         }
     }
 
+    /// Notes that this node's own dial has succeeded. [`Self::connected`] is called as well.
     pub(super) fn reached(&mut self, peer: &PeerId, address: &Multiaddr) {
         self.unsure.retain(|_, dialled| dialled != peer);
         self.penalties.answered(address);
@@ -261,7 +273,7 @@ impl FoundPeers {
             self.penalties.failed(now, address, random);
         }
 
-        let yield_delay = self.dial_delay(peer);
+        let yield_delay = self.yield_delay(peer);
         let Some(found) = self.peers.get_mut(peer) else { return };
         found.dialing = false;
         found.dialled_at = None;
@@ -273,8 +285,7 @@ impl FoundPeers {
                     found.addresses.push_back(address);
                 }
             }
-            // No other address is needed either, so the pause begins.
-            Failure::Unneeded => found.tried = found.addresses.len(),
+            Failure::Unneeded => {}
         }
         if found.addresses.is_empty() {
             self.peers.remove(peer);
@@ -285,7 +296,8 @@ impl FoundPeers {
         if failure != Failure::Unneeded {
             found.failed_dials = found.failed_dials.saturating_add(1);
         }
-        if found.tried < found.addresses.len() {
+        let needs_next_address = failure != Failure::Unneeded && found.tried < found.addresses.len();
+        if needs_next_address {
             found.next = now;
         } else {
             found.tried = 0;
@@ -294,7 +306,7 @@ impl FoundPeers {
         }
     }
 
-    /// Returns the next dial. Peers that were reached before come first, then those on the host with the lowest
+    /// Returns the next dial. Sure addresses come first, then those on the host with the lowest
     /// [rank](Penalties::rank).
     pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {
         let idle = self.peers.iter().filter(|(peer, found)| found.is_idle(peer, connected));
@@ -323,7 +335,7 @@ impl FoundPeers {
         idle.filter_map(|(_, found)| self.earliest_dial(now, found, connected.len())).map(|option| option.at).min()
     }
 
-    /// If several addresses can be dialled at the same time, this returns the first.
+    /// The address of a peer that can be dialled soonest; of equals, the best. `None` if other dials have to end first.
     fn earliest_dial<'a>(&self, now: Instant, found: &'a FoundPeer, connected: usize) -> Option<DialOption<'a>> {
         let options = found.addresses.iter().filter_map(|known| {
             let is_sure = found.is_sure(now, known);
@@ -354,14 +366,14 @@ impl FoundPeers {
 
     pub(super) fn forget(&mut self, now: Instant, connected: &BTreeSet<PeerId>) {
         self.peers.retain(|peer, found| {
-            !found.is_idle(peer, connected) || now.saturating_duration_since(found.seen) < FORGET
+            !found.is_idle(peer, connected) || now.saturating_duration_since(found.seen) < FORGET_AFTER
         });
         self.penalties.forget(now);
     }
 
     /// How long this node waits for the other one to dial.
-    fn dial_delay(&self, peer: &PeerId) -> Duration {
-        if self.me < *peer { Duration::ZERO } else { WAIT }
+    fn yield_delay(&self, peer: &PeerId) -> Duration {
+        if self.me < *peer { Duration::ZERO } else { YIELD_DELAY }
     }
 
     /// Makes space for another peer at this address. Returns false if that is impossible.
@@ -412,8 +424,9 @@ impl FoundPeer {
 
     /// Whether the peer is at this address, judging only by what this node knows for itself.
     fn is_sure(&self, now: Instant, address: &KnownAddress) -> bool {
-        let was_connected_lately =
-            self.last_connected.is_some_and(|last_connected| now.saturating_duration_since(last_connected) < FORGET);
+        let was_connected_lately = self
+            .last_connected
+            .is_some_and(|last_connected| now.saturating_duration_since(last_connected) < FORGET_AFTER);
         // Any address on the host of the last connection counts. Otherwise the failed dials to a node that has ended
         // would penalise its host, and hold up the dials to the node that has started there since.
         let was_there = address.reached || self.last_host.is_some_and(|host| ip(&address.address) == Some(host));
@@ -439,9 +452,13 @@ impl FoundPeer {
     /// Inserts an address behind those that were reached. TCP comes before QUIC, because the kernel does more of the work
     /// for it.
     fn insert(&mut self, new: KnownAddress) {
-        let is_new_quic = tcp(&new.address).is_none();
-        let is_before = |known: &&KnownAddress| is_new_quic || known.reached || tcp(&known.address).is_some();
-        let at = self.addresses.iter().take_while(is_before).count();
+        let is_quic = tcp(&new.address).is_none();
+        if is_quic {
+            self.addresses.push_back(new);
+            return;
+        }
+        let stays_ahead = |known: &&KnownAddress| known.reached || tcp(&known.address).is_some();
+        let at = self.addresses.iter().take_while(stays_ahead).count();
         self.addresses.insert(at, new);
     }
 }

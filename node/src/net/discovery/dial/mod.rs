@@ -66,7 +66,7 @@ pub(crate) struct Dial {
 /// Where an announcement of a peer came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AnnouncedBy {
-    /// The run directory of this machine, where no other user can write.
+    /// The run directory, in which this user's nodes on this machine list themselves. No other user can write there.
     Machine,
     /// The network, where anybody can announce anything.
     Network,
@@ -145,7 +145,7 @@ impl Dialer {
         self.wanted.want(now, bare, peer, reason)
     }
 
-    /// Stops dialling a bare address. Returns whether it was wanted.
+    /// Stops dialling an address, given without a peer id. Returns whether it was wanted.
     pub(crate) fn unwant(&mut self, bare: &Multiaddr) -> bool {
         self.cached_deadline = CachedDeadline::Outdated;
         self.wanted.remove(bare)
@@ -257,8 +257,8 @@ impl Dialer {
         }
     }
 
-    /// Notes that a dial has failed. Returns true if the user should be told, which happens once for each wanted address and
-    /// loss.
+    /// Notes that a dial has failed. Returns true if the user should be told, which happens once for each outage of an
+    /// address that the user gave.
     pub(crate) fn failed(&mut self, now: Instant, target: &Target, address: &Multiaddr, failure: Failure) -> bool {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.cached_deadline = CachedDeadline::Outdated;

@@ -50,6 +50,7 @@ struct Penalty {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct HostRank {
     failures: u32,
+    /// From [`Penalty::until`]. A host that is not remembered comes last.
     recency: Reverse<Option<Instant>>,
 }
 
@@ -63,7 +64,7 @@ impl Penalties {
 
     /// Notes when a peer is first announced on this host, which decides the host's rank.
     pub(super) fn announced(&mut self, now: Instant, host: IpAddr) {
-        entry(&mut self.hosts, now, host);
+        get_or_add(&mut self.hosts, now, host);
     }
 
     /// Returns the rank of a host. The host with the lowest rank is tried first.
@@ -102,7 +103,7 @@ impl Penalties {
     }
 }
 
-fn entry<K: Ord + Clone>(penalties: &mut BTreeMap<K, Penalty>, now: Instant, key: K) -> &mut Penalty {
+fn get_or_add<K: Ord + Clone>(penalties: &mut BTreeMap<K, Penalty>, now: Instant, key: K) -> &mut Penalty {
     if penalties.len() >= MAX_ENTRIES && !penalties.contains_key(&key) {
         // Forget the address with the fewest failures, because those with the longest pauses matter most.
         let least =
@@ -121,7 +122,7 @@ fn note_failure<K: Ord + Clone>(
     failures_to_pause: u32,
     random: &mut StdRng,
 ) {
-    let penalty = entry(penalties, now, key);
+    let penalty = get_or_add(penalties, now, key);
     penalty.failures = penalty.failures.saturating_add(1);
     if let Some(doublings) = penalty.failures.checked_sub(failures_to_pause) {
         let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(doublings)).min(MAX_PAUSE);

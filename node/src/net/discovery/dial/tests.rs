@@ -1,5 +1,5 @@
 use super::{
-    found::{FORGET, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, NEWCOMER, WAIT},
+    found::{FORGET_AFTER, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, NEWCOMER_DELAY, YIELD_DELAY},
     *,
 };
 
@@ -42,8 +42,8 @@ fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
     dialer.seen(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     assert_eq!(dialer.next(now).unwrap().target, Target::Found(higher));
     assert_eq!(dialer.next(now), None);
-    assert_eq!(dialer.deadline(now), Some(now + WAIT));
-    assert_eq!(dialer.next(now + WAIT).unwrap().target, Target::Found(lower));
+    assert_eq!(dialer.deadline(now), Some(now + YIELD_DELAY));
+    assert_eq!(dialer.next(now + YIELD_DELAY).unwrap().target, Target::Found(lower));
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn younger_node_on_a_machine_dials_first() {
         dialer.listed(now, &peer, peer == older);
     }
     assert_eq!(dialer.next(now).unwrap().target, Target::Found(older));
-    assert_eq!(dialer.deadline(now), Some(now + NEWCOMER));
+    assert_eq!(dialer.deadline(now), Some(now + NEWCOMER_DELAY));
 }
 
 #[test]
@@ -62,11 +62,11 @@ fn connected_peer_is_not_dialled() {
     let (mut dialer, now, _, lower) = setup();
     dialer.seen(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     dialer.connected(now + SECOND, lower, &addr(SOMEWHERE));
-    assert_eq!(dialer.next(now + WAIT), None);
+    assert_eq!(dialer.next(now + YIELD_DELAY), None);
     assert_eq!(dialer.deadline(now), None);
     dialer.disconnected(now + 5 * SECOND, lower);
-    assert_eq!(dialer.next(now + 5 * SECOND + WAIT), None);
-    assert!(dialer.next(now + 6 * SECOND + WAIT).is_some());
+    assert_eq!(dialer.next(now + 5 * SECOND + YIELD_DELAY), None);
+    assert!(dialer.next(now + 6 * SECOND + YIELD_DELAY).is_some());
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn a_crowd_of_forged_hosts_does_not_keep_an_honest_one_waiting() {
 fn peer_that_waits_for_its_dial_is_not_evicted_by_forged_hosts() {
     for comes in 5..12 {
         let waited = wait_in_a_crowd(comes, true);
-        assert!(waited.is_some_and(|waited| waited <= WAIT + 4 * SECOND), "{waited:?} after {comes} s");
+        assert!(waited.is_some_and(|waited| waited <= YIELD_DELAY + 4 * SECOND), "{waited:?} after {comes} s");
     }
 }
 
@@ -288,11 +288,11 @@ fn unreachable_peer_is_forgotten_unless_announced_again() {
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.seen(now, AnnouncedBy::Network, peer, &address);
     fail_all(&mut dialer, now);
-    dialer.forget_expired(now + FORGET - SECOND);
-    dialer.seen(now + FORGET - SECOND, AnnouncedBy::Network, peer, &address);
-    dialer.forget_expired(now + FORGET);
+    dialer.forget_expired(now + FORGET_AFTER - SECOND);
+    dialer.seen(now + FORGET_AFTER - SECOND, AnnouncedBy::Network, peer, &address);
+    dialer.forget_expired(now + FORGET_AFTER);
     assert!(dialer.deadline(now).is_some());
-    dialer.forget_expired(now + 2 * FORGET);
+    dialer.forget_expired(now + 2 * FORGET_AFTER);
     assert_eq!(dialer.deadline(now), None);
 }
 

@@ -44,7 +44,7 @@ impl Reason {
     }
 }
 
-/// All wanted addresses.
+/// All wanted addresses. The keys are *bare*: they have no peer id.
 #[derive(Debug, Default)]
 pub(super) struct WantedPeers(BTreeMap<Multiaddr, WantedAddress>);
 
@@ -73,12 +73,13 @@ impl WantedPeers {
         }
         let fresh = WantedAddress { peer, next: now, pause: FIRST_PAUSE, dialing: false, warned: false, reason };
         let wanted = self.0.entry(bare).or_insert(fresh);
-        // Of any two different reasons, one says "given" and one says "remember".
+        // Reasons add up, and any two different ones amount to both "given" and "remember".
         if wanted.reason != reason {
             wanted.reason = Reason::GivenToRemember;
         }
         wanted.warned = false;
         wanted.next = now;
+        // A dial in progress is about to show which peer is really there.
         if peer.is_some() && !wanted.dialing {
             wanted.peer = peer;
         }

@@ -65,8 +65,8 @@ impl AnnouncementCache {
         }
     }
 
-    /// Whether another packet from this host may be parsed.
-    pub(super) fn admits(&mut self, now: Instant, from: IpAddr) -> bool {
+    /// Counts a packet from this host. Returns whether it may be parsed.
+    pub(super) fn admit(&mut self, now: Instant, from: IpAddr) -> bool {
         if !self.hosts.contains_key(&from) {
             let has_space = self.make_space();
             if !has_space {
@@ -86,7 +86,7 @@ impl AnnouncementCache {
         self.packets.take(now)
     }
 
-    /// Records that a host, which was [admitted](Self::admits), announces this peer at this address.
+    /// Records that a host, which was [admitted](Self::admit), announces this peer at this address.
     pub(super) fn insert(&mut self, now: Instant, from: IpAddr, peer: PeerId, address: Multiaddr) {
         let Some(host) = self.hosts.get_mut(&from) else { return };
         // A host is in `turns` exactly while it has news.
@@ -133,10 +133,13 @@ impl AnnouncementCache {
         if self.turns.is_empty() {
             return None;
         }
+        // Asking a bucket refills it, which `&self` allows only for a copy.
         let is_spent = self.reports.clone().wait(now).is_some();
-        let wait =
-            if is_spent { Duration::from_secs(1).div_f64(REPORT_RATE.per_second as f64) } else { Duration::ZERO };
-        Some(now + wait)
+        if !is_spent {
+            return Some(now);
+        }
+        let time_per_report = Duration::from_secs(1).div_f64(REPORT_RATE.per_second as f64);
+        Some(now + time_per_report)
     }
 
     /// Makes sure that known peers are reported again when they are next announced. The earlier report was lost, or its
@@ -198,7 +201,7 @@ mod tests {
         let (peer, address) = record(1, 1);
         let mut cache = AnnouncementCache::new(start);
         let mut tell = |now| {
-            assert!(cache.admits(now, ip(1)));
+            assert!(cache.admit(now, ip(1)));
             cache.insert(now, ip(1), peer, address.clone());
             all(&mut cache, now).len()
         };
@@ -213,14 +216,14 @@ mod tests {
         let now = Instant::now();
         let mut cache = AnnouncementCache::new(now);
         for n in 0..100 {
-            assert!(cache.admits(now, ip(n)));
+            assert!(cache.admit(now, ip(n)));
             for port in 1..100 {
                 let (peer, address) = record(n, port);
                 cache.insert(now, ip(n), peer, address);
             }
         }
         let (honest, address) = record(200, 1);
-        assert!(cache.admits(now, ip(200)));
+        assert!(cache.admit(now, ip(200)));
         cache.insert(now, ip(200), honest, address.clone());
         let reported = all(&mut cache, now);
         assert_eq!(reported.len(), REPORT_RATE.burst as usize);
@@ -235,7 +238,7 @@ mod tests {
         let mut admitted = 0;
         for n in 0..10_000 {
             let now = start + Duration::from_millis(n as u64);
-            if cache.admits(now, ip(n)) {
+            if cache.admit(now, ip(n)) {
                 admitted += 1;
                 for port in 1..100 {
                     let (peer, address) = record(n, port);
@@ -264,7 +267,7 @@ mod tests {
         let admitted = |cache: &mut AnnouncementCache, now, from| {
             let mut count = 0_usize;
             for _ in 0..1000 {
-                if cache.admits(now, ip(from)) {
+                if cache.admit(now, ip(from)) {
                     count += 1;
                 }
             }

@@ -1,9 +1,11 @@
 //! mDNS without I/O: packets and times go in, packets and found peers come out.
 //!
-//! A result is only a claim. It is accepted if the address belongs to the host that sent the packet, and is not a loopback
-//! address. A host with several interfaces announces itself on each. A reflector repeats the packets of another network in
-//! its own name, so a private IPv4 address outside this machine's subnets is accepted, too. A sender can be forged, and the
-//! code that dials is prepared for that.
+//! An announced address is only a claim. It is accepted if the address belongs to the host that sent the packet, and is
+//! not a loopback address. A host with several interfaces announces itself on each. A reflector repeats the packets of
+//! another network in its own name, so a private IPv4 address outside this machine's subnets is accepted, too. A sender
+//! can be forged, and the code that dials is prepared for that.
+//!
+//! A [`Link`] is here an address of a network interface, with one way to send from it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -77,7 +79,7 @@ impl Core {
     }
 
     /// Sets the links to be served.
-    pub(super) fn links(&mut self, now: Instant, links: &[Link]) {
+    pub(super) fn set_links(&mut self, now: Instant, links: &[Link]) {
         self.links.retain(|link, _| links.contains(link));
         let seed = self.random.random();
         for link in links {
@@ -92,7 +94,7 @@ impl Core {
     }
 
     /// Sets the addresses on which this node listens. Those that are on none of the links are not announced.
-    pub(super) fn listening(&mut self, now: Instant, addresses: Vec<Multiaddr>) {
+    pub(super) fn set_listening(&mut self, now: Instant, addresses: Vec<Multiaddr>) {
         self.listening = addresses;
         for (link, state) in &mut self.links {
             let own = own_addresses(&self.listening, link);
@@ -104,7 +106,7 @@ impl Core {
     }
 
     /// Sets the connected peers. When the node has just lost its last one, discovery begins anew.
-    pub(super) fn connected(&mut self, now: Instant, peers: BTreeSet<PeerId>) {
+    pub(super) fn set_connected(&mut self, now: Instant, peers: BTreeSet<PeerId>) {
         if peers.is_empty() && !self.connected.is_empty() {
             self.begin(now);
         }
@@ -127,7 +129,7 @@ impl Core {
         if !wire::is_about_nodes(packet, &self.name) {
             return true;
         }
-        if !self.cache.admits(now, from) {
+        if !self.cache.admit(now, from) {
             return false;
         }
         let peers = self.connected.len();
@@ -160,12 +162,12 @@ impl Core {
         }
 
         // A peer that is announced at the sender's own address runs there. Its other addresses are not reflected ones.
-        let senders: BTreeSet<PeerId> =
+        let peers_on_sender: BTreeSet<PeerId> =
             announced.iter().filter(|(_, address)| ip(address) == Some(from)).map(|(peer, _)| *peer).collect();
         let may_reflect = from.is_ipv4() && link.holds(from);
         for (peer, address) in announced {
             let Some(host) = ip(&address) else { continue };
-            let is_reflected = || may_reflect && !senders.contains(&peer) && self.is_behind_router(host);
+            let is_reflected = || may_reflect && !peers_on_sender.contains(&peer) && self.is_behind_router(host);
             if peer != self.me && (host == from || is_reflected()) {
                 self.cache.insert(now, from, peer, address);
             }
@@ -181,6 +183,7 @@ impl Core {
     pub(super) fn next(&mut self, now: Instant) -> Option<Output> {
         for (link, state) in &mut self.links {
             while let Some(outgoing) = state.schedule.next(now, self.connected.len(), &mut state.delays) {
+                // Packets are due regularly, so the cache needs no timer of its own.
                 self.cache.forget(now);
                 let packet = match outgoing {
                     DuePacket::Question => {
@@ -205,7 +208,8 @@ impl Core {
     }
 }
 
-/// Returns the addresses to announce on a link. TCP comes first, because the SRV record has the first one's port.
+/// Returns the addresses to announce on a link. The SRV record has the first one's port, so TCP comes first, and within
+/// each transport the link's own address.
 fn own_addresses(listening: &[Multiaddr], link: &Link) -> Vec<Multiaddr> {
     let on_link = |address: &&Multiaddr| ip(address).is_some_and(|ip| link.announced.contains(&ip));
     let mut own: Vec<Multiaddr> = listening.iter().filter(on_link).cloned().collect();

@@ -31,8 +31,8 @@ fn answer(name: &str, peer: PeerId, addresses: &[Multiaddr]) -> Vec<u8> {
 /// A node with one link.
 fn node(now: Instant, ip: Ipv4Addr, seed: u64) -> Core {
     let mut node = Core::new(now, PeerId::random(), seed);
-    node.listening(now, vec![tcp(Ipv4Addr::LOCALHOST, 4001), tcp(ip, 4001)]);
-    node.links(now, &[link(ip)]);
+    node.set_listening(now, vec![tcp(Ipv4Addr::LOCALHOST, 4001), tcp(ip, 4001)]);
+    node.set_links(now, &[link(ip)]);
     node
 }
 
@@ -88,7 +88,7 @@ fn two_nodes_discover_each_other_at_once_and_repeatedly() {
     let bob_finds_ann = Sighting { ms: found[0].ms, by: 1, address: tcp(ANN, 4001) };
     assert!(found.contains(&ann_finds_bob) || found.contains(&bob_finds_ann));
     for host in &mut nodes {
-        host.core.connected(start, [PeerId::random()].into());
+        host.core.set_connected(start, [PeerId::random()].into());
     }
     let again = talk(start, 300..120_000, &mut nodes);
     for node in 0..2 {
@@ -113,7 +113,7 @@ fn new_address_is_announced_unless_on_no_link() {
     let mut nodes = [Host::new(start, ANN, 1), Host::new(start, BOB, 2)];
     talk(start, 0..20_000, &mut nodes);
     let now = start + 20 * SECOND;
-    nodes[0].core.listening(now, vec![tcp(ANN, 4002), tcp(Ipv4Addr::new(192, 168, 0, 1), 4002)]);
+    nodes[0].core.set_listening(now, vec![tcp(ANN, 4002), tcp(Ipv4Addr::new(192, 168, 0, 1), 4002)]);
     let found = talk(start, 20_000..21_500, &mut nodes);
     let found: Vec<_> = found.into_iter().map(|sighting| (sighting.by, sighting.address)).collect();
     assert_eq!(found, [(1, tcp(ANN, 4002))]);
@@ -185,8 +185,8 @@ fn quiet_links_send_at_the_same_moments() {
     let start = Instant::now();
     let links = [link(ANN), Link { medium: Medium::Broadcast, ..link(ANN) }];
     let mut ann = Core::new(start, PeerId::random(), 1);
-    ann.listening(start, vec![tcp(ANN, 4001)]);
-    ann.links(start, &links);
+    ann.set_listening(start, vec![tcp(ANN, 4001)]);
+    ann.set_links(start, &links);
     let mut now = start;
     for round in 0..40 {
         if round == 20 {
@@ -205,8 +205,8 @@ fn isolated_node_queries_again() {
     let mut nodes = [Host::new(start, ANN, 1), Host::new(start, BOB, 2)];
     talk(start, 0..20_000, &mut nodes);
     let now = start + 20 * SECOND;
-    nodes[0].core.connected(now, [PeerId::random()].into());
-    nodes[0].core.connected(now, BTreeSet::new());
+    nodes[0].core.set_connected(now, [PeerId::random()].into());
+    nodes[0].core.set_connected(now, BTreeSet::new());
     let found = talk(start, 20_000..20_300, &mut nodes);
     assert!(found.iter().any(|sighting| sighting.by == 0), "{found:?}");
 }
@@ -219,7 +219,7 @@ fn idle_crowd_sends_few_packets_and_finds_a_newcomer() {
     let mut nodes: Vec<_> = (0..HOSTS).map(|n| Host::new(start, host(n), n.into())).collect();
     let all: BTreeSet<PeerId> = nodes.iter().map(|node| node.core.me).collect();
     for Host { core: node, .. } in &mut nodes {
-        node.connected(start, all.iter().copied().filter(|peer| *peer != node.me).collect());
+        node.set_connected(start, all.iter().copied().filter(|peer| *peer != node.me).collect());
     }
     let mut now = start;
     let mut packets = 0;

@@ -1,4 +1,6 @@
 //! Carries packets between [`Core`] and the network interfaces. It decides only which sockets are open.
+//!
+//! A [`Link`] is here an address of a network interface, with one way to send from it. It is *served* while it has a socket.
 
 use std::{
     future::poll_fn,
@@ -89,8 +91,8 @@ impl MdnsContext {
 struct Driver {
     context: MdnsContext,
     core: Core,
-    ports: Vec<Port>,
-    /// The index of the port that is read first the next time.
+    endpoints: Vec<Endpoint>,
+    /// The index of the endpoint that is read first the next time.
     turn: usize,
     /// The links that the system reports as working, without loopback.
     links: Vec<Link>,
@@ -103,8 +105,8 @@ struct Driver {
     warned: bool,
 }
 
-/// A socket, with the links that use it. Several such ports share one UDP port number.
-struct Port {
+/// A socket, with the links that use it.
+struct Endpoint {
     links: Vec<Link>,
     socket: UdpSocket,
 }
@@ -114,7 +116,7 @@ impl Driver {
         Self {
             core: Core::new(Instant::now(), context.me, rand::random()),
             context,
-            ports: Vec::new(),
+            endpoints: Vec::new(),
             turn: 0,
             links: Vec::new(),
             failed: Vec::new(),
@@ -146,7 +148,9 @@ impl Driver {
                     Ok(()) => self.note_peers(),
                     Err(_) => return,
                 },
-                (port, received) = receive(&self.ports, &mut self.turn, &mut buffer) => self.on_received(port, received, &mut buffer),
+                (at, received) = receive(&self.endpoints, &mut self.turn, &mut buffer) => {
+                    self.on_received(at, received, &mut buffer);
+                }
                 () = sleep_until_some(deadline) => {}
             }
             self.perform_due();
@@ -155,10 +159,11 @@ impl Driver {
 
     fn note_peers(&mut self) {
         let peers = self.context.peers.borrow_and_update().iter().map(|(peer, _)| *peer).collect();
-        self.core.connected(Instant::now(), peers);
+        self.core.set_connected(Instant::now(), peers);
     }
 
-    /// Waits until the interfaces differ from the known ones, or a repair is due.
+    /// Waits until the interfaces differ from the known ones, or a repair is due. The checks run on the poller's thread,
+    /// so `renewal` moves there, and is returned for the next wait.
     fn next_change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, SocketRepair)> + use<> {
         let MdnsContext { poller, peers, subnets, .. } = self.context.clone();
         let has_failed_links = self.has_failed_links.clone();
@@ -189,7 +194,7 @@ impl Driver {
             self.context.counting.mdns_renewed.add();
         }
         if repair == SocketRepair::Renew {
-            self.ports.clear();
+            self.endpoints.clear();
             self.core.begin(Instant::now());
         }
         self.serve(repair);
@@ -197,23 +202,23 @@ impl Driver {
 
     /// The links that have no socket.
     fn unserved_links(&self) -> impl Iterator<Item = &Link> {
-        self.links.iter().filter(|link| !self.ports.iter().any(|port| port.links.contains(link)))
+        self.links.iter().filter(|link| !self.endpoints.iter().any(|endpoint| endpoint.links.contains(link)))
     }
 
     /// Closes the sockets of interfaces that have changed, and opens sockets for new ones. Interfaces that failed before are
     /// only tried again if a repair is due.
     fn serve(&mut self, repair: SocketRepair) {
-        let Self { ports, links, .. } = self;
-        ports.retain(|port| port.is_up_to_date(links));
+        let Self { endpoints, links, .. } = self;
+        endpoints.retain(|endpoint| endpoint.is_up_to_date(links));
         let mut failure = None;
         for link in self.links.clone() {
-            let is_served = self.ports.iter().any(|port| port.links.contains(&link));
+            let is_served = self.endpoints.iter().any(|endpoint| endpoint.links.contains(&link));
             let awaits_repair = repair == SocketRepair::Nothing && self.failed.contains(&link);
             if is_served || awaits_repair {
                 continue;
             }
-            match Port::open(sharing_socket(&self.links, &link)) {
-                Ok(port) => self.ports.push(port),
+            match Endpoint::open(sharing_socket(&self.links, &link)) {
+                Ok(endpoint) => self.endpoints.push(endpoint),
                 Err(error) => {
                     debug!(%error, interface = link.interface, "mDNS cannot use an interface");
                     failure = Some(error);
@@ -223,7 +228,7 @@ impl Driver {
         self.failed = self.unserved_links().cloned().collect();
         self.has_failed_links.store(!self.failed.is_empty(), Ordering::Relaxed);
         if let Some(error) = failure
-            && self.ports.is_empty()
+            && self.endpoints.is_empty()
             && !self.warned
         {
             self.warned = true;
@@ -235,25 +240,25 @@ impl Driver {
     /// Tells the core which links are served, and on which addresses this node listens.
     fn update_core(&mut self) {
         let now = Instant::now();
-        let served: Vec<Link> = self.ports.iter().flat_map(|port| port.links.clone()).collect();
+        let served: Vec<Link> = self.endpoints.iter().flat_map(|endpoint| endpoint.links.clone()).collect();
         let listening = self.context.listeners.borrow_and_update().clone();
         let own = listening.iter().filter_map(|address| Some(dialable(address)?.address));
-        self.core.listening(now, own.filter(|address| ip(address).is_some_and(|ip| !ip.is_loopback())).collect());
-        self.core.links(now, &served);
+        self.core.set_listening(now, own.filter(|address| ip(address).is_some_and(|ip| !ip.is_loopback())).collect());
+        self.core.set_links(now, &served);
     }
 
-    /// Handles the first packet from a port, and others that already wait there.
+    /// Handles the first packet from an endpoint, and others that already wait there.
     fn on_received(&mut self, at: usize, first: io::Result<(usize, SocketAddr)>, buffer: &mut [u8]) {
         let mut first = Some(first);
         for _ in 0..READ_BATCH {
-            let port = &self.ports[at];
+            let endpoint = &self.endpoints[at];
             let received = match first.take() {
                 Some(first) => first,
-                None => port.socket.try_recv_from(buffer),
+                None => endpoint.socket.try_recv_from(buffer),
             };
             match received {
                 Ok((length, from)) => {
-                    let was_handled = match socket::link_of(&port.links, from) {
+                    let was_handled = match socket::link_of(&endpoint.links, from) {
                         Some(link) => self.core.on_packet(Instant::now(), link, from.ip(), &buffer[..length]),
                         None => false,
                     };
@@ -263,8 +268,8 @@ impl Driver {
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
                 Err(error) => {
-                    debug!(%error, interface = port.name(), "mDNS cannot hear any more");
-                    self.failed.extend(self.ports.remove(at).links);
+                    debug!(%error, interface = endpoint.name(), "mDNS cannot hear any more");
+                    self.failed.extend(self.endpoints.remove(at).links);
                     return self.serve(SocketRepair::Nothing);
                 }
             }
@@ -291,9 +296,9 @@ impl Driver {
     }
 
     fn send(&mut self, link: &Link, packet: &[u8]) {
-        let Some(port) = self.ports.iter().find(|port| port.links.contains(link)) else { return };
+        let Some(endpoint) = self.endpoints.iter().find(|endpoint| endpoint.links.contains(link)) else { return };
         let interface = &link.interface;
-        let Err(error) = socket::send(&port.socket, link, packet) else {
+        let Err(error) = socket::send(&endpoint.socket, link, packet) else {
             if link.essential {
                 self.send_failures.succeeded(interface);
             }
@@ -315,7 +320,7 @@ impl Driver {
     }
 }
 
-impl Port {
+impl Endpoint {
     fn open(links: Vec<Link>) -> io::Result<Self> {
         let link = links.first().ok_or(io::ErrorKind::AddrNotAvailable)?;
         let socket = socket::open(link)?;
@@ -332,15 +337,19 @@ impl Port {
     }
 }
 
-/// Returns the next packet, and the index of its port. The following port has the next `turn`, so a flood on one port does
-/// not delay the others.
-async fn receive(ports: &[Port], turn: &mut usize, buffer: &mut [u8]) -> (usize, io::Result<(usize, SocketAddr)>) {
+/// Returns the next packet, and the index of its endpoint. The following endpoint has the next `turn`, so a flood on one
+/// endpoint does not delay the others.
+async fn receive(
+    endpoints: &[Endpoint],
+    turn: &mut usize,
+    buffer: &mut [u8],
+) -> (usize, io::Result<(usize, SocketAddr)>) {
     poll_fn(|cx| {
-        for (at, port) in ports.iter().enumerate().cycle().skip(*turn).take(ports.len()) {
+        for (at, endpoint) in endpoints.iter().enumerate().cycle().skip(*turn).take(endpoints.len()) {
             let mut into = ReadBuf::new(buffer);
-            if let Poll::Ready(from) = port.socket.poll_recv_from(cx, &mut into) {
+            if let Poll::Ready(from) = endpoint.socket.poll_recv_from(cx, &mut into) {
                 let length = into.filled().len();
-                *turn = (at + 1) % ports.len();
+                *turn = (at + 1) % endpoints.len();
                 return Poll::Ready((at, from.map(|from| (length, from))));
             }
         }
@@ -367,28 +376,29 @@ mod tests {
 
     #[tokio::test]
     async fn a_flood_of_one_port_keeps_no_other_waiting() {
-        const PORTS: usize = 3;
+        const ENDPOINTS: usize = 3;
         let sender = UdpSocket::bind(("127.0.0.1", 0)).await.unwrap();
         let mut buffer = vec![0; 100];
         let mut turn = 0;
-        // Flood two of the ports, in every combination; the third gets a single packet.
-        for quiet in 0..PORTS {
-            let mut ports = Vec::new();
-            for _ in 0..PORTS {
-                ports.push(Port { links: Vec::new(), socket: UdpSocket::bind(("127.0.0.1", 0)).await.unwrap() });
+        // Flood two of the endpoints, in every combination; the third gets a single packet.
+        for quiet in 0..ENDPOINTS {
+            let mut endpoints = Vec::new();
+            for _ in 0..ENDPOINTS {
+                endpoints
+                    .push(Endpoint { links: Vec::new(), socket: UdpSocket::bind(("127.0.0.1", 0)).await.unwrap() });
             }
             let send = async |at: usize, count: usize| {
                 for _ in 0..count {
-                    sender.send_to(&[at as u8], ports[at].socket.local_addr().unwrap()).await.unwrap();
+                    sender.send_to(&[at as u8], endpoints[at].socket.local_addr().unwrap()).await.unwrap();
                 }
             };
-            for flooded in (0..PORTS).filter(|at| *at != quiet) {
+            for flooded in (0..ENDPOINTS).filter(|at| *at != quiet) {
                 send(flooded, 50).await;
             }
             send(quiet, 1).await;
             let mut received = Vec::new();
-            for _ in 0..PORTS {
-                let (at, length) = receive(&ports, &mut turn, &mut buffer).await;
+            for _ in 0..ENDPOINTS {
+                let (at, length) = receive(&endpoints, &mut turn, &mut buffer).await;
                 assert_eq!(&buffer[..length.unwrap().0], &[at as u8]);
                 received.push(at);
             }

@@ -51,7 +51,7 @@ impl Link {
     /// Whether this is the IPv4 address of a VPN: on a point-to-point interface, or without a subnet.
     fn is_tunnel(&self) -> bool {
         let is_ipv4_multicast = self.medium == Medium::Multicast && self.address.is_ipv4();
-        // Such a link is no fallback, so there is only one reason why it may not be essential.
+        // IPv4 multicast is essential on every interface except a point-to-point one.
         let is_point_to_point = !self.essential;
         is_ipv4_multicast && (is_point_to_point || self.prefix == SINGLE_HOST_PREFIX)
     }
@@ -62,8 +62,8 @@ impl Link {
         let IpAddr::V4(own) = self.address else { return false };
         let is_shared = |ip: Ipv4Addr| share_prefix(ip, SHARED_RANGE, SHARED_RANGE_PREFIX);
         let are_both_shared = is_shared(own) && is_shared(other);
-        let is_in_guessed_range =
-            self.prefix >= TWO_HOSTS_PREFIX && own.is_private() && share_prefix(own, other, GUESSED_VPN_PREFIX);
+        let hides_vpn_range = self.prefix >= TWO_HOSTS_PREFIX;
+        let is_in_guessed_range = hides_vpn_range && own.is_private() && share_prefix(own, other, GUESSED_VPN_PREFIX);
         self.is_tunnel() && (self.holds(other.into()) || is_in_guessed_range || are_both_shared)
     }
 
@@ -94,7 +94,8 @@ fn share_prefix(one: Ipv4Addr, other: Ipv4Addr, bits: u32) -> bool {
     (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits
 }
 
-/// Returns the links of the interfaces on which packets can pass, IPv4 multicast first.
+/// Returns the links of the interfaces on which packets can pass: IPv4 multicast, then broadcast, then IPv6.
+/// `interfaces` has one entry for each address.
 pub(super) fn links(mut interfaces: Vec<Interface>) -> Vec<Link> {
     interfaces.retain(|interface| interface.is_oper_up() && !interface.is_loopback());
     // The order is IPv4, link-local IPv6, other IPv6. An interface gets one IPv6 link, from its first such address, and that
@@ -103,11 +104,11 @@ pub(super) fn links(mut interfaces: Vec<Interface>) -> Vec<Link> {
         .sort_by_key(|interface| (interface.ip().is_ipv6(), interface.ip().is_ipv6() && !interface.is_link_local()));
     let mut links: Vec<Link> = Vec::new();
     for interface in &interfaces {
-        let all: Vec<IpAddr> =
+        let interface_ips: Vec<IpAddr> =
             interfaces.iter().filter(|other| other.name == interface.name).map(Interface::ip).collect();
         let (prefix, announced) = match &interface.addr {
             IfAddr::V4(v4) => (v4.prefixlen, vec![interface.ip()]),
-            IfAddr::V6(v6) => (v6.prefixlen, all),
+            IfAddr::V6(v6) => (v6.prefixlen, interface_ips),
         };
         let is_fallback = interface.ip().is_ipv6() && announced.iter().any(IpAddr::is_ipv4);
         let link = Link {

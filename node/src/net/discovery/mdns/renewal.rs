@@ -60,6 +60,7 @@ impl Renewal {
         let is_alone_for_long =
             self.alone_since.is_some_and(|since| now.saturating_duration_since(since) >= RENEW_WHEN_ALONE);
 
+        // A renewal tries the failed interfaces as well, so the attempt is counted either way.
         let is_retry_due = self.take_retry(now, has_failed_links);
         if has_slept || is_alone_for_long {
             if alone {

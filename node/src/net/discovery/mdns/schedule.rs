@@ -1,4 +1,5 @@
-//! Decides when a node asks, answers and announces on one link.
+//! Decides when a node asks, answers and announces on one network link. An *announcement* is an answer for which nobody
+//! has asked.
 //!
 //! The traffic of a whole link stays about the same however many nodes are on it:
 //!
@@ -28,7 +29,7 @@ const SEND_DELAY_MS: std::ops::Range<u64> = 20..120;
 const SPREAD_PER_PEER: Duration = Duration::from_millis(5);
 /// The least time between two answers.
 const MIN_ANSWER_PAUSE: Duration = Duration::from_secs(1);
-/// How much longer that is for each answer heard meanwhile, and at most.
+/// How much longer that is for each answer beyond [`ENOUGH_ANSWERS`] that was heard meanwhile, and at most.
 const CROWD_PAUSE_PER_ANSWER: Duration = Duration::from_millis(200);
 const MAX_CROWD_PAUSE: Duration = Duration::from_secs(20);
 /// How many answers of its peers make a node's own answer unnecessary.
@@ -54,6 +55,7 @@ pub(super) struct SendSchedule {
     asked: usize,
     announce_at: Instant,
     answer: Option<ScheduledAnswer>,
+    /// When this node last sent an answer or an announcement.
     answered: Option<Instant>,
     /// How many answers were heard since then.
     answers_seen: u32,
@@ -92,6 +94,7 @@ impl SendSchedule {
         if let Some(pending) = &self.answer {
             due = due.min(pending.due);
         }
+        // The new asker may have missed the answers so far, so they are counted anew.
         self.answer = Some(ScheduledAnswer { due, peer_answers: 0 });
     }
 
@@ -140,7 +143,7 @@ impl SendSchedule {
     fn schedule_next_question(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
         if let Some(seconds) = FIRST_PAUSES.get(self.asked) {
             self.ask_at = now + Duration::from_secs(*seconds);
-            // With many peers, these introduce this node to the rest.
+            // A node with many peers can stop early, because its peers tell the other nodes of it.
             if self.asked < MIN_ANNOUNCEMENTS || peers < ENOUGH_ANSWERS {
                 self.announce(now, random);
             }
@@ -184,14 +187,14 @@ mod tests {
     use super::*;
 
     /// Returns what is sent within this many seconds, and when, in milliseconds.
-    fn run(seconds: u64, peers: usize, mut answers_seen: impl FnMut(u64) -> usize) -> Vec<(u64, DuePacket)> {
+    fn run(seconds: u64, peers: usize, mut questions_heard: impl FnMut(u64) -> usize) -> Vec<(u64, DuePacket)> {
         let start = Instant::now();
         let mut random = StdRng::seed_from_u64(7);
         let mut schedule = SendSchedule::new(start, &mut random);
         let mut sent = Vec::new();
         for ms in 0..1000 * seconds {
             let now = start + Duration::from_millis(ms);
-            for _ in 0..answers_seen(ms) {
+            for _ in 0..questions_heard(ms) {
                 schedule.on_question(now, peers, &mut random);
             }
             while let Some(outgoing) = schedule.next(now, peers, &mut random) {

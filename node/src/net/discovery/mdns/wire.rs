@@ -51,7 +51,7 @@ pub(super) enum Packet {
 
 /// Whether a packet may be about nodes, or about the node called `name`. Most are about printers and the like.
 pub(super) fn is_about_nodes(packet: &[u8], name: &str) -> bool {
-    // Only a name's first label is sure not to be compressed.
+    // DNS may replace the end of a name by a pointer, so only the first label of each name is searched for.
     let labels = [b"\x04_p2p", &b"\x09_services"[..], name.as_bytes()];
     labels.iter().any(|label| packet.windows(label.len()).any(|window| window == *label))
 }
@@ -77,8 +77,8 @@ pub(super) fn parse(packet: &[u8], name: &str) -> Option<Packet> {
 fn parse_query(message: &Message, name: &str) -> Option<Packet> {
     let is_own = |full: &Name| full.iter().next().is_some_and(|label| label.eq_ignore_ascii_case(name.as_bytes()));
     let asks = |wanted: &str| message.queries.iter().any(|query| query.name().to_utf8() == wanted);
-    // A query lists the answers that the asker knows already. These are repeated only once half of their time to live is
-    // over.
+    // A query lists the answers that the asker knows already. This node repeats such an answer only once half of its
+    // time to live is over.
     let asker_knows = |is_wanted: &dyn Fn(&Name) -> bool| {
         let mut fresh = message.answers.iter().filter(|record| record.ttl >= TTL / 2);
         fresh.any(|record| matches!(&record.data, RData::PTR(pointer) if is_wanted(&pointer.0)))
@@ -246,12 +246,12 @@ mod tests {
 
     #[test]
     fn browsers_are_answered_unless_they_know_the_answer() {
-        let ask = |parse_query: &str, known: Option<(&str, u32)>| {
+        let ask = |asked: &str, known: Option<(&str, u32)>| {
             let name = |text| Name::from_ascii(text).unwrap();
             let mut message = Message::new(0, MessageType::Query, OpCode::Query);
-            message.add_query(hickory_proto::op::Query::query(name(parse_query), hickory_proto::rr::RecordType::ANY));
+            message.add_query(hickory_proto::op::Query::query(name(asked), hickory_proto::rr::RecordType::ANY));
             if let Some((known, ttl)) = known {
-                message.add_answer(Record::from_rdata(name(parse_query), ttl, RData::PTR(rdata::PTR(name(known)))));
+                message.add_answer(Record::from_rdata(name(asked), ttl, RData::PTR(rdata::PTR(name(known)))));
             }
             let packet = message.to_vec().unwrap();
             if is_about_nodes(&packet, "a-name") { parse(&packet) } else { None }

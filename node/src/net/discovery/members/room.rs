@@ -1,4 +1,7 @@
 //! The member records of one room: those that peers have sent, and those that they were sent.
+//!
+//! A record is a member's signed statement that it is in the room. Each peer sends its own. A peer that this node *watches*
+//! also *relays*, that is passes on, the records of all members that it is connected to.
 
 use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
@@ -141,9 +144,10 @@ impl RoomRecords {
 
     pub(super) fn enter(&mut self, peer: PeerId) {
         match self.neighbour_mut(&peer) {
-            // The peer's room is a new one, which has none of the records.
+            // A peer that enters again has reopened its room, and has lost the records.
             Some(neighbour) => neighbour.begin_anew(),
             None => {
+                // `push` alone would allocate for four, in each of thousands of rooms.
                 self.peers.reserve_exact(1);
                 self.peers.push(Neighbour::new(peer));
             }
@@ -191,6 +195,7 @@ impl RoomRecords {
         let due = self.records_for(peer, is_watcher, local);
 
         let neighbour = &mut self.peers[at];
+        // The first update, also after a refusal or a new beginning, replaces whatever the peer has.
         let reset = neighbour.sent.is_empty();
         let staying: BTreeSet<&PeerId> = due.iter().map(|record| &record.peer).collect();
         let gone: Vec<_> = neighbour.sent.extract_if(.., |sent| !staying.contains(&sent.peer)).take(space).collect();
@@ -225,10 +230,15 @@ impl RoomRecords {
         mut space: usize,
     ) -> Applied {
         let mut applied = Applied::default();
-        let signed_records = update.records.into_inner().into_iter();
-        // An invalid record becomes `None`, and is counted as dropped below.
-        let records: Vec<Option<Arc<Record>>> = signed_records.map(|signed| self.verify(verifier, signed)).collect();
+        let mut records = Vec::with_capacity(update.records.len());
+        for signed in update.records.into_inner() {
+            match self.verify(verifier, signed) {
+                Some(record) => records.push(record),
+                None => applied.dropped += 1,
+            }
+        }
 
+        // The caller has checked that the peer has entered, but this list may not have heard of that.
         if self.neighbour_mut(&peer).is_none() {
             self.enter(peer);
         }
@@ -246,19 +256,17 @@ impl RoomRecords {
         neighbour.relayed.retain(|record| !gone.contains(&record.peer));
 
         for record in records {
-            match record {
-                Some(record) if record.peer == peer => {
-                    if neighbour.record.as_ref() != Some(&record) {
-                        applied.changed = Some(Arc::clone(&record));
-                    }
-                    neighbour.record = Some(record);
+            if record.peer == peer {
+                if neighbour.record.as_ref() != Some(&record) {
+                    applied.changed = Some(Arc::clone(&record));
                 }
-                Some(record) if space > 0 && neighbour.may_relay(&record.peer) => {
-                    space -= 1;
-                    replace(&mut neighbour.relayed, &record);
-                    applied.relayed.push(record);
-                }
-                _ => applied.dropped += 1,
+                neighbour.record = Some(record);
+            } else if space > 0 && neighbour.may_relay(&record.peer) {
+                space -= 1;
+                replace(&mut neighbour.relayed, &record);
+                applied.relayed.push(record);
+            } else {
+                applied.dropped += 1;
             }
         }
         self.choose_watched();
@@ -315,8 +323,8 @@ impl RoomRecords {
 
     /// Watches the peer whose id follows this node's, in place of another on its network. That amounts to a random choice.
     ///
-    /// Otherwise only the peers that came first would be watched, which may all be wired servers. These reach even
-    /// clients that cannot reach each other, and such clients would be mistaken for a crowd.
+    /// Otherwise only the peers that came first would be watched, which may all be wired servers. A server reaches even
+    /// wireless clients that cannot reach each other, so [`Self::crowd`] would take those to be connected to everybody.
     fn watch_next(&mut self) {
         if self.peers.len() < MIN_CROWD {
             return;
@@ -337,17 +345,21 @@ impl RoomRecords {
         }
     }
 
-    /// Watches a few peers, and one on each further network: these know members that this node does not.
+    /// Watches a few peers, and one on each further network, because a peer there knows members that this node does not.
     fn choose_watched(&mut self) {
+        // Every change of the peers or their records ends here.
         self.crowd = None;
         let watched = self.peers.iter().filter(|neighbour| neighbour.watched);
-        let mut networks: Vec<Option<IpAddr>> = watched.map(|neighbour| neighbour.network).collect();
-        for neighbour in self.peers.iter_mut().filter(|neighbour| !neighbour.watched && neighbour.has_sent_update()) {
-            let watched_count = networks.len();
-            let adds_network = watched_count < MAX_WATCHED && !networks.contains(&neighbour.network);
+        let mut watched_count = watched.clone().count();
+        let mut networks: Vec<IpAddr> = watched.filter_map(|neighbour| neighbour.network).collect();
+        for neighbour in self.peers.iter_mut().filter(|neighbour| !neighbour.watched) {
+            // Only a neighbour that has sent an update can be watched.
+            let Some(network) = neighbour.network else { continue };
+            let adds_network = watched_count < MAX_WATCHED && !networks.contains(&network);
             if watched_count < MIN_WATCHED || adds_network {
                 neighbour.watched = true;
-                networks.push(neighbour.network);
+                watched_count += 1;
+                networks.push(network);
             }
         }
         self.watch_next();

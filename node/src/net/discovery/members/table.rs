@@ -1,4 +1,6 @@
 //! The member records of all rooms, and when each peer gets its next update. It does no I/O.
+//!
+//! Rooms are named by their handles. A *relayed* record is one that a peer has passed on for another member.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,6 +31,7 @@ pub(crate) struct MemberTable {
     me: PeerId,
     verifier: Zip215,
     addresses: Vec<Multiaddr>,
+    /// The peers that the user has connected to by address. Their records are relayed to everybody.
     introduced: BTreeSet<PeerId>,
     rooms: BTreeMap<u32, RoomRecords>,
     /// The connected peers that speak this protocol.
@@ -82,7 +85,7 @@ impl MemberTable {
     }
 
     /// Sets who this node is in a room.
-    pub(crate) fn introduce(&mut self, handle: u32, id: RoomId, signer: Arc<dyn Signer>, nick: &str) {
+    pub(crate) fn set_identity(&mut self, handle: u32, id: RoomId, signer: Arc<dyn Signer>, nick: &str) {
         let room = self.rooms.entry(handle).or_insert_with(|| RoomRecords::new(id, signer));
         let has_changed = room.set_nick(nick);
         if has_changed {
@@ -207,6 +210,7 @@ impl MemberTable {
             {
                 let Some(room) = self.rooms.get_mut(&handle) else { continue };
                 if let Some(update) = room.update_for(peer, own, space) {
+                    // An update without records still takes one of the frame's places.
                     space -= (update.records.len() + update.gone.len()).max(1);
                     channel.in_flight.push(handle);
                     updates.push(update);
@@ -243,11 +247,15 @@ impl MemberTable {
 
     /// Applies the update of a peer that has entered this room. Returns `None` if it is refused.
     pub(crate) fn apply(&mut self, handle: u32, peer: PeerId, update: Update) -> Option<Applied> {
-        let channel = self.channels.get_mut(&peer).filter(|channel| channel.checks < MAX_CHECKS_PER_TICK)?;
+        let channel = self.channels.get_mut(&peer)?;
+        if channel.checks >= MAX_CHECKS_PER_TICK {
+            return None;
+        }
         channel.checks += update.records.len().max(1);
         let space = MAX_RELAYED.saturating_sub(self.relayed);
         let room = self.rooms.get_mut(&handle)?;
         let applied = room.apply(peer, channel.network, update, &self.verifier, space);
+        // The update may have changed whose relayed records this node wants, and which records the sender wants.
         for untold in room.untold() {
             self.queue_update(handle, untold);
         }

@@ -30,7 +30,7 @@ impl Group {
         let node = |n| {
             let peer = PeerId::random();
             let mut table = MemberTable::new(peer);
-            table.introduce(1, ROOM, Arc::new(Keypair::from_seed([n; 32])), &n.to_string());
+            table.set_identity(1, ROOM, Arc::new(Keypair::from_seed([n; 32])), &n.to_string());
             TestMember { peer, table }
         };
         Self { nodes: (0..count).map(node).collect(), now: Instant::now(), requests: 0 }
@@ -85,7 +85,7 @@ fn hub_relays_arrivals_changes_and_departures() {
     assert_eq!(group.nicks(1, NOW_MS), ["0", "2"]);
     assert_eq!(group.nicks(1, NOW_MS + 25 * 3_600_000), ["0"], "the relayed record has expired");
 
-    group.nodes[2].table.introduce(1, ROOM, Arc::new(Keypair::from_seed([2; 32])), "two");
+    group.nodes[2].table.set_identity(1, ROOM, Arc::new(Keypair::from_seed([2; 32])), "two");
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0", "two"]);
 
@@ -184,7 +184,7 @@ fn member_that_rejoins_gets_the_records_again() {
     group.settle();
     let hub = group.nodes[0].peer;
     group.nodes[1].table.close(1);
-    group.nodes[1].table.introduce(1, ROOM, Arc::new(Keypair::from_seed([1; 32])), "1");
+    group.nodes[1].table.set_identity(1, ROOM, Arc::new(Keypair::from_seed([1; 32])), "1");
     group.nodes[1].table.entered(1, hub);
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0", "2"]);

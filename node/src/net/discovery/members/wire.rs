@@ -56,6 +56,7 @@ impl Record {
         let mut bytes = Vec::new();
         ciborium::into_writer(&body, &mut bytes).ok()?;
         let signature = signer.sign(&[SIGNATURE_TAG, room.as_bytes(), &bytes].concat());
+        // Fields may have been cut to their limits. Decoding gives the record as peers will see it.
         Self::decode(Signed(Blob::new(bytes)?, signature))
     }
 

@@ -1,7 +1,8 @@
 //! Decides when to open a circuit to a peer that a relay has listed. It does no I/O.
 //!
-//! libp2p's hole punching (DCUtR) tries three times on a new circuit, and never again. So while a peer is relayed, a further
-//! circuit is opened now and then. The sides take turns at that, because a punch by TCP may work in only one direction.
+//! On a new circuit, libp2p (DCUtR) tries three times to *punch* a direct connection through the routers, and never again. So
+//! while a peer is relayed, a further circuit is opened now and then. The sides take turns at that, because a punch by TCP
+//! may work in only one direction.
 
 use std::{
     collections::BTreeMap,
@@ -56,6 +57,7 @@ impl Schedule {
     }
 }
 
+/// `is_nearby` says that discovery has found the peer, too. `peers` is how many peers are listed.
 fn dial_delay(listed: &Listed, is_nearby: bool, peers: usize) -> Duration {
     let spread = SPREAD_PER_PEER * u32::try_from(peers.saturating_sub(1)).unwrap_or(u32::MAX);
     let mut delay = spread.mul_f64(rand::random());
@@ -131,6 +133,7 @@ impl Circuits {
 
     pub(super) fn failed(&mut self, now: Instant, peer: &PeerId) {
         let Some(schedule) = self.peers.get_mut(peer) else { return };
+        // A circuit that has opened or ended during this dial has set the next time already.
         let is_scheduled = schedule.due.is_some();
         if !is_scheduled {
             schedule.back_off(now, Duration::ZERO);

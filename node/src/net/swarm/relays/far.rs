@@ -3,8 +3,9 @@
 //! A far peer is held back from public rooms. It gets no member records either: it would dial their addresses, and become
 //! near.
 //!
-//! Nothing in an incoming connection says whether it was punched. So it counts as punched if the peer was far lately. A peer
-//! that has dialled in the ordinary way corrects that with an empty request, the *near notice*.
+//! A direct connection is *punched* if it was arranged over a circuit, and the peer then stays far. Any other is *ordinary*.
+//! Nothing in an incoming connection says which it is. So it counts as punched if the peer was far lately. A peer that has
+//! dialled in the ordinary way corrects that with an empty request, the *near notice*.
 
 use std::time::{Duration, Instant};
 
@@ -65,6 +66,7 @@ impl NetworkTask {
         if was_far && !is_ordinary_dial { Path::Punched } else { Path::Ordinary }
     }
 
+    /// Schedules a new circuit to a peer that has disconnected. `was_ready` says that the peer had identified itself.
     pub(in crate::net::swarm) fn note_lost(&mut self, peer: &PeerId, was_ready: bool) {
         if self.relays.circuits.is_listed(peer) {
             self.relays.circuits.lost(Instant::now(), peer, was_ready, self.dialer.has_found(peer));
@@ -82,7 +84,7 @@ impl NetworkTask {
     }
 
     /// Sends the near notice if this node has just dialled a peer that may take it for far.
-    pub(in crate::net::swarm) fn say_near(&mut self, now: Instant, peer: &PeerId) {
+    pub(in crate::net::swarm) fn send_near_notice(&mut self, now: Instant, peer: &PeerId) {
         if self.may_be_far(peer) && self.peers.is_newly_dialled(now, peer) {
             self.swarm.behaviour_mut().chat.near.send_request(peer, ());
         }
@@ -107,7 +109,7 @@ impl NetworkTask {
                 self.relays.was_far.insert(peer, now);
             }
             // The notice is repeated, because it may have overtaken the handshake, or have gone over a dead connection.
-            self.say_near(now, &peer);
+            self.send_near_notice(now, &peer);
             let this_side_chooses = *self.swarm.local_peer_id() < peer;
             for replaced in self.peers.replaced(now, &peer, this_side_chooses) {
                 self.swarm.close_connection(replaced);

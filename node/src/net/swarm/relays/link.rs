@@ -249,6 +249,7 @@ impl RelayLink {
         if old.addresses == self.wanted.addresses {
             return false;
         }
+        // A link that does not work yet starts over with the new addresses.
         let Some((token_in_use, _)) = self.status.welcome else { return true };
         let keeps_token = self.wanted.addresses.iter().any(|address| address.token() == token_in_use);
         let hosts = |wanted: &WantedLink| wanted.addresses.iter().map(RelayAddress::place).collect::<BTreeSet<_>>();
@@ -276,7 +277,8 @@ impl RelayLink {
         }
     }
 
-    /// Does what is due at the deadline. The output of the future is for [`Self::resolved`].
+    /// Does what is due at the deadline. If that is a new attempt to connect, returns the lookup of the relay's hosts, whose
+    /// result goes to [`Self::resolved`].
     pub(super) fn wake(&mut self, io: &mut LinkIo<'_>) -> Option<BoxFuture<'static, Resolved>> {
         if let LinkStage::Dialled(session) = &mut self.stage {
             let now = Instant::now();
@@ -320,6 +322,7 @@ impl RelayLink {
                 None => self.unreachable(io, &dial_cause(&DialError::NoAddresses)),
             };
         }
+        // The attempt at the previous address may have left a QUIC connection.
         self.close(io, NO_PAUSE);
         let address = untried.remove(0);
         let tcp = match dial(io.swarm, self.relay, address.clone()) {
@@ -373,6 +376,8 @@ impl RelayLink {
         }
     }
 
+    /// Schedules a new reservation.
+    ///
     /// libp2p gives up the reservation whenever a circuit is not answered. The link and its other circuits still work.
     pub(super) fn listener_closed(&mut self, id: ListenerId) {
         if let LinkStage::Dialled(session) = &mut self.stage
@@ -430,7 +435,8 @@ impl RelayLink {
     }
 
     fn on_welcome(&mut self, io: &mut LinkIo<'_>, sent_in_hello: &WantedLink) {
-        // A new tag begins at a random number, which differs from that of any earlier connection. So its mailbox is read.
+        // The node fetches a tag's items whenever its number in `mail` changes. A new tag gets a random number, which differs
+        // from that on any earlier connection.
         let old = std::mem::take(&mut self.status.mail);
         self.status.mail =
             sent_in_hello.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();
@@ -441,6 +447,7 @@ impl RelayLink {
             session.send_wait(io.swarm, self.relay);
             session.reservation = Some(Attempt::DueAt(Instant::now()));
         }
+        // The tags may have changed while the hello was under way.
         if sent_in_hello.tags != self.wanted.tags {
             self.send_hello(io);
         }
@@ -546,6 +553,7 @@ impl RelayLink {
 
     /// Ends the connections, and dials again after a pause. The reservation ends with them.
     pub(super) fn close(&mut self, io: &mut LinkIo<'_>, pause: Duration) {
+        // The other fields describe the connection, and are cleared.
         let LinkStatus { addresses, state, problem, .. } = std::mem::take(&mut self.status);
         self.status = LinkStatus { addresses, state, problem, ..LinkStatus::default() };
         let previous = std::mem::replace(&mut self.stage, LinkStage::Waiting(Instant::now() + pause));

@@ -15,7 +15,6 @@ use std::{
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     Multiaddr, PeerId, Swarm,
-    multiaddr::Protocol,
     relay::outbound::hop::ConnectError,
     request_response::{Event, Message, OutboundRequestId},
     swarm::{
@@ -67,6 +66,7 @@ pub(super) enum RelayWork {
 impl Relays {
     pub(super) fn new(ids: RelayIds, shared: &Links) -> Self {
         let mut wanted = shared.wanted.subscribe();
+        // After a crash, the new task must restore the links that are wanted already.
         wanted.mark_changed();
         Self {
             ids,
@@ -105,8 +105,7 @@ fn dial(swarm: &mut Swarm<Behaviour>, peer: PeerId, address: Multiaddr) -> Resul
 impl NetworkTask {
     /// Runs `work` on the link to a relay, and updates what depends on the link. Returns `None` if there is no such link.
     fn with_link<T>(&mut self, relay: &PeerId, work: impl FnOnce(&mut RelayLink, &mut LinkIo<'_>) -> T) -> Option<T> {
-        let mut parts = self.listeners.addresses().flatten();
-        let quic_port = parts.find_map(|part| if let Protocol::Udp(port) = part { Some(port) } else { None });
+        let quic_port = self.listeners.quic_port();
         let mut io = LinkIo { swarm: &mut self.swarm, teardown: &self.teardown, out: &self.out, quic_port };
         let link = self.relays.links.get_mut(relay)?;
         let result = work(link, &mut io);
@@ -185,6 +184,7 @@ impl NetworkTask {
         }
     }
 
+    /// If the relay does not serve this node, `reply` is dropped, which tells the caller.
     pub(super) fn ask_relay(&mut self, relay: PeerId, request: Request, reply: oneshot::Sender<Response>) {
         if self.relays.links.get(&relay).is_some_and(RelayLink::is_served) {
             let id = self.swarm.behaviour_mut().link.requests.send_request(&relay, request);
@@ -205,6 +205,7 @@ impl NetworkTask {
                 }
                 return true;
             }
+            // `with_link` does nothing for a peer, and the rest of the task ignores a connection that it has not seen open.
             SwarmEvent::ConnectionClosed { peer_id, connection_id, .. } => {
                 self.with_link(peer_id, |link, io| link.ended(io, *connection_id, None));
             }
@@ -221,7 +222,8 @@ impl NetworkTask {
                 }
             }
             SwarmEvent::NewListenAddr { listener_id, address } => {
-                if is_routable(address) && !is_circuit(address) {
+                let is_new_network = is_routable(address) && !is_circuit(address);
+                if is_new_network {
                     self.with_links(RelayLink::hurry);
                 }
                 return self.listeners.is_reservation(*listener_id);

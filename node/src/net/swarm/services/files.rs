@@ -46,10 +46,10 @@ impl NetworkTask {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 self.serve_file(peer, request, channel);
             }
-            Event::Message { message: Message::Response { request_id, response }, .. } => {
+            Event::Message { message: Message::Response { request_id, response: received }, .. } => {
                 if let Some(reply) = self.services.files.outbound.remove(&request_id) {
                     // This fails if the fetch has ended.
-                    let _ = reply.send(response.response);
+                    let _ = reply.send(received.response);
                 }
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
@@ -68,6 +68,7 @@ impl NetworkTask {
             // A stranger gets the same answer as for a missing file, so it learns nothing about the room.
             _ => return self.answer_file((channel, Response::Absent.into())),
         };
+        // A stale peer may have been removed from the team. If it was not, it can ask again in a moment.
         let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(peer, &request.topic));
         if is_stale || self.services.files.serving.len() >= MAX_SERVING {
             return self.answer_file((channel, Response::Busy.into()));

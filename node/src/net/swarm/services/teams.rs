@@ -1,4 +1,5 @@
-//! Passes greetings about teams between peers and the node.
+//! Passes greetings about teams between peers and the node. In a *greeting* and its answer, two nodes compare their
+//! rosters of one team.
 
 use std::collections::HashMap;
 
@@ -61,7 +62,9 @@ impl NetworkTask {
                 self.out.counting.busy.add();
             }
         }
-        self.services.teams.serving.push(answer.map(|answer| Some((channel, answer.ok()?))).boxed());
+        // If the node did not get the request, `reply` is dropped by now, and there is no answer.
+        let serving = answer.map(|answer| answer.ok().map(|response| (channel, response)));
+        self.services.teams.serving.push(serving.boxed());
     }
 
     fn on_greeting_answered(&mut self, id: OutboundRequestId, answer: GreetingResponse) {
