@@ -200,19 +200,24 @@ pub(crate) enum EarlyExit {
 /// could override a flag in the file. So every flag takes a value.
 pub(crate) fn command() -> clap::Command {
     // Options may stand before or after a command.
-    Args::command().mut_args(|arg| arg.global(true).help_heading(help::GLOBAL)).mut_args(|arg| match arg.get_action() {
-        ArgAction::SetTrue => arg
-            .action(ArgAction::Set)
-            .num_args(0..=1)
-            .require_equals(true)
-            .value_name("BOOL")
-            .value_parser(BoolishValueParser::new())
-            .default_missing_value("true")
-            .default_value("false")
-            .hide_default_value(true)
-            .hide_possible_values(true),
-        _ => arg,
-    })
+    let parser = Args::command().mut_args(|arg| arg.global(true).help_heading(help::GLOBAL));
+    parser.mut_args(with_optional_bool)
+}
+
+/// Lets a switch take `=true` or `=false`. Other arguments stay as they are.
+fn with_optional_bool(arg: clap::Arg) -> clap::Arg {
+    if !matches!(arg.get_action(), ArgAction::SetTrue) {
+        return arg;
+    }
+    arg.action(ArgAction::Set)
+        .num_args(0..=1)
+        .require_equals(true)
+        .value_name("BOOL")
+        .value_parser(BoolishValueParser::new())
+        .default_missing_value("true")
+        .default_value("false")
+        .hide_default_value(true)
+        .hide_possible_values(true)
 }
 
 /// Parses a command line, which begins with the program's name.
@@ -317,11 +322,12 @@ impl Args {
         rooms.extend(self.verb.as_mut().and_then(Verb::room_to_resolve));
         for room in rooms {
             secret::check_room(node, room).await?;
+            // The other person of a conversation may be known only from mail that waits at a relay.
             mailbox::look_for(node, room).await;
             if let Some(team) = room.team()
                 && node.resolve(room, Vec::new()).await.is_err()
             {
-                // Another member may have created it meanwhile.
+                // Another member may have created the room while this node was away.
                 distchat_client::team::sync::catch_up(node, team, self.linger).await?;
             }
             *room = node.resolve(room, Vec::new()).await?;
@@ -359,6 +365,7 @@ impl Args {
             format!(", which ignores {}", ignored_options.join(" and "))
         };
         let nick = if self.nick_is_for_this_run { self.nick.as_deref() } else { None };
+        // The suggested profile must not be the one in use.
         let example_name = if self.name == "bob" { "ana" } else { "bob" };
         let second_window = format!(
             "this is a second window of the same person{ignored_note}; `--name {example_name}` starts a second person"

@@ -35,7 +35,7 @@ pub(super) fn for_now(args: &Args, options: Vec<String>) -> Result<Vec<String>, 
     Ok(options)
 }
 
-/// A given option replaces all installed values of it.
+/// Combines the options that `service install` has saved with those given now. A given option replaces all its saved values.
 pub(super) fn merge(mut installed: Vec<String>, given: Vec<String>) -> Vec<String> {
     installed.retain(|old| given.iter().all(|new| key(new) != key(old)));
     [installed, given].concat()

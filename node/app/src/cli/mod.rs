@@ -1,6 +1,7 @@
 //! The command line: reads the options, starts a front end or runs a command, and sets the exit code.
 //!
-//! [`settings`] collects the options of [`args`] from all sources. [`commands`] has the subcommands.
+//! [`settings`] collects the options of [`args`] from all sources. [`commands`] has the subcommands, each of which is a
+//! [`Verb`]. A client is *attached* if another process runs its node.
 
 pub(crate) mod args;
 mod commands;
@@ -112,6 +113,7 @@ fn execute(args: Args) -> Result<(), Failure> {
     let result = runtime.block_on(Box::pin(run(args)));
     // Do not wait for threads that are still blocked, for example by a DNS lookup.
     runtime.shutdown_background();
+    // Threads may still be deleting the remains of unfinished downloads.
     distchat_client::files::part::wait_removed();
     result
 }
@@ -140,10 +142,10 @@ async fn start(
 ) -> Result<(), Failure> {
     let mut signals = Signals::listen(mode == Mode::Terminal)
         .map_err(|error| Failure::unexpected(format!("the program cannot listen for signals: {error}")))?;
-    if let Some(Verb::Doctor(doctor)) = &args.verb {
+    if let Some(verb @ Verb::Doctor(doctor)) = &args.verb {
         return tokio::select! {
             result = doctor.run(builder(args), mode == Mode::Json) => result,
-            () = signals.recv() => Verb::Doctor(doctor.clone()).interrupted(),
+            () = signals.recv() => verb.interrupted(),
         };
     }
     if let Some(verb @ Verb::Lab(lab)) = &args.verb {
@@ -245,17 +247,20 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     let is_retiring = matches!(args.verb, Some(Verb::Retire(_)));
     let only_reads = matches!(&args.verb, Some(Verb::History(history)) if !history.syncs());
     let config = builder(&args).offline(is_retiring).defer_rooms(only_reads);
+    // These commands run unattended for long. If they start the node, a daemon that comes later must be able to take it over.
     let yields_node_to_daemon = match &args.verb {
         Some(Verb::Tail(tail)) => tail.follow,
         Some(Verb::Web(web)) => web.is_background,
         _ => false,
     };
-    let client = match front_end {
-        FrontEnd::Daemon => Client::start(config, front_end).await?,
-        _ if yields_node_to_daemon => Client::follow(config, front_end).await?,
-        FrontEnd::Chat | FrontEnd::Page | FrontEnd::Command => Client::open(config, front_end).await?,
+    let client = if matches!(front_end, FrontEnd::Daemon) {
+        Client::start(config, front_end).await?
+    } else if yields_node_to_daemon {
+        Client::follow(config, front_end).await?
+    } else {
+        Client::open(config, front_end).await?
     };
-    // A node that this process has started dials these addresses by itself.
+    // Only another process's node has to be told of `--connect`. One started here has the addresses in its configuration.
     let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };
     if args.verb.is_none() || !connect.is_empty() {
         // A relay's mail, or the warning about an address, may come before the front end reads events.
@@ -272,7 +277,7 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     Ok((client, args))
 }
 
-/// Returns a stream whose thread has started, or else stops the node.
+/// Takes the result of starting the thread for stdin or stdout. Stops the node if that has failed.
 async fn stream_or_shutdown<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Failure> {
     if stream.is_err() {
         client.shutdown().await;

@@ -82,6 +82,7 @@ pub(crate) fn load(
     read: impl Fn(&Path) -> io::Result<Vec<u8>>,
 ) -> Result<Settings, EarlyExit> {
     let mut line: Vec<OsString> = line.into_iter().collect();
+    // The first parse tells which options were typed. The second one, below, has all sources.
     let flags = args::parse(&line)?;
     args::check_room(&flags)?;
     let command = args::command();
@@ -101,7 +102,7 @@ pub(crate) fn load(
             added.extend(values.iter().map(|value| flag(key, value)));
         }
     }
-    // Insert them before everything that was typed: after a `--` they would not be taken for flags.
+    // Insert the added flags before everything that was typed: after a `--` they would not be taken for flags.
     let after_program = line.len().min(1);
     line.splice(after_program..after_program, added);
     let matches = args::parse(&line)?;

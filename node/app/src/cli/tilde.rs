@@ -11,6 +11,7 @@ pub(super) use distchat_client::files::paths::in_home as expand;
 pub(super) fn expand_all(args: &mut Args) -> Option<String> {
     args.run_dir = args.run_dir.take().map(|path| expand(&path).unwrap_or(path));
     args.download_dir = args.download_dir.take().map(|path| expand(&path).unwrap_or(path));
+    // A data directory without `~` needs neither a change nor a notice.
     let expanded = expand(args.data_dir.as_deref()?)?;
     let as_written = Config { profile: args.name.clone(), data_dir: args.data_dir.clone(), ..Config::default() };
     let unexpanded = as_written.directory().ok().flatten();

@@ -14,7 +14,7 @@ pub(super) struct CatchUp {
 
 impl CatchUp {
     /// Returns the command that prints `listing`, after catching up if that is wanted.
-    pub(super) fn before(self, listing: Listing) -> Command {
+    pub(super) fn then_print(self, listing: Listing) -> Command {
         Command::Read { listing, sync: self.sync }
     }
 }

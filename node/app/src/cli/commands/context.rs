@@ -20,10 +20,10 @@ use crate::cli::terminal::answers::Answers;
 /// By how many reports a command may be ahead of the reader of its output.
 const MAX_QUEUED_REPORTS: usize = 64;
 
-/// What follows a warning of [`Context::warn_of_rooms`] if the room is new.
+/// What [`Context::warn_of_rooms`] does after its warning, if the room does not exist here yet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum IfNewRoom {
-    /// A person can stop the command.
+    /// Asks whether to post there anyway, if a person is at the terminal.
     Ask,
     GoOn,
 }
@@ -59,28 +59,29 @@ impl Context {
 
     /// Returns the first argument of [`Self::execute`], for a command in this room.
     pub(super) fn execution_in(&self, room: Option<&RoomName>) -> execute::ExecutionContext {
-        let mut start = execute::ExecutionContext::new(self.client.clone(), room.cloned(), self.policy);
-        start.nick = self.args.session(&self.client).nick;
-        start.has_name = self.args.nick.is_some();
-        start
+        let mut execution = execute::ExecutionContext::new(self.client.clone(), room.cloned(), self.policy);
+        execution.nick = self.args.session(&self.client).nick;
+        execution.has_name = self.args.nick.is_some();
+        execution
     }
 
     /// Carries out a command, prints its reports, and asks its question. After a yes, carries out the command that
     /// belongs to this answer.
     pub(super) async fn execute(
         &mut self,
-        start: execute::ExecutionContext,
+        execution: execute::ExecutionContext,
         mut command: Command,
     ) -> Result<Outcome, Failure> {
         loop {
             let (sender, reports) = mpsc::channel(MAX_QUEUED_REPORTS);
             let printing = Box::pin(self.print(reports, command.only_prints()));
             // Only a failure to print cancels the command. If the command itself fails, its reports are still printed.
-            let running = async { Ok(execute::stream(start.clone(), command, sender).await) };
+            let running = async { Ok(execute::stream(execution.clone(), command, sender).await) };
             let (result, question) = tokio::try_join!(Box::pin(running), printing)?;
             let outcome = result?;
             let Some(question) = question else { return Ok(outcome) };
             self.confirm(&question).await?;
+            // The first answer is the one for yes.
             match question.answers.into_iter().next() {
                 Some(yes) => command = yes.command,
                 None => return Ok(outcome),
@@ -88,7 +89,8 @@ impl Context {
         }
     }
 
-    /// Prints reports until their command has ended. Returns the question with which it has ended.
+    /// Prints reports until their command has ended. Returns the question with which it has ended. With `needs_reader`, a
+    /// closed stdout is a failure.
     async fn print(
         &mut self,
         mut reports: mpsc::Receiver<Report>,

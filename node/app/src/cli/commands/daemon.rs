@@ -9,7 +9,7 @@ use distchat_client::rpc::{Events, Notification};
 use distchat_client::{execute, notify, session};
 use distchat_node::{Event, Update};
 
-/// Runs until a signal ends it, and notifies. Prints only that it runs, and what a person should know.
+/// Runs until a signal ends it, with notifications for new messages. Prints only that it is ready, and what [`is_news`] selects.
 pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
     let events = context.client.notices().await;
     notify::beside(context.client.clone(), context.args.notifications(), Box::pin(serve(context, events))).await
@@ -23,7 +23,8 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
         rooms.extend(joined.filter(|room| room.is_public() && !context.args.rooms.contains(room)));
     }
     let is_person = false;
-    let mut outcome = session::open(context.client.clone(), rooms, None, is_person).await;
+    let nick = None;
+    let mut outcome = session::open(context.client.clone(), rooms, nick, is_person).await;
     if let Err(problem) = execute::visit_left_rooms(&context.client).await {
         outcome.reports.push(problem.into());
     }

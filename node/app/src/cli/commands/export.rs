@@ -1,4 +1,4 @@
-//! `distchat export`: writes a room to a file.
+//! `distchat export`: writes a room to a file, which is called a *bundle*.
 
 use std::fs::File;
 use std::io::{BufWriter, ErrorKind, IsTerminal, Write};
@@ -66,8 +66,8 @@ impl PartFile {
     }
 }
 
-/// Makes the name of a file durable. Some file systems cannot do that, and some directories cannot be opened although
-/// they can be written to. The file is there all the same.
+/// Makes the name of a file durable. It is no error if the file system cannot do that, or if the directory can be
+/// written to but not opened: the file is there all the same.
 pub(super) fn sync_name(path: &Path) -> std::io::Result<()> {
     if !cfg!(unix) {
         return Ok(());
@@ -88,6 +88,7 @@ impl Export {
         if self.output.is_none() && std::io::stdout().is_terminal() {
             return Err(Failure::usage("the output is binary: write it to a file with -o FILE".to_owned()));
         }
+        // This opens the room, and fails if it is not stored here.
         context.run(Some(&self.target), Command::Visit).await?;
         let room = Room::new(context.client.clone(), self.target.clone());
         let path = self.output.clone();

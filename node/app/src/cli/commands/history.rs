@@ -46,6 +46,6 @@ impl History {
             until: self.until,
             with_earlier: self.earlier,
         };
-        self.catch_up.before(Listing::History(history))
+        self.catch_up.then_print(Listing::History(history))
     }
 }

@@ -20,7 +20,7 @@ use super::progress::ProgressDisplay;
 /// How many pages may wait to be imported.
 const MAX_QUEUED_PAGES: usize = 4;
 /// How many bytes without a message are read from a pipe or a device, which may have no end.
-const MAX_GAP: u64 = 64 << 20;
+const MAX_JUNK_BYTES: u64 = 64 << 20;
 
 /// Import rooms from files that `export` wrote.
 ///
@@ -39,6 +39,7 @@ struct ImportPage {
     messages: Vec<Vec<u8>>,
 }
 
+/// What a file has added to each room. Its [`Tally`] counts how much of the file itself was intact.
 type ImportRooms = BTreeMap<RoomName, Imported>;
 
 impl Import {
@@ -134,11 +135,12 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Impor
 fn read(path: &Path, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Tally> {
     let file: Box<dyn Read> =
         if path.as_os_str() == "-" { Box::new(std::io::stdin()) } else { Box::new(File::open(path)?) };
-    let max_gap = if path.is_file() { u64::MAX } else { MAX_GAP };
-    read_pages(BufReader::new(file), max_gap, pages)
+    let max_junk_bytes = if path.is_file() { u64::MAX } else { MAX_JUNK_BYTES };
+    read_pages(BufReader::new(file), max_junk_bytes, pages)
 }
 
-/// A source that fails once `left` bytes are read. [`read_pages`] resets `left` after each part of a bundle.
+/// A source that fails once `left` bytes are read. [`read_pages`] resets `left` whenever it has recognised a piece of an
+/// exported room.
 struct Limited<'a, R> {
     source: R,
     left: &'a Cell<u64>,
@@ -147,16 +149,17 @@ struct Limited<'a, R> {
 impl<R: Read> Read for Limited<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
         let read = self.source.read(buffer)?;
-        let why =
-            || std::io::Error::new(ErrorKind::FileTooLarge, format!("{} MiB of it hold no message", MAX_GAP >> 20));
+        let why = || {
+            std::io::Error::new(ErrorKind::FileTooLarge, format!("{} MiB of it hold no message", MAX_JUNK_BYTES >> 20))
+        };
         let left = self.left.get().checked_sub(read as u64).ok_or_else(why)?;
         self.left.set(left);
         Ok(read)
     }
 }
 
-fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Tally> {
-    let left = Cell::new(max_gap);
+fn read_pages(source: impl Read, max_junk_bytes: u64, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Tally> {
+    let left = Cell::new(max_junk_bytes);
     let mut reader = Reader::new(Limited { source, left: &left });
     let mut pager = Pager { pages, room: None, messages: Vec::new(), size: 0 };
     loop {
@@ -169,7 +172,7 @@ fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<ImportPage>)
                 return Err(error);
             }
         };
-        left.set(max_gap);
+        left.set(max_junk_bytes);
         let Part::Messages { room, messages } = part else { continue };
         for message in messages {
             pager.push(&room, message)?;
@@ -231,7 +234,7 @@ mod tests {
             let bundle = bundle.finish().unwrap();
 
             let (pages, mut receiver) = mpsc::channel(MAX_QUEUED_PAGES);
-            let reader = std::thread::spawn(move || read_pages(&*bundle, MAX_GAP, &pages).unwrap());
+            let reader = std::thread::spawn(move || read_pages(&*bundle, MAX_JUNK_BYTES, &pages).unwrap());
             let mut read = 0;
             let mut lengths = Vec::new();
             while let Some(ImportPage { messages, .. }) = receiver.blocking_recv() {

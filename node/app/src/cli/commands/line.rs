@@ -74,7 +74,7 @@ impl LineVerb {
             Self::Delete(line) => line.change(Post::Retraction { to: KEY_CHOSEN_LATER }),
             Self::Pin(line) => line.change(Post::Pin { to: KEY_CHOSEN_LATER, pinned: true }),
             Self::Unpin(line) => line.change(Post::Pin { to: KEY_CHOSEN_LATER, pinned: false }),
-            Self::Pins(pins) => pins.catch_up.before(Listing::Pins),
+            Self::Pins(pins) => pins.catch_up.then_print(Listing::Pins),
         }
     }
 }

@@ -139,7 +139,7 @@ impl Verb {
         }
     }
 
-    /// Returns a copy of [`Self::room_to_resolve`].
+    /// Returns the room of [`Self::room_to_resolve`], which has been resolved by the time a command runs.
     fn resolved_room(&self) -> Option<RoomName> {
         self.clone().room_to_resolve().cloned()
     }
@@ -189,7 +189,7 @@ impl Verb {
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let if_new = match self {
-            // A question would read the waiting message as its answer.
+            // The message is waiting on stdin already, and a question would read it as its answer.
             Self::Send(send) if send.reads_stdin() && answers::has_waiting_input() => IfNewRoom::GoOn,
             Self::Send(_) => IfNewRoom::Ask,
             Self::Share(share) if !share.yes => IfNewRoom::Ask,
@@ -199,8 +199,8 @@ impl Verb {
         let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
         if written_room.is_some_and(|room| room.is_private() && room.team().is_none()) {
-            // Another device may have given the alias to a new room. The error is ignored, since a node of an older
-            // release lacks this operation.
+            // Wait for news from the user's other devices, where the alias may lead to a successor by now. The error is
+            // ignored, since a node of an older release lacks this operation.
             let _ = context.client.await_devices().await;
         }
         if matches!(self, Self::Daemon | Self::Web(_)) {
@@ -210,8 +210,10 @@ impl Verb {
         if let Some(room) = written_room
             && result.is_ok()
         {
+            // The node may have learnt only during the command that the user was removed.
             warnings::check_membership(&context.client, room).await?;
         }
+        // Alerts are what a chat shows about a room, such as a waiting stranger. These two commands are about them already.
         let is_about_alerts = matches!(self, Self::Here(_) | Self::Private(private::PrivateVerb::Via { .. }));
         match room {
             Some(room) if !is_about_alerts => result.and(context.warn_of_alerts(&room).await),

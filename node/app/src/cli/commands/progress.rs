@@ -55,7 +55,7 @@ impl ProgressDisplay {
         Self(bar)
     }
 
-    /// Moves the bar to `done` in all. The first step does not count towards the rate, since the work may be resumed.
+    /// Sets the bar's position. The first step does not count towards the rate: resumed work jumps to where it had stopped.
     pub(super) fn advance(&self, done: u64) {
         let is_first = self.0.position() == 0;
         self.0.set_position(done);

@@ -54,10 +54,11 @@ impl Send {
 
     /// Opens the room before it reads stdin, so that a wrong name is refused before the message is typed.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let start = execute::ExecutionContext { token: self.token, ..context.execution_in(None) };
-        let opened = context.execute(start.clone(), Command::WriteTo(self.target.clone())).await?;
+        let execution = execute::ExecutionContext { token: self.token, ..context.execution_in(None) };
+        let opened = context.execute(execution.clone(), Command::WriteTo(self.target.clone())).await?;
+        // The node's name for a conversation may differ from the typed one.
         let room = opened.current.unwrap_or_else(|| self.target.clone());
-        let start = execute::ExecutionContext { current: Some(room.clone()), ..start };
+        let execution = execute::ExecutionContext { current: Some(room.clone()), ..execution };
         if self.text == ["-"] {
             context.notice("the message is a dash: to send stdin, leave out the `-`".to_owned()).await?;
         }
@@ -66,11 +67,11 @@ impl Send {
             send_lines(context, &room, &mut skipped).await?
         } else {
             let text = if self.reads_stdin() { read_all(context).await? } else { self.text.join(" ") };
-            context.execute(start.clone(), Command::Post(Post::text(text))).await?.posted
+            context.execute(execution.clone(), Command::Post(Post::text(text))).await?.posted
         };
         let delivery =
             DeliveryWait { last, is_new_room: opened.is_new_room, receipts: self.wait, timeout: self.timeout };
-        context.execute(start, Command::Deliver(delivery)).await?;
+        context.execute(execution, Command::Deliver(delivery)).await?;
         if skipped > 0 { Err(Failure::usage(format!("lines that were too long to send: {skipped}"))) } else { Ok(()) }
     }
 }
@@ -86,8 +87,8 @@ async fn report_posted(
     Ok(Some(key))
 }
 
-/// Sends the lines of stdin, and reports each one that is stored. Returns the last of these. A line that is too long is
-/// skipped, and any other failure ends it.
+/// Sends the lines of stdin, and reports each one that is stored. Returns the key of the last stored line. A line that is
+/// too long is counted in `skipped`. Any other failure ends the reading, and is returned once the outbox is empty.
 async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -> Result<Option<Key>, Failure> {
     let mut stdin = stdin(ENDLESS)?;
     let mut outbox = Outbox::new(context.client.clone(), context.policy);
@@ -161,6 +162,7 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
     }
 }
 
+/// Parses `--token`. Of a message's id, the first half is the token.
 fn token(text: &str) -> Result<PostToken, &'static str> {
     const TOKEN_DIGITS: usize = 32;
     const ID_DIGITS: usize = 64;

@@ -46,7 +46,7 @@ fn render(man: &Man, page: &HelpPage, out: &mut dyn Write) -> io::Result<()> {
 
 /// Writes a section that keeps its layout. It is not indented, because the text fills a terminal's width.
 fn verbatim(heading: &str, text: &str, out: &mut dyn Write) -> io::Result<()> {
-    // A heading, no filling of lines, and no indent. The last line below undoes the latter two.
+    // `.SH` is a heading. `.nf` keeps the line breaks until `.fi`, and `.in 0` removes the indent until `.in`.
     writeln!(out, ".SH {heading}\n.nf\n.in 0")?;
     // roff would otherwise print typographic characters, which a shell does not understand.
     let escapes = [('\\', r"\e"), ('-', r"\-"), ('\'', r"\(aq"), ('`', r"\(ga"), ('~', r"\(ti")];

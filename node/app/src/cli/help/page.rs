@@ -65,7 +65,7 @@ impl HelpPage {
         }
     }
 
-    /// Describes `help`. clap adds that command itself, with a copy of all other commands below it.
+    /// Describes `help`. clap's own `help` is of no use for that: it has a copy of all other commands below it.
     fn help() -> Self {
         let parser = Command::new("help").about("Print the full help of the program or of a command");
         Self::new(&mut parser.override_usage("distchat help [COMMAND]..."), "help".to_owned())
@@ -83,7 +83,8 @@ impl HelpPage {
     /// Returns the text of `-h`. It has the global options that matter everywhere, and those that the page mentions.
     pub(super) fn short(&self) -> String {
         let text = self.own_text();
-        let words: Vec<_> = text.split([' ', '\n', ',', '.', ';']).chain(["--name", "--json"]).collect();
+        let always_shown = ["--name", "--json"];
+        let words: Vec<_> = text.split([' ', '\n', ',', '.', ';']).chain(always_shown).collect();
         let mut global = self.global_options.clone();
         global.retain(|(term, _)| term.split(' ').next().is_some_and(|flag| words.contains(&flag)));
         format!("{text}{}\n`distchat {} --help` lists all options.\n", list(GLOBAL, &global), self.path)
@@ -119,7 +120,7 @@ impl HelpPage {
 fn term(arg: &Arg) -> String {
     match (arg.get_short(), arg.get_long()) {
         (Some(short), Some(_)) => format!("-{short}, {arg}"),
-        // That every global switch takes a value is said once, under the sources of options.
+        // The optional value of a switch is left out here, since `topics` explains it once for all.
         _ => arg.to_string().replace("[=<BOOL>]", ""),
     }
 }

@@ -17,28 +17,33 @@ pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[ConfigEntr
         let arg = options(command).find(|(name, _)| name == key).map(|(_, arg)| arg);
         let arg = arg.ok_or_else(|| error_at(*line, unknown(command, key)))?;
         let kind = ValueKind::of(arg);
-        let single_value = [(*line, value.clone())];
-        let values = match value {
-            Value::List(_) if kind != ValueKind::List => Err(format!("`{key}` takes one value, not a list")),
-            Value::List(values) if values.is_empty() && !arg.get_default_values().is_empty() => {
-                Err(format!("`{key}` cannot be empty; remove this line to use the default"))
+        match value {
+            Value::List(_) if kind != ValueKind::List => {
+                return Err(error_at(*line, format!("`{key}` takes one value, not a list")));
             }
-            Value::List(values) => Ok(values.as_slice()),
-            _ => Ok(single_value.as_slice()),
-        };
-        for (line, value) in values.map_err(|reason| error_at(*line, reason))? {
-            let checked = match value {
-                Value::Bool(value) if kind != ValueKind::Bool => Err(format!("`{key}` cannot be {value}")),
-                Value::Other(what) => Err(format!("`{key}` cannot be {what}")),
-                Value::List(_) => Err(format!("`{key}` cannot contain a list")),
-                Value::Bool(_) | Value::Text(_) => {
-                    value.texts().try_for_each(|text| self::value(command, key, OsStr::new(&text), key))
+            Value::List(items) if items.is_empty() && !arg.get_default_values().is_empty() => {
+                return Err(error_at(*line, format!("`{key}` cannot be empty; remove this line to use the default")));
+            }
+            Value::List(items) => {
+                for (item_line, item) in items {
+                    single_value(command, key, kind, item).map_err(|reason| error_at(*item_line, reason))?;
                 }
-            };
-            checked.map_err(|reason| error_at(*line, reason))?;
+            }
+            _ => single_value(command, key, kind, value).map_err(|reason| error_at(*line, reason))?,
         }
     }
     Ok(())
+}
+
+/// Checks a key's only value, or one item of its list.
+fn single_value(command: &Command, key: &str, kind: ValueKind, item: &Value) -> Result<(), String> {
+    match item {
+        Value::Bool(truth) if kind != ValueKind::Bool => Err(format!("`{key}` cannot be {truth}")),
+        Value::Other(what) => Err(format!("`{key}` cannot be {what}")),
+        Value::List(_) => Err(format!("`{key}` cannot contain a list")),
+        Value::Bool(truth) => value(command, key, OsStr::new(&truth.to_string()), key),
+        Value::Text(text) => value(command, key, OsStr::new(text), key),
+    }
 }
 
 /// Checks a value with the option's own parser. `shown` is what the option is called where the value stands.
@@ -48,6 +53,7 @@ pub(super) fn value(command: &Command, key: &str, value: &OsStr, shown: &str) ->
         // Other required arguments may come from elsewhere. If they do not, a later check finds that.
         Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => Ok(()),
         Err(mut error) => {
+            // clap's text would name the flag. Put `shown` in its place, or in front if the text names no option.
             let replaced_name = error.insert(ContextKind::InvalidArg, ContextValue::String(shown.to_owned()));
             let names_option = replaced_name.is_some();
             let reason = args::in_one_line(&error);

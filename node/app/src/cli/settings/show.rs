@@ -16,6 +16,7 @@ impl Settings {
     pub(crate) fn show(&self) -> String {
         let has_json_flag =
             self.options.iter().any(|option| option.key == "json" && option.source == SettingSource::Flag);
+        // The flag may be `--json=false`.
         if has_json_flag && self.args.json { self.json() } else { self.toml() }
     }
 
@@ -115,7 +116,8 @@ impl Setting {
         }
     }
 
-    /// Returns a value without its secret. An invitation becomes an alias, which is never the name of a public room.
+    /// Returns a value without its secret. An invitation in `room` becomes an alias such as `p/team`, so that the printed
+    /// file cannot open a public room by mistake.
     fn without_secret(&self, value: &OsString) -> String {
         let text = value.to_string_lossy();
         match secret::find(&text) {

@@ -44,6 +44,7 @@ impl Answers {
         if !question.text.is_empty() {
             say(&question.text);
         }
+        // Without a prompt, the question cannot be answered in a shell, which counts as no.
         let Some(prompt) = &question.prompt else { return Ok(false) };
         let is_person = self.is_person();
         let is_terminal = self.source != Stdin::Redirected;
@@ -89,7 +90,7 @@ enum Keystrokes {
     Line,
 }
 
-/// Returns whether the user agrees, or `None` if nobody answers.
+/// Returns whether the user agrees, or `None` if nobody answers. `fallback` tells the user what happens then.
 async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) -> Option<bool> {
     if terminal::is_in_background() {
         return None;
@@ -143,6 +144,7 @@ mod terminal {
 
     use super::Keystrokes;
 
+    /// Whether [`typed_within`] can watch the keyboard, which a time limit needs.
     pub(super) const SEES_KEYS: bool = true;
 
     /// The system would stop a background job that reads the terminal.
@@ -173,7 +175,7 @@ mod terminal {
 }
 
 /// On Windows, a question waits for its answer without a time limit. Only a required consent is asked for there, since
-/// [`super::job`] takes no command for a typed one.
+/// [`super::job`] cannot tell a person from a script.
 #[cfg(not(unix))]
 mod terminal {
     pub(super) const SEES_KEYS: bool = false;

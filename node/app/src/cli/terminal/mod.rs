@@ -7,7 +7,7 @@ pub(super) mod paste;
 use distchat_client::exit::Failure;
 use distchat_client::stdio::input::Stdin;
 
-/// Starts reading stdin, up to a line of more than `limit` bytes.
+/// Starts reading stdin. The reading ends at the first line of more than `limit` bytes.
 pub(super) fn stdin(limit: usize) -> Result<Stdin, Failure> {
     Stdin::start(limit).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))
 }

@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::exit::Failure;
-use distchat_client::stdio::input::{LONGEST, Stdin, StdinEvent};
+use distchat_client::stdio::input::{LONGEST, StdinEvent};
 
 /// How many bytes are read.
 const MAX_BYTES: usize = 1 << 20;
@@ -13,6 +13,7 @@ const MAX_LINE_GAP: Duration = Duration::from_millis(200);
 
 /// What a text should contain.
 pub(crate) struct Expected {
+    /// Its name in prompts and errors, such as "invitation".
     pub(crate) what: &'static str,
     /// The end of the prompt.
     pub(crate) hint: &'static str,
@@ -26,8 +27,7 @@ pub(crate) async fn read(
     Expected { what, hint, is_unfinished, drains_pipe }: Expected,
     mut prompt: impl AsyncFnMut(String) -> Result<(), Failure>,
 ) -> Result<Option<String>, Failure> {
-    let unreadable = |error| Failure::unexpected(format!("stdin cannot be read: {error}"));
-    let mut stdin = Stdin::start(LONGEST).map_err(unreadable)?;
+    let mut stdin = super::stdin(LONGEST)?;
     let is_typed = std::io::stdin().is_terminal();
     if is_typed {
         prompt(format!("paste the {what}{hint}")).await?;
@@ -40,21 +40,31 @@ pub(crate) async fn read(
             // Invalid UTF-8 was replaced. If it was inside the expected part, that part's checksum will show it.
             StdinEvent::Replaced => {}
             StdinEvent::Broken(message) => return Err(Failure::unexpected(message)),
-            // In the remaining cases, the input is too long.
-            _ if !drains_pipe && !is_unfinished(&text) => break,
-            _ => return Err(Failure::usage(format!("this is not a valid {what}: the text is too long"))),
+            // The input is too long, which does no harm if the rest is not needed.
+            StdinEvent::Line(_) | StdinEvent::TooLong(_) | StdinEvent::Endless(_) => {
+                if drains_pipe || is_unfinished(&text) {
+                    return Err(Failure::usage(format!("this is not a valid {what}: the text is too long")));
+                }
+                break;
+            }
         }
         // Read on until a pause, even if the text is finished: the shell would run the rest of a paste.
-        next = match tokio::time::timeout(MAX_LINE_GAP, stdin.next()).await {
-            Ok(next) => next,
-            Err(_) if !is_typed && (drains_pipe || is_unfinished(&text)) => stdin.next().await,
-            Err(_) if is_unfinished(&text) => {
-                prompt(format!("there is no whole {what} yet: paste the rest, and press Enter")).await?;
-                // An empty line gives up.
-                stdin.next().await.filter(|input| !matches!(input, StdinEvent::Line(line) if line.is_empty()))
-            }
-            Err(_) => None,
-        };
+        if let Ok(without_pause) = tokio::time::timeout(MAX_LINE_GAP, stdin.next()).await {
+            next = without_pause;
+            continue;
+        }
+        let needs_more = (drains_pipe && !is_typed) || is_unfinished(&text);
+        if !needs_more {
+            break;
+        }
+        if is_typed {
+            prompt(format!("there is no whole {what} yet: paste the rest, and press Enter")).await?;
+        }
+        next = stdin.next().await;
+        let gives_up = is_typed && matches!(&next, Some(StdinEvent::Line(line)) if line.is_empty());
+        if gives_up {
+            break;
+        }
     }
     let text = text.trim();
     if text.is_empty() { Ok(None) } else { Ok(Some(text.to_owned())) }

@@ -22,7 +22,7 @@ const CHECKSUM: &str = "sha256";
 const TAR_BLOCK: u64 = 512;
 /// What follows the hashed bytes: the checksum's header, its content, and the two empty blocks that end an archive.
 const TRAILER_LEN: u64 = 4 * TAR_BLOCK;
-/// How a bundle begins.
+/// How a bundle begins, which is the file that `distchat export` writes.
 const BUNDLE_MARK: &[u8] = b"\x89dchat\r\n";
 const BUFFER_LEN: usize = 256 << 10;
 
@@ -151,7 +151,7 @@ pub(super) enum UnpackError {
     Unwritable(io::Error),
 }
 
-/// An error that is not the system's comes from the archive's bytes.
+/// Tells a failing disk from a damaged archive: only the former has an error code of the system.
 fn read_error(error: io::Error) -> UnpackError {
     if error.raw_os_error().is_some() { UnpackError::Unreadable(error) } else { UnpackError::Damaged }
 }
@@ -195,6 +195,7 @@ pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(
     let mut read = Hashed::new(BufReader::with_capacity(BUFFER_LEN, file).take(length), advance);
     let mut is_label = true;
     untar::for_each(&mut read, read_error, |entry| {
+        // The first entry is the label, which is only hashed here.
         if is_label {
             is_label = false;
             return Ok(());
@@ -224,6 +225,7 @@ fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) 
     let folder = path.parent().unwrap_or(into);
     let created = owner_only::folder().recursive(true).create(folder);
     let mut file = match created.and_then(|()| owner_only::file().write(true).create_new(true).open(&path)) {
+        // The folder is new, so the archive has this name twice.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(UnpackError::Damaged),
         created => created.map_err(UnpackError::Unwritable)?,
     };

@@ -40,6 +40,7 @@ impl BackupJob {
     /// Whether a backup has this profile's key, or `None` if either cannot be read. Blocks.
     fn has_same_key(&self, backup: &Path) -> Option<bool> {
         let file = File::open(backup).ok()?;
+        // Without a valid label, the file is no backup.
         archive::label(&file).ok()?;
         let theirs = archive::peek(&file, KEY)?;
         let own = fs::read_to_string(self.directory.join(KEY)).ok()?;

@@ -22,7 +22,7 @@ use crate::cli::commands::{devices::aside::SetAsideConsent, export::sync_name, p
 /// The folders in the scratch folder: the profile, and the copy of it that is verified.
 const UNPACKED: &str = "profile";
 const TRIAL: &str = "trial";
-/// This file tells the first start that the original profile may have newer decisions.
+/// This file tells the restored node that the user may have made decisions, such as blocks, since the backup.
 const RESTORED_MARKER: &str = "restored";
 
 /// Restore a profile from a backup, and check it.
@@ -60,6 +60,7 @@ impl Restore {
             None
         };
 
+        // The job moves to the other thread, and comes back with the result.
         let unpacking = blocking(move || {
             let (scratch, backup) = self.unpack(&job, opened)?;
             Ok((job, scratch, backup))
@@ -187,7 +188,7 @@ fn is_taken(job: &BackupJob) -> bool {
     job.directory.symlink_metadata().is_ok_and(|metadata| !metadata.is_dir() || !is_empty())
 }
 
-/// Copies a profile without its folders. Blocks.
+/// Copies the files at the top of a profile. Its subfolders, such as that of shared files, are not verified. Blocks.
 fn copy_for_trial(profile: &Path, trial: &Path) -> io::Result<()> {
     owner_only::folder().create(trial)?;
     for entry in fs::read_dir(profile)? {
@@ -199,10 +200,11 @@ fn copy_for_trial(profile: &Path, trial: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// What a node says about a profile.
+/// What the node on the trial copy has found.
 struct TrialResult {
     author: AuthorId,
     problems: Vec<HistoryProblem>,
+    /// A [`Report::Judged`] for each room: the result of verifying it.
     rooms: Vec<Report>,
     is_fine: bool,
 }

@@ -52,6 +52,7 @@ impl Backup {
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
         block_in_place(|| self.check(&job))?;
+        // An existing file passes that check only with `--force`.
         if let Some(overwrite_warning) = block_in_place(|| self.overwrite_warning(&job)) {
             context.notice(&format!("{} {overwrite_warning}; --force replaces it", self.file.display()));
         }
@@ -82,14 +83,14 @@ impl Backup {
 
         let size = sources.iter().filter_map(|source| source.path.metadata().ok()).map(|metadata| metadata.len()).sum();
         let advance = job.advance(ProgressDisplay::bytes("writing the backup", Some(size)));
-        let part = scratch.path().join("backup");
-        let file = owner_only::file().write(true).open(&part).map_err(write_failure)?;
+        let unfinished = scratch.path().join("backup");
+        let file = owner_only::file().write(true).create(true).open(&unfinished).map_err(write_failure)?;
         let mut writer =
             BackupWriter::new(file, &Label::new(job.profile.clone(), time.clone()), &advance).map_err(write_failure)?;
         let mut files = 0;
         for ProfileFile { name, path } in &sources {
             let source = match File::open(path) {
-                // The node has evicted it.
+                // A running node has evicted this shared file since it was listed.
                 Err(error) if error.kind() == ErrorKind::NotFound && name.starts_with(FILES) => continue,
                 opened => opened.map_err(|error| read_failure(path, &error))?,
             };
@@ -100,7 +101,7 @@ impl Backup {
         }
         let metadata = writer.finish().and_then(|file| file.metadata()).map_err(write_failure)?;
         job.check_not_interrupted().map_err(write_failure)?;
-        self.move_into_place(&part).map_err(write_failure)?;
+        self.move_into_place(&unfinished).map_err(write_failure)?;
 
         let file = self.file.display().to_string();
         let readers = if is_private(&metadata) { "" } else { "; its disk lets other users read it" };
@@ -141,16 +142,21 @@ impl Backup {
         }
         let folder = self.file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let folder = folder.canonicalize().map_err(|error| self.write_failure(&error))?;
-        let why = match self.file.symlink_metadata() {
-            _ if self.file == Path::new("-") => "would be stdout, but a backup needs a file: give its name",
-            _ if job.directory.canonicalize().is_ok_and(|profile| folder.starts_with(profile)) => {
-                "is inside the profile, and would be lost with it: choose another place"
-            }
-            _ if check_no_profile(&folder).is_err() => "is inside another profile: choose another place",
-            _ if self.file.is_dir() => "is a folder: give the name of a file in it",
-            Ok(metadata) if !metadata.is_file() => "is not a plain file: choose another name",
-            Ok(_) if !self.force => "exists: choose another name, or replace it with --force",
-            _ => return Ok(()),
+        let existing = self.file.symlink_metadata().ok();
+        let why = if self.file == Path::new("-") {
+            "would be stdout, but a backup needs a file: give its name"
+        } else if job.directory.canonicalize().is_ok_and(|profile| folder.starts_with(profile)) {
+            "is inside the profile, and would be lost with it: choose another place"
+        } else if check_no_profile(&folder).is_err() {
+            "is inside another profile: choose another place"
+        } else if self.file.is_dir() {
+            "is a folder: give the name of a file in it"
+        } else if existing.as_ref().is_some_and(|metadata| !metadata.is_file()) {
+            "is not a plain file: choose another name"
+        } else if existing.is_some() && !self.force {
+            "exists: choose another name, or replace it with --force"
+        } else {
+            return Ok(());
         };
         Err(Failure::usage(format!("{} {why}", self.file.display())))
     }
@@ -159,7 +165,7 @@ impl Backup {
     fn copy_history(&self, job: &BackupJob, scratch: &Scratch) -> Result<Option<PathBuf>, Failure> {
         let history = job.directory.join(HISTORY);
         let copy = scratch.path().join(HISTORY);
-        // Any size gives the display a bar. The real one comes with the first progress.
+        // The size is a placeholder that selects the style with a bar. `goes_on` sets the real size.
         let progress = ProgressDisplay::bytes("copying the history", Some(1));
         let goes_on = |done, of| {
             progress.set(done, of);
@@ -208,13 +214,13 @@ impl Backup {
     }
 
     /// Gives the finished backup its name.
-    fn move_into_place(&self, part: &Path) -> io::Result<()> {
+    fn move_into_place(&self, unfinished: &Path) -> io::Result<()> {
         if !self.force {
             // Creating the file fails if the name was taken meanwhile, while renaming would replace it. A hard link would
             // do both in one step, but USB sticks have none.
             owner_only::file().write(true).create_new(true).open(&self.file)?;
         }
-        let renamed = fs::rename(part, &self.file);
+        let renamed = fs::rename(unfinished, &self.file);
         if renamed.is_err() && !self.force {
             // A failure to clean up is ignored: the error of the rename is the one to report.
             let _ = fs::remove_file(&self.file);

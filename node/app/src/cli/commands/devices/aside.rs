@@ -17,7 +17,10 @@ pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
     let name = profile.file_name().unwrap_or_default().to_string_lossy();
     let endings = std::iter::once(format!("-{suffix}")).chain((2..u32::MAX).map(|n| format!("-{suffix}-{n}")));
     // A long name is cut, so that `--name` accepts the result.
-    let names = endings.map(|ending| format!("{name:.*}{ending}", MAX_PROFILE_NAME - ending.len()));
+    let names = endings.map(|ending| {
+        let kept_length = MAX_PROFILE_NAME - ending.len();
+        format!("{name:.kept_length$}{ending}")
+    });
     names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
 }
 
@@ -56,7 +59,7 @@ impl<'a> SetAsideConsent<'a> {
         Err(Failure { message, code })
     }
 
-    /// Fails if the profile is held by a process that only the user may end.
+    /// Fails if the profile is held by anything but the background program, such as a chat. Only the user may end that.
     fn check_no_other_holder(&self) -> Result<(), Failure> {
         let Some(holder) = block_in_place(|| self.service.other_holder()) else { return Ok(()) };
         let name = &self.context.args.name;
@@ -114,8 +117,9 @@ impl Aside {
 impl Drop for Aside {
     fn drop(&mut self) {
         let undo = || {
-            // After an interruption, only the account file tells whether the link has succeeded.
-            if !self.has_failed && self.place.join("account.cbor").exists() {
+            // Without an error, linking has succeeded or was interrupted. Only a linked profile has an account file.
+            let is_linked = !self.has_failed && self.place.join("account.cbor").exists();
+            if is_linked {
                 return Ok(());
             }
             if self.place.exists() {

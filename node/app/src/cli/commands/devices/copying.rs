@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 const POLL: Duration = Duration::from_millis(50);
 /// How long a file may be without a connected peer that has it.
 const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long the old device may take to enter a room, whatever `--linger` says: it is connected already.
+/// The old device is known to be connected, so it gets this long to enter a room even if `--linger` is shorter.
 const ENTER_TIMEOUT: Duration = Duration::from_secs(3);
 const PAGE: usize = 200;
 
@@ -77,6 +77,7 @@ async fn fetch(node: &Client, room: &RoomName, file: &SharedFile) -> Result<bool
         match node.files_among(room.clone(), vec![file.key]).await?.pop().map(|status| status.state) {
             Some(FileState::Held) => return Ok(true),
             Some(FileState::Fetching { .. } | FileState::Queued) => last_active = Instant::now(),
+            // No connected peer has the file, so the timeout keeps running.
             Some(FileState::Waiting { .. }) => {}
             _ => break,
         }

@@ -23,7 +23,7 @@ use crate::cli::commands::service::NodelessContext;
 use crate::cli::terminal::paste::{self, Expected};
 
 const POLL: Duration = Duration::from_millis(25);
-/// How long a refusal is kept, so that the other device learns of it.
+/// How long this command stays after a refusal, so that the other device learns of it.
 const REFUSAL_LINGER: Duration = Duration::from_millis(500);
 /// How long the node goes on for a new device that stays connected, once nothing is sent to it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -78,12 +78,14 @@ impl Link {
         };
         let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
+            // The profile has been used, or is running. Try again once it is out of the way.
             Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(IN_USE, _))) => {
-                let consent =
-                    SetAsideConsent::ask(context, "link", self.set_aside, Failure::from(obstacle).code).await?;
+                let refusal_code = Failure::from(obstacle).code;
+                let consent = SetAsideConsent::ask(context, "link", self.set_aside, refusal_code).await?;
                 consent.stop().await?;
                 let mut aside = Aside::new(super::retire::profile_directory(&config)?, &consent)?;
                 let linked = link().await;
+                // After a failure, dropping `aside` brings the old profile back.
                 aside.has_failed = linked.is_err();
                 linked?
             }
@@ -151,7 +153,7 @@ impl Link {
     async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Failure> {
         let node = context.client.clone();
         let linger = context.args.linger;
-        // Another process's node reports its state only to programs that want its events.
+        // If another process runs the node, the states of its rooms stay current only during a subscription.
         let _notices = node.notices().await;
         for address in context.args.connect.clone() {
             let remember = true;
@@ -167,6 +169,7 @@ impl Link {
         while node.room_info(&own_room).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
             sleep(POLL).await;
         }
+        // This applies the decisions that have arrived in the own room.
         node.agree_now().await?;
         for room in &linked.rooms {
             node.visit_room(room).await?;
@@ -174,6 +177,7 @@ impl Link {
         if let Err(why) = catch_up::wait(&node, &own_room, until.saturating_duration_since(Instant::now())).await {
             return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
         }
+        // More decisions may have come meanwhile.
         node.agree_now().await?;
         for team in node.teams().await? {
             distchat_client::team::sync::wait(&node, &team.name, until.saturating_duration_since(Instant::now()))
@@ -192,8 +196,8 @@ impl Link {
 /// Opens the rooms that the new device will copy.
 async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), Failure> {
     let mut rooms = node.rooms_for_devices().await?;
-    // Rooms that the user has left are copied, too. A node of an older release does not name them to the new
-    // device. Such a node is known by failing to list its aliases.
+    // Rooms that the user has left are copied, too. If listing the aliases fails, the running node is of an older
+    // release. It would not name these rooms to the new device, so they are not opened.
     if let Ok(aliases) = node.aliases().await {
         let stored = node.stored_rooms().await?.into_iter().map(|room| room.name);
         let left: Vec<_> = stored.filter(|room| room.is_public() && !rooms.contains(room)).collect();
@@ -226,6 +230,7 @@ async fn read_code(context: &NodelessContext<'_>) -> Result<String, Failure> {
 
 /// Whether an unreadable code has all its groups, so that waiting for more is useless.
 fn has_typo(text: &str) -> bool {
+    // A code has nine groups of four digits. A group that lacks one digit counts, too.
     const GROUPS: usize = 9;
     const MIN_GROUP_LEN: usize = 3;
     let Some(code) = LinkCode::find(text).and_then(|range| text.get(range)) else { return false };
@@ -238,7 +243,7 @@ async fn listed_device(node: &Client, id: DeviceId) -> Result<Option<Device>, Pr
 
 /// Keeps the node running, and its rooms open, while the new device catches up.
 async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
-    // Another process's node reports its state only to programs that want its events.
+    // If another process runs the node, the states of its rooms stay current only during a subscription.
     let _notices = node.notices().await;
     let mut last_busy = Instant::now();
     let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();

@@ -54,7 +54,7 @@ pub(super) fn profile_directory(config: &Config) -> Result<PathBuf, Failure> {
 }
 
 impl Retire {
-    /// The context's node is offline, unless it is another program's.
+    /// Carries out the four steps. `context` comes with the profile's node, started offline, and is given other nodes on the way.
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let config = crate::cli::config(&context.args);
         let directory = profile_directory(&config)?;
@@ -71,7 +71,11 @@ impl Retire {
         let is_resumed = unswapped.is_some() || swapped.is_some();
         let needs_swap = !is_resumed || unswapped.is_some();
         let mut retiring = match unswapped.or(swapped) {
-            Some(retiring) => retiring,
+            Some(retiring) => {
+                context.client.shutdown().await;
+                retiring
+            }
+            // Step 1.
             None => {
                 let old = self.ask(context).await?;
                 context.client.shutdown().await;
@@ -79,7 +83,8 @@ impl Retire {
                 block_in_place(|| Retiring::begin(old, new, rooms, &directory, &next_directory))?
             }
         };
-        context.client.shutdown().await;
+
+        // Step 2.
         if needs_swap {
             block_in_place(|| Retiring::swap(&directory, &next_directory))?;
         }
@@ -90,7 +95,7 @@ impl Retire {
 
         let mut latest = BTreeMap::new();
         let mut failed = Vec::new();
-        // After an interruption, the user may have deleted the old profile.
+        // Step 3, unless the user has deleted the old profile after an interruption.
         if directory.with_file_name(&old_profile).exists() {
             context.client = start(context, old_profile.clone()).await?;
             spread_retirement(context).await?;
@@ -100,6 +105,7 @@ impl Retire {
             failed.extend(team_failure);
         }
 
+        // Step 4.
         context.client = start(context, config.profile.clone()).await?;
         spread_retirement(context).await?;
         super::teams::report(context, old).await?;
@@ -115,7 +121,7 @@ impl Retire {
             if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), old).await? {
                 failed.push(format!("{} ({problem})", still_readable_warning(&room, old)));
             }
-            block_in_place(|| retiring.room_is_done(&directory))?;
+            block_in_place(|| retiring.mark_room_done(&directory))?;
         }
         block_in_place(|| Retiring::end(&directory))?;
 
@@ -184,6 +190,7 @@ impl Retire {
         };
         let rooms = retire.await;
         tokio::join!(old.shutdown(), new.shutdown());
+        // Pass on the old node's warnings, except the expected one about this retirement.
         while let Some(update) = notices.next().await {
             if let Some(distchat_node::Event::Warning { code, message }) = update.into_event()
                 && code != "key-retired"
@@ -217,6 +224,7 @@ impl Retire {
         let node = context.client.clone();
         let first_invitation = node.invitation(room.clone()).await?;
         loop {
+            // A rival does not continue this room: it is another successor of the same earlier room.
             let moves: Vec<Move> =
                 node.moves().await?.into_iter().filter(|moved| moved.room == *room && !moved.is_rival).collect();
             let Some(moved) = moves.first() else { break };
@@ -225,14 +233,14 @@ impl Retire {
             if is_disputed {
                 break;
             }
-            let Some(key) = moved.invitation else { break };
+            let Some(invitation_key) = moved.invitation else { break };
 
             context.notice(moved_on(moved)).await?;
             let consent = Consent::RequiredInTime { fallback: "you do not join it" };
             if !self.yes && !context.agrees(&Question::yes_or_no("join their new room first?", consent)).await? {
                 break;
             }
-            node.accept_invitation(key).await?;
+            node.accept_invitation(invitation_key).await?;
         }
         // The answer does not matter: asking makes the node follow the moves of the user's other devices.
         node.successions().await?;
@@ -269,21 +277,28 @@ impl Retire {
                 return Ok(Ok(()));
             }
         }
-        let reports = roll.replace(&context.client, room.clone()).await;
-        tell(context, reports.clone().unwrap_or_default()).await?;
-        Ok(reports.map(drop))
+        let reports = match roll.replace(&context.client, room.clone()).await {
+            Ok(reports) => reports,
+            Err(problem) => return Ok(Err(problem)),
+        };
+        tell(context, reports).await?;
+        Ok(Ok(()))
     }
 }
 
 /// A private room as the old profile knows it, after catching up.
 struct LatestRoom {
     invitation: Secret<String>,
+    /// Its members, each with the reason, if any, why they are not invited to a successor.
     candidates: Vec<(Member, Option<Exclusion>)>,
-    /// Whether another device has made a successor whose secret has not come. Members send nothing to a retired key.
+    /// Whether another of the user's devices has made a successor whose secret has not come. It cannot be joined from here,
+    /// since members send nothing to a retired key.
     lacks_own_successor: bool,
 }
 
-/// Brings the new profile into the latest room, and returns who moves on from there.
+/// Brings the new profile into the latest room, and returns the *roll*: who moves on from there, and who stays behind.
+///
+/// The new profile may not know all members, so it is told of those in `latest`, or else of the `invited` of step 1.
 async fn members_to_invite(
     context: &Context,
     room: &RoomName,
@@ -305,9 +320,10 @@ async fn members_to_invite(
     }
     node.open_room(room).await?;
     let removed_authors: Vec<_> = removed.iter().map(|(member, _)| member.author).collect();
-    let candidates =
-        node.candidates(room, &removed_authors, &others).await?.into_iter().filter(|(member, _)| member.author != old);
-    Ok(candidates.chain(removed).collect())
+    let candidates = node.candidates(room, &removed_authors, &others).await?;
+    let without_old_key = candidates.into_iter().filter(|(member, _)| member.author != old);
+    // The node's list omits the removed, but the roll names them among those who stay behind.
+    Ok(without_old_key.chain(removed).collect())
 }
 
 fn still_readable_warning(room: &RoomName, old: AuthorId) -> String {
@@ -318,7 +334,7 @@ async fn start(context: &Context, profile: String) -> Result<Client, Failure> {
     Ok(Client::open(crate::cli::builder(&context.args).profile(profile), FrontEnd::Command).await?)
 }
 
-/// Gives those who are here now the time to hear of the retirement.
+/// Opens the user's rooms, and waits until the members who are online have synced, and so have the retirement.
 async fn spread_retirement(context: &Context) -> Result<(), Failure> {
     let node = &context.client;
     for room in node.rooms_for_devices().await? {

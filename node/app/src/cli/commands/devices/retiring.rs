@@ -1,10 +1,11 @@
 //! A retirement that is under way, in the new profile's `retiring.json`. All of this blocks.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
 use distchat_client::exit::Failure;
+use distchat_client::system::owner_only;
 use distchat_node::{AuthorId, Person, RoomName, inspect};
 use serde::{Deserialize, Serialize};
 
@@ -50,6 +51,7 @@ fn hand_over_expiring(profile: &Path, next: &Path) -> io::Result<()> {
             && let Some(files) = to.parent()
         {
             fs::create_dir_all(files)?;
+            // The new folder must be as private as the one that moves into it.
             fs::set_permissions(files, from.metadata()?.permissions())?;
             fs::rename(from, to)?;
         } else {
@@ -92,6 +94,8 @@ impl Retiring {
     /// Moves `profile` aside, and gives `next` its name.
     pub(super) fn swap(profile: &Path, next: &Path) -> Result<(), Failure> {
         hand_over_expiring(profile, next).map_err(failed(profile))?;
+        // This is usually `old_profile`. But after a crash between the two renames that name is taken, and `profile` is an
+        // empty one that the repeated command has created.
         fs::rename(profile, free_path(profile, "retired")).map_err(failed(profile))?;
         fs::rename(next, profile).and_then(|()| sync_name(profile)).map_err(failed(next))
     }
@@ -101,7 +105,7 @@ impl Retiring {
         Some((RoomName::parse_local(alias).ok()?, invited.clone()))
     }
 
-    pub(super) fn room_is_done(&mut self, profile: &Path) -> Result<(), Failure> {
+    pub(super) fn mark_room_done(&mut self, profile: &Path) -> Result<(), Failure> {
         self.rooms.pop();
         self.write(profile)
     }
@@ -118,11 +122,7 @@ impl Retiring {
 
     fn replace_file(&self, path: &Path) -> io::Result<()> {
         let part = path.with_extension("part");
-        // Only the owner may read it.
-        let mut options = File::options();
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let mut file = options.write(true).create(true).truncate(true).open(&part)?;
+        let mut file = owner_only::file().write(true).create(true).truncate(true).open(&part)?;
         file.write_all(&serde_json::to_vec(self)?)?;
         file.sync_all()?;
         drop(file);

@@ -68,7 +68,8 @@ impl Get {
         let room = context.client.visit_room(&self.target).await?;
         // A report in JSON would end up in the middle of the file.
         let is_quiet = matches!(save_to, SaveTarget::Stdout) && context.args.json;
-        let mut batch = Batch::new(self.find(context, &room, &save_to).await?, save_to, self.extract)?;
+        let requested = self.find(context, &room, &save_to).await?;
+        let mut batch = Batch::new(requested, save_to, self.extract)?;
         while let Some(file) = batch.next_file() {
             self.save(context, &room, &mut batch, file, is_quiet).await?;
         }
@@ -86,6 +87,7 @@ impl Get {
         // The callback cannot await, so it signals to the loop below that no connected peer has the file.
         let no_holder = Notify::new();
         let mut bars = Bars::new(&file.name, Some(file.size));
+        // A batch puts off a file that nobody has, and returns to it later. The user is told only the first time.
         let mut may_report_wait = !is_quiet && !batch.is_told(&file);
         let show = |progress| {
             match progress {
@@ -112,10 +114,11 @@ impl Get {
         };
         drop(getting);
         drop(bars);
-        // If the batch puts the file off until later, saving ends at once, perhaps before the loop has seen the signal.
+        // If the batch puts the file off, saving ends at once, perhaps before the loop has seen the signal.
         if may_report_wait && no_holder.notified().now_or_never().is_some() {
             report_file(context, waiting()).await?;
         }
+        // `unread` means that the reader of stdout has gone, which is no error.
         let reports =
             saved.map_err(|problem| if problem.code == "unread" { Failure::unread() } else { problem.into() })?;
         for report in reports {
@@ -143,7 +146,7 @@ impl Get {
         let (prefetched, caught_up) = tokio::select! {
             caught_up = &mut catching_up => (None, caught_up),
             Some(file) = Box::pin(self.likely_file(context, room, save_to)) => {
-                // If this fails and the file is meant, saving it reports why.
+                // A failure to begin is not reported here. If the guess was right, saving the file reports it.
                 let (began, caught_up) = tokio::join!(room.fetch_file(file.key), catching_up);
                 (began.is_ok().then_some(file), caught_up)
             }
@@ -176,7 +179,7 @@ impl Get {
     /// Guesses which single file is meant, once the room is in sync with the peers met so far. Its fetch can then run while
     /// catching up still waits for further peers, who may know a newer file.
     async fn likely_file(&self, context: &Context, room: &Room, save_to: &SaveTarget) -> Option<SharedFile> {
-        // Others may want the same file from a running node, so its fetch could not be cancelled.
+        // A wrong guess has to be cancelled. On another process's node, that could stop a fetch that somebody else wants.
         if context.client.attached_to().is_some() || matches!(save_to, SaveTarget::Stdout) {
             return None;
         }

@@ -34,7 +34,7 @@ pub(crate) struct List {
 
 impl List {
     pub(super) fn command(&self) -> Command {
-        self.catch_up.before(Listing::Files { newest: self.newest })
+        self.catch_up.then_print(Listing::Files { newest: self.newest })
     }
 }
 

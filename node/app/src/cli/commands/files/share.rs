@@ -87,6 +87,7 @@ impl Share {
         let command = self.clone();
         let CheckedSources { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
         let opened = context.execute(context.execution_in(None), Command::WriteTo(self.target.clone())).await?;
+        // The node's name for a conversation may differ from the typed one.
         let target = opened.current.unwrap_or_else(|| self.target.clone());
         context.warn_of_text(&target, &self.caption).await?;
         if context.has_person() && target.is_public() && opened.is_new_room {
@@ -125,7 +126,7 @@ impl Share {
         Ok(file)
     }
 
-    /// Says that files may keep their position. At a terminal, asks whether to go on.
+    /// Says that files may keep their GPS position. At a terminal, asks whether to go on.
     async fn warn_unchecked(&self, context: &mut Context, names: &str) -> Result<(), Failure> {
         context.notice(unchecked_warning(names)).await?;
         if self.yes {
@@ -197,7 +198,7 @@ impl Share {
         let size = ByteSize(file.size);
         let is_large = file.size > AUTO_FETCH;
         let explain_at = Instant::now() + if is_large { Duration::ZERO } else { EXPLAIN_WAIT_AFTER };
-        let quiet_until = until.unwrap_or(explain_at).min(explain_at);
+        let quiet_until = until.map_or(explain_at, |until| until.min(explain_at));
         let holders = share::holders(room, file, self.wait, Some(quiet_until), Vec::new()).await?;
         if holders.len() >= self.wait {
             return Ok(holders);
@@ -236,12 +237,13 @@ async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> R
     if context.client.attached_to().is_some() {
         return Ok(());
     }
-    // A relay keeps no files.
+    // Wait for a member, not just for a relay, which keeps no files.
     context.policy.waiting.linger_for(&context.client, Keeper::Member).await;
     // Nobody fetches a file whose message has not reached them.
     let time = if room.delivered().await? { context.args.linger } else { Duration::ZERO };
     let until = Instant::now() + time;
     for file in files {
+        // Nobody fetches a large file automatically, so its holders are only looked up.
         let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
         let wanted_holders = 1;
         if share::holders(room, &file, wanted_holders, Some(until), Vec::new()).await?.is_empty() {

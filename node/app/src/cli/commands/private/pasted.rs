@@ -42,7 +42,7 @@ async fn read(
         .await
 }
 
-/// Whether more of an invitation may follow. A terminal keeps the last line of a paste until Enter is pressed.
+/// Whether more of an invitation may follow. That is common: a terminal holds back the last line of a paste until Enter.
 fn is_unfinished(text: &str) -> bool {
     // A single word names the person whose invitation is accepted.
     let is_name = !secret::is_meant(text) && text.split_whitespace().count() <= 1;

@@ -24,7 +24,7 @@ use self::limits::Limits;
 
 /// The relay's folder. It lies beside the profiles, whose names cannot begin with a dot.
 const DIRECTORY: &str = ".relay";
-/// The metrics that can fall.
+/// The metrics that go up and down. All others are counters.
 const GAUGES: [&str; 5] = ["nodes", "circuits", "tags", "stored_items", "stored_bytes"];
 
 /// Connect teams and private rooms across the internet.
@@ -91,6 +91,7 @@ impl Relay {
         let exporter = self.metrics.map(Exporter::bind).transpose()?;
         let relay = tokio::select! {
             relay = relay::Relay::start(config) => match relay {
+                // The first start needs `--public`.
                 Err(error @ RelayError::Missing(_)) => return Err(Failure::usage(error.to_string())),
                 relay => relay?,
             },
@@ -143,12 +144,18 @@ impl Relay {
 /// Says who can reach a relay at `HOST:PORT`.
 fn reach(place: &str) -> String {
     let (host, port) = place.rsplit_once(':').unwrap_or_default();
-    let scope = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
-        _ if host == "localhost" => "this machine",
-        Ok(ip) if ip.is_loopback() => "this machine",
-        Ok(IpAddr::V4(ip)) if ip.is_private() || ip.is_link_local() => "this network",
-        Ok(IpAddr::V6(ip)) if ip.is_unique_local() || ip.is_unicast_link_local() => "this network",
-        _ => return format!("the relay runs at {place}: open port {port} for TCP and UDP"),
+    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>().ok();
+    let is_local_network = match ip {
+        Some(IpAddr::V4(ip)) => ip.is_private() || ip.is_link_local(),
+        Some(IpAddr::V6(ip)) => ip.is_unique_local() || ip.is_unicast_link_local(),
+        None => false,
+    };
+    let scope = if host == "localhost" || ip.is_some_and(|ip| ip.is_loopback()) {
+        "this machine"
+    } else if is_local_network {
+        "this network"
+    } else {
+        return format!("the relay runs at {place}: open port {port} for TCP and UDP");
     };
     format!("only {scope} can reach {place}: for others, give --public its public name or IP address")
 }

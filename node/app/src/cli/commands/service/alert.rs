@@ -22,7 +22,7 @@ pub(in crate::cli) fn if_unseen(text: &str) {
     let has_terminal = std::io::stderr().is_terminal();
     let is_unseen = match args.verb {
         Some(Verb::Open(_)) if mac_app::is_started_by_icon() => true,
-        // The launcher for Windows shows stderr itself.
+        // On Linux, the icon and its menu run these. The launcher for Windows shows stderr itself.
         Some(
             Verb::Open(_) | Verb::Service(Service { action: Some(ServiceAction::Start(_) | ServiceAction::Stop) }),
         ) => System::CURRENT == System::Linux && !has_terminal && !args.json,
@@ -41,6 +41,7 @@ pub(in crate::cli) fn if_unseen(text: &str) {
 /// Tries one tool after the other. If there is none, the text is still on stderr.
 pub(super) fn show(text: &str) {
     let line = format!("{TITLE}: {text}");
+    // `notify-send` interprets tags and backslashes.
     let markup = text.replace('&', "&amp;").replace('<', "&lt;").replace('\\', r"\\");
     let script = "display alert (item 1 of argv) message (item 2 of argv)";
     let tools: &[(&str, &[&str])] = match System::CURRENT {

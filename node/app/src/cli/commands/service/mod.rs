@@ -101,18 +101,21 @@ impl<'a> NodelessContext<'a> {
             ServiceAction::Install(_) | ServiceAction::Start(_) => {
                 self.confirm_new_identity(&service).await?;
                 Box::pin(self.join_rooms(printer)).await?;
-                let started = Box::pin(self.start(&service, matches!(action, ServiceAction::Install(_)))).await?;
-                let older_holder = Box::pin(upgrade::older_holder(&cli::config(self.args))).await;
-                // The browser comes first, because a dialog waits for the user.
+                let installs = matches!(action, ServiceAction::Install(_));
+                let started = Box::pin(self.start(&service, installs)).await?;
+                let older_release_warning = Box::pin(upgrade::older_holder(&cli::config(self.args))).await;
+                // The browser comes first, because a warning may be a dialog, which waits for the user.
                 let shown = if opens_browser { self.open_browser(started.page).await } else { Ok(()) };
-                for warning in started.warning.into_iter().chain(older_holder) {
+                for warning in started.warning.into_iter().chain(older_release_warning) {
                     self.warn(&warning).await?;
                 }
                 shown?;
             }
             ServiceAction::Remove => call_service(&service, service::Service::remove).await??,
             ServiceAction::Stop => call_service(&service, service::Service::stop).await??,
-            ServiceAction::Status | ServiceAction::Run(_) | ServiceAction::Login => {}
+            ServiceAction::Status => {}
+            // `background::run` takes these before a context exists.
+            ServiceAction::Run(_) | ServiceAction::Login => {}
         }
         self.print_status(&service, action).await
     }
@@ -136,12 +139,15 @@ impl<'a> NodelessContext<'a> {
             report::text(&status, &others, self.args)
         };
         blocking(move || Ok(output::print(&text))).await??;
-        let message = match others.holder {
-            _ if stops && status.url.is_some() => {
-                "a `distchat web` still serves the page: press Ctrl+C where you have started it".to_owned()
-            }
-            Some(holder) if stops => format!("you are still online through {holder}: {}", holder.remedy()),
-            _ => return Ok(()),
+        if !stops {
+            return Ok(());
+        }
+        let message = if status.url.is_some() {
+            "a `distchat web` still serves the page: press Ctrl+C where you have started it".to_owned()
+        } else if let Some(holder) = others.holder {
+            format!("you are still online through {holder}: {}", holder.remedy())
+        } else {
+            return Ok(());
         };
         Err(Failure { message, code: IN_USE })
     }

@@ -7,6 +7,7 @@ use crate::cli::args::Args;
 
 /// What else is online or stored on this computer.
 pub(super) struct Others {
+    /// The process that runs this profile's node, unless that is the background program.
     pub(super) holder: Option<Holder>,
     pub(super) profiles: Vec<Profile>,
 }
@@ -94,7 +95,9 @@ fn names_profile(args: &Args) -> bool {
     args.flags_and_variables.iter().any(|(key, _)| key == "name")
 }
 
+/// Returns the command with the options by which the user has chosen the data directory.
 fn in_data_dir(words: &str, args: &Args) -> String {
+    // A configuration file may set `data-dir`. It is repeated only if `--config` has named it.
     let chooses_data_dir = |key: &str| key == "data-dir" || (key == "config" && args.config.is_some());
     let options = args.flags_and_variables.iter().filter(|(key, _)| chooses_data_dir(key)).map(|(key, value)| {
         let quote = if value.to_string_lossy().contains(' ') { "\"" } else { "" };

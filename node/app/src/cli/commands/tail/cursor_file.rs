@@ -13,7 +13,7 @@ const MAX_BYTES: u64 = 512 << 10;
 /// How long the `tail` of a pipeline that was just restarted may take to end.
 const LOCK_WAIT: Duration = Duration::from_secs(2);
 const LOCK_POLL: Duration = Duration::from_millis(50);
-/// Those of UTF-8 and of both forms of UTF-16, which tools on Windows put in front of a text.
+/// The marks of UTF-8 and of both forms of UTF-16, which tools on Windows put in front of a text.
 const BYTE_ORDER_MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
 
 /// A cursor's file, which no other `tail` uses. Opening and saving block.

@@ -23,7 +23,7 @@ const WRITE_GRACE: Duration = Duration::from_secs(1);
 const SHORT_POLL: Duration = Duration::from_micros(20);
 const SHORT_POLLS: usize = 16;
 const LONG_POLL: Duration = Duration::from_millis(50);
-/// A reader that takes nothing at all for this long may be waiting for this program to end.
+/// A reader that takes nothing at all for this long may be waiting for this program to end, so the user is warned.
 const STALL_WARNING_AFTER: Duration = Duration::from_secs(5);
 
 pub(super) struct TailDelivery {
@@ -56,7 +56,7 @@ impl TailDelivery {
         self.wait_for_reader(context).await?;
         self.taken = self.written.take();
         self.warns_of_stall = false;
-        // Here a signal does no harm, so give it a chance.
+        // With a fast reader nothing above awaits, so let a pending signal end the command here, between two messages.
         tokio::task::yield_now().await;
         self.save_if_due()
     }
@@ -119,7 +119,7 @@ fn wait_briefly_for_reader() -> bool {
     false
 }
 
-/// A signal or a closed pipe ends the command in the middle of a page.
+/// Saves how far the reader has come, if a signal or a closed pipe ends the command in the middle of a page.
 impl Drop for TailDelivery {
     fn drop(&mut self) {
         if self.written.is_some() && !output::is_unread() {

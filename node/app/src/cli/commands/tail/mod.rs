@@ -16,7 +16,7 @@ use clap::Args;
 use distchat_client::command::Listing;
 use distchat_client::exit::Failure;
 use distchat_client::report::Report;
-use distchat_client::rpc::{Notification, Room};
+use distchat_client::rpc::{Notification, Problem, Room};
 use distchat_client::stdio::output;
 use distchat_client::units::Moment;
 use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update};
@@ -31,8 +31,9 @@ const MAX_HELD_BACK: usize = 4096;
 const MAX_FUTURE_DATED: usize = 4096;
 /// How many messages are read at once.
 const PAGE: usize = 256;
-/// How many ids of read messages are kept across a gap. A new node may still report these messages.
-const MAX_READ: usize = 65_536;
+/// How many ids of read messages are kept across a gap, since a new node may still report these messages. If there are
+/// more, all are forgotten.
+const MAX_READ_IDS: usize = 65_536;
 
 const MISSED_NOTICE: &str =
     "tail fell behind, so messages that arrived late may be left out: with --cursor FILE it misses none";
@@ -112,30 +113,35 @@ impl Tail {
         if self.newest > 0 {
             return show(context, room, newest, |line| printed.note_read(line)).await;
         }
-        // With `-n 0`, the message only marks the place.
+        // With `-n 0`, the message only marks the place. It is not noted as read: if it has only just arrived, its event
+        // is to print it.
         for line in &newest {
-            printed.note_read(line);
+            printed.mark_printed(line);
         }
-        // If the message has only just arrived, its event prints it.
-        printed.read_ids.clear();
         Ok(())
     }
 
-    /// Opens the room. The inner result says whether `--sync` succeeded, and is returned after the messages are printed.
+    /// Opens the room. The inner result says whether `--sync` succeeded. Without `--follow`, it becomes the command's result
+    /// once the messages are printed.
     async fn open(&self, context: &mut Context) -> Result<(Room, Result<(), Failure>), Failure> {
         // A room that is followed need not be stored here yet: somebody may begin to write in it.
         let only_follows = self.follow && !self.catch_up.sync;
-        let mut caught_up = Ok(());
-        if !only_follows {
-            let start = context.execution_in(Some(&self.target));
-            let outcome = context.execute(start, self.catch_up.before(Listing::Nothing)).await?;
-            if let Some(problem) = outcome.behind {
-                caught_up = Err(problem.into());
-            }
-        }
+        let sync_problem = if only_follows { None } else { self.sync_or_check_stored(context).await? };
+        let caught_up = match sync_problem {
+            Some(problem) => Err(Failure::from(problem)),
+            None => Ok(()),
+        };
         let room = context.client.visit_room(&self.target).await?;
         let reads_earlier_rooms = false;
         Ok((room.with_earlier(reads_earlier_rooms), caught_up))
+    }
+
+    /// With `--sync`, catches up, and returns why the room may still be behind. Otherwise fails unless the room is stored here.
+    async fn sync_or_check_stored(&self, context: &mut Context) -> Result<Option<Problem>, Failure> {
+        // Every listing begins with this step, so an empty listing does nothing else.
+        let command = self.catch_up.then_print(Listing::Nothing);
+        let outcome = context.execute(context.execution_in(Some(&self.target)), command).await?;
+        Ok(outcome.behind)
     }
 }
 
@@ -198,7 +204,7 @@ struct Printed {
     future_dated: BTreeSet<Key>,
     /// Messages that were read from the room, and whose events may still come.
     read_ids: HashSet<MessageId>,
-    /// Whether a program may act on the messages. It gets only those of current members.
+    /// Whether a program may act on the messages. In a team's room, it gets only those of current members.
     is_for_bot: bool,
 }
 
@@ -218,6 +224,8 @@ impl Printed {
     }
 
     /// Notes a message that an event reports. Returns whether to print it.
+    ///
+    /// A bot needs no check here: the node never reports a non-member's message as added.
     fn note_event(&mut self, line: &Line) -> bool {
         let was_read = self.read_ids.remove(&line.key.id);
         if was_read {
@@ -268,14 +276,14 @@ async fn follow(
                     context.say(&Report::Line { room: name, line }).await?;
                 }
             }
-            // Read what was missed after the last printed message. Missed messages that were written before it are only
-            // in the history.
+            // A gap has ended, so read on after the last printed message. Missed messages that sort before that message are
+            // never printed.
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                 let has_lagged = !matches!(notification, Notification::Back);
                 if has_lagged {
                     context.notice(MISSED_NOTICE.to_owned()).await?;
                 }
-                if printed.read_ids.len() > MAX_READ {
+                if printed.read_ids.len() > MAX_READ_IDS {
                     printed.read_ids.clear();
                 }
                 show_after(context, room, printed.last, |line| printed.note_read(line)).await?;
@@ -285,6 +293,8 @@ async fn follow(
                     }
                 }
             }
+            // The node could not keep all updates from before this command subscribed. The room is read after each
+            // subscription anyway, so only the notice is needed.
             Notification::Update(Update::Event(Event::Warning { code, .. })) if code == "lagged" => {
                 context.notice(MISSED_NOTICE.to_owned()).await?;
             }
@@ -306,7 +316,7 @@ async fn show_change(context: &mut Context, room: &Room, update: Update) -> Resu
         {
             context.say(&Report::Revised { room: name, revision }).await
         }
-        // A command that runs the node shows all warnings anyway.
+        // If this process runs the node, `cli::show_warnings` has printed the warning already.
         Update::Event(Event::Warning { code, message })
             if code == "team-removed" && context.client.attached_to().is_some() =>
         {

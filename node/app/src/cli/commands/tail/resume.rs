@@ -29,6 +29,7 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
             .notice(format!("{} is waiting for your approval: its messages come once you `accept` it", room.name()))
             .await?;
     }
+    // The first run's opening messages. The cursor may bring the newest of them again.
     let mut printed = HashSet::new();
     let mut cursor = match saved {
         Some(cursor) => cursor,
@@ -74,12 +75,14 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
 async fn cursor_at_end(room: &Room) -> Result<Cursor, Problem> {
     let wait_ms = 0;
     let with_history = false;
-    Ok(room.arrivals(None, None, wait_ms, with_history).await?.cursor)
+    let at_most = None;
+    Ok(room.arrivals(None, at_most, wait_ms, with_history).await?.cursor)
 }
 
 async fn read(tail: &Tail, room: &Room, after: &Cursor) -> Result<ArrivalPage, Problem> {
     let wait_ms = if tail.follow { WAIT_MS } else { 0 };
-    room.arrivals(Some(after.to_string()), None, wait_ms, tail.history).await
+    let at_most = None;
+    room.arrivals(Some(after.to_string()), at_most, wait_ms, tail.history).await
 }
 
 /// Whether the room is a conversation that the user has not accepted yet.
@@ -107,7 +110,7 @@ async fn show_start(tail: &Tail, context: &mut Context, room: &Room) -> Result<H
     Ok(printed)
 }
 
-/// Waits for a page, and prints the room's other changes meanwhile. The client repeats the request on each new node.
+/// Waits for a page, and prints the room's other changes meanwhile. If the node ends, the client repeats the request on the next one.
 async fn wait(
     context: &mut Context,
     room: &Room,

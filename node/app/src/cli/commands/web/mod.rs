@@ -47,7 +47,7 @@ pub(crate) struct Web {
     pub(in crate::cli) is_background: bool,
 }
 
-// Where the pages are served. clap would take a doc comment for that of the command.
+// Where the pages are served. This is no doc comment, because clap would print it as the help of the command.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Addresses {
     /// Serve the page on this port instead of 7660
@@ -138,6 +138,7 @@ impl Web {
         }
     }
 
+    /// Returns the handle through which the page's settings turn on the start at login.
     async fn service(&self, context: &Context, addresses: Vec<String>) -> Result<Service, Failure> {
         let config = cli::config(&context.args);
         let options = kept::for_login(&context.args, addresses)?;
@@ -207,12 +208,13 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
         context.say_if_read(report).await?;
     }
+    // The node is to receive all rooms of the user's teams, also those that a script or an older release has left.
     match receive_left_rooms(&context.client).await {
         Ok(None) => {}
         Ok(Some(notice)) => context.say_if_read(&notice).await?,
         Err(problem) => context.say_if_read(&problem.into()).await?,
     }
-    // Rooms that are only remembered must not keep the page from starting.
+    // A room that fails to open ends the command, unless it was merely left open by an earlier run.
     let must_open = chat.rooms_are_given || state.joined.is_empty();
     match outcome.failure {
         Some(failure) if must_open => Err(Failure::unexpected(failure)),
