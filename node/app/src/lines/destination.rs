@@ -51,7 +51,8 @@ impl Destination {
     pub(super) fn note_moves(&mut self, report: &Report) {
         match report {
             Report::Private(private @ PrivateReport::MovedOn(moved)) => {
-                let (_, warning) = private.text("/");
+                let command_prefix = "/";
+                let (_, warning) = private.text(command_prefix);
                 if let Some(warning) = warning {
                     self.move_warnings.insert(moved.room.clone(), warning);
                 }

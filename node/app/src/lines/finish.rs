@@ -1,4 +1,4 @@
-//! Leaving: waits until somebody has the messages, stops the node, and shows the remaining output.
+//! Leaving, after the chat's loop has ended: stops the node, and shows the remaining output.
 
 use std::time::Duration;
 
@@ -25,8 +25,8 @@ impl Session {
         let hurried = matches!(stop, StopReason::Signal);
         let mut has_reader = !matches!(stop, StopReason::Closed(_));
         let mut result = match stop {
-            // The user has been told why.
             StopReason::Done => match self.unsent_exit_code {
+                // The message is empty, since each unsent line has been reported.
                 Some(code) => Err(Failure { message: String::new(), code }),
                 None => Ok(()),
             },
@@ -37,7 +37,7 @@ impl Session {
         // Dropping the old outbox gives up the posts that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone(), self.outbox.policy());
         self.receipts = None;
-        // The node cannot say any more which conversations are accepted once it has stopped.
+        // Show the held updates of conversations that are accepted by now. Only a running node can list them.
         if self.requests.is_enabled()
             && has_reader
             && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS_TIMEOUT, self.node.contacts()).await
@@ -46,6 +46,7 @@ impl Session {
         }
 
         let node = self.node.clone();
+        // Becomes `None` once the node has stopped.
         let mut shutdown = Some(async move { node.shutdown().await }.boxed());
         let mut has_more_events = true;
         while shutdown.is_some() || has_more_events || (has_reader && self.printer.stdout.is_pending()) {
@@ -60,7 +61,7 @@ impl Session {
                 event = self.events.next(), if has_more_events && !has_output => match event {
                     // A person who leaves does not need to be told that the rooms are left.
                     Some(Notification::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
-                    Some(Notification::Update(update)) if has_reader => self.admit(update),
+                    Some(Notification::Update(update)) if has_reader => self.say_unless_held(update),
                     Some(_) => {}
                     None => has_more_events = false,
                 },

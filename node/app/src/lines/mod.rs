@@ -1,7 +1,7 @@
 //! The loop of a chat in lines or in JSON: reads lines and shows events until it is time to leave.
 //!
-//! The loop never waits for a single thing only. While the reader of stdout is slow, it takes in neither lines nor
-//! events; the library then drops the oldest events, and reports that.
+//! [`Session::step`] waits for everything at once, so a signal is always noticed. While the reader of stdout is slow, the
+//! loop takes in neither lines nor events; the library then drops the oldest events, and reports that.
 //!
 //! Here a *line* is a line of stdin. The user is a *person* if stdin is a terminal and the output is text, and otherwise a
 //! *script*.
@@ -44,7 +44,7 @@ use self::requests::ContactRequests;
 
 /// How many events are formatted before anything else gets its turn.
 const EVENT_BATCH: usize = 256;
-/// How often the rooms are told to request receipts. A room goes on doing so for longer than this, so there is no gap.
+/// How often the rooms are told to request receipts. Once told, a room keeps requesting them for longer than this.
 const RECEIPTS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A running chat.
@@ -197,6 +197,7 @@ impl Session {
             listen: self.node.listeners(),
         });
         let is_person = self.input.is_typed() && self.printer.is_text();
+        // Both notices say that another process runs the node. The one about a second window is meant for people.
         let second_window = if is_person { self.options.second_window.take() } else { None };
         let is_second_window = second_window.is_some();
         if let Some(text) = second_window.or(self.options.attached.take()) {
@@ -214,7 +215,7 @@ impl Session {
                 Err(problem) => self.printer.say(&problem.into()),
             }
         }
-        // A script that has started the node has given it the nick already, for this run only.
+        // A node that this process has started has the nick from its options, for this run only. That is enough for a script.
         let sets_nick = is_person || self.node.attached_to().is_some();
         let nick = if sets_nick { self.options.nick.take() } else { None };
         self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
@@ -227,12 +228,13 @@ impl Session {
 
     /// Posts a line of the input, or starts its command.
     fn take_line(&mut self, line: String) {
-        let read = slash::read(line.clone()).command();
+        let parsed = slash::read(line.clone()).command();
         let room = self.destination.room().cloned();
-        let command = read.as_ref().ok().and_then(Option::as_ref);
+        let command = parsed.as_ref().ok().and_then(Option::as_ref);
         let origin = if self.input.is_typed() { switch::LineOrigin::Lines } else { switch::LineOrigin::Script };
+        // Whether the line is meant to switch to a private room or a conversation.
         let tries_to_enter = switch::is_attempt(&line, room.as_ref(), origin);
-        // A doubtful line is refused if it is typed. A piped one gets at most the warning below.
+        // A typed line is refused if it looks like a slip. A piped one gets at most a warning, in `refuse_or_warn`.
         if self.input.is_typed()
             && let Some(question) = typed::check(&line, command, room.as_ref())
         {
@@ -243,42 +245,59 @@ impl Session {
         if let Some(command) = command
             && let Some(room) = &room
         {
-            if self.destination.has_failed_to_enter() && command.acts_here() {
-                let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
-                return self.report_unsent(self.input.line_number(), "room-not-open".into(), &reason);
-            }
-            if command.is_for_readers()
-                && let Some(warning) = self.destination.move_warning(room)
-            {
-                if self.input.is_typed() {
-                    return self.report_unsent(self.input.line_number(), "held-back".into(), &warning);
-                }
-                // Piped lines are sent, with a warning before the first.
-                self.destination.forget_move(room);
-                self.printer.say(&Report::Notice(warning));
-            }
-            if let Some(text) = typed::warning(&line, command, room) {
-                self.printer.say(&Report::Notice(text));
+            let is_refused = self.refuse_or_warn(&line, command, room);
+            if is_refused {
+                return;
             }
         }
 
-        match (read, room) {
-            (Ok(None), _) => {}
-            (Err(complaint), _) => {
+        match parsed {
+            Ok(None) => {}
+            Err(complaint) => {
                 self.destination.line_refused(tries_to_enter);
                 self.printer.say(&complaint.into());
             }
-            (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
-                _ if text.len() > MAX_BODY => self.report_too_long(text.len()),
-                Some(room) if self.node.room(&room).is_some() => {
-                    self.outbox.post(self.input.line_number(), room, Post::text(text))
-                }
-                _ => self.drop_message(Problem::no_room()),
-            },
-            (Ok(Some(command)), room) => {
+            Ok(Some(Command::Post(Post::Text { text }))) => self.post_text(room, text),
+            Ok(Some(command)) => {
                 self.destination.command_started(tries_to_enter);
                 self.outbox.command(room, command);
             }
+        }
+    }
+
+    /// Tells the user if a line may not be meant for the current room. Returns whether the line is refused.
+    fn refuse_or_warn(&mut self, line: &str, command: &Command, room: &RoomName) -> bool {
+        if self.destination.has_failed_to_enter() && command.acts_here() {
+            let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
+            self.report_unsent(self.input.line_number(), "room-not-open".into(), &reason);
+            return true;
+        }
+        // Others have left this room for a successor, and the people whom they removed still read here.
+        if command.is_for_readers()
+            && let Some(warning) = self.destination.move_warning(room)
+        {
+            if self.input.is_typed() {
+                self.report_unsent(self.input.line_number(), "held-back".into(), &warning);
+                return true;
+            }
+            // Piped lines are sent, with a warning before the first.
+            self.destination.forget_move(room);
+            self.printer.say(&Report::Notice(warning));
+        }
+        if let Some(text) = typed::warning(line, command, room) {
+            self.printer.say(&Report::Notice(text));
+        }
+        false
+    }
+
+    fn post_text(&mut self, room: Option<RoomName>, text: String) {
+        if text.len() > MAX_BODY {
+            return self.report_too_long(text.len());
+        }
+        let open_room = room.filter(|room| self.node.room(room).is_some());
+        match open_room {
+            Some(room) => self.outbox.post(self.input.line_number(), room, Post::text(text)),
+            None => self.drop_message(Problem::no_room()),
         }
     }
 
@@ -307,6 +326,7 @@ impl Session {
         if !self.input.ends_chat() {
             return;
         }
+        // From now on, a download gives up if no connected peer has its file.
         self.outbox.transfers.leave();
         if self.outbox.is_empty() && self.lingering.is_none() {
             self.lingering = Some(self.outbox.linger(self.options.linger));
@@ -357,15 +377,15 @@ impl Session {
 
     fn say_event(&mut self, notification: Notification) {
         match notification {
-            Notification::Update(update) => self.admit(update),
+            Notification::Update(update) => self.say_unless_held(update),
             Notification::Gone => self.printer.say(&Report::Gone),
             Notification::Back => self.printer.say(&Report::Back),
         }
     }
 
-    /// Shows an update, unless it is held back.
-    fn admit(&mut self, update: Update) {
-        if let Some(update) = self.requests.admit(&self.node, update) {
+    /// Shows an update, unless it is held back because it belongs to a contact request.
+    fn say_unless_held(&mut self, update: Update) {
+        if let Some(update) = self.requests.pass_or_hold(&self.node, update) {
             self.say_update(update);
         }
     }
@@ -437,7 +457,7 @@ impl Session {
         for room in outcome.entered.iter().chain(&outcome.written_to) {
             self.requests.want(room);
         }
-        // These rooms are released without a list of contacts. The command may also have accepted others, so ask.
+        // The held updates of these rooms can be shown at once. Only the node knows if the command has accepted further ones.
         self.release(&[]);
         self.requests.ask_for_contacts(&self.node);
         // Show the events that led to the outcome first.

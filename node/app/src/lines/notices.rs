@@ -57,8 +57,8 @@ impl LateNotices {
 
     /// Waits until a count or a watch ends, and returns its notice if it has one. Cancel safe.
     pub(super) async fn next(&mut self, node: &Client) -> Option<Report> {
-        // A hint is about peers, so it can rest while there are none. But if another process runs the node, its peers can
-        // change without an event.
+        // The hint's timer is not polled while there are no peers, which saves wake-ups: a new peer's event leads here again.
+        // But if another process runs the node, its peers can change without an event.
         let may_hint = self.hint.is_some() && (node.attached_to().is_some() || !node.peers().is_empty());
         tokio::select! {
             report = await_if_some(&mut self.missing) => report,

@@ -20,11 +20,11 @@ const MAX_HELD_AFTER_ANSWER: usize = MAX_HELD / 2;
 
 #[derive(Default)]
 pub(super) struct ContactRequests {
-    /// Whether anything is held at all.
+    /// Set for a script without `--requests`. Otherwise all updates pass.
     is_enabled: bool,
     /// The conversations that are accepted, or that the user has entered.
     wanted: BTreeSet<RoomName>,
-    /// The authors of contact requests that `--room` names. If such a request is announced late, it stays wanted.
+    /// The authors of the contact requests that existed at the start, and that `--room` names.
     initial_requesters: BTreeSet<AuthorId>,
     held: Vec<(RoomName, Update)>,
     /// The conversations that have lost updates, and how many.
@@ -64,14 +64,15 @@ impl ContactRequests {
     }
 
     /// Returns an update unless it is held.
-    pub(super) fn admit(&mut self, node: &Client, update: Update) -> Option<Update> {
+    pub(super) fn pass_or_hold(&mut self, node: &Client, update: Update) -> Option<Update> {
         if !self.is_enabled {
             return Some(update);
         }
         if let Update::Request(contact) = &update {
+            // A new request may reuse the alias of a forgotten conversation, so the alias is no longer wanted. But this may
+            // also be the late announcement of a request that the user has named with `--room`.
             let was_given = self.initial_requesters.remove(&contact.author);
             if !was_given {
-                // The alias may have been that of a conversation that was forgotten.
                 self.wanted.remove(&contact.room);
             }
         }
@@ -112,7 +113,7 @@ impl ContactRequests {
         released.extend(lost.map(|(_, missed)| Event::Lagged { missed }.into()));
         self.held.retain(|(room, _)| !blocked.contains(room));
         if self.awaited_contacts.is_some() {
-            // That answer may release more, so the rest is kept whole.
+            // The awaited list of contacts may release more, so nothing is dropped yet.
             return released;
         }
         let kept = self.held.len().min(MAX_HELD_AFTER_ANSWER);
@@ -123,7 +124,7 @@ impl ContactRequests {
     }
 }
 
-/// Returns the room whose news an update is.
+/// Returns the room of an update that may have to be held. `None` means that the update always passes.
 fn room_of(update: &Update) -> Option<&RoomName> {
     match update {
         Update::Event(Event::Room { state: RoomState::Left, .. }) => None,
