@@ -4,9 +4,13 @@ use super::finding::{Finding, Severity};
 
 /// Returns a sentence to put above the finding, unless its title is plain enough.
 pub(super) fn of(finding: &Finding) -> Option<&'static str> {
+    if finding.code == "held" {
+        return Some("somebody is waiting for your approval");
+    }
+    if finding.severity == Severity::Ok {
+        return None;
+    }
     Some(match finding.code {
-        "held" => "somebody is waiting for your approval",
-        _ if finding.severity == Severity::Ok => return None,
         "nobody-found" => "no other computer with distchat was found",
         "mdns-off" => "finding other computers automatically is switched off",
         "multicast-deaf" | "multicast-off" | "multicast-in-blocked" | "multicast-out-blocked" => {
@@ -34,6 +38,7 @@ pub(super) fn of(finding: &Finding) -> Option<&'static str> {
 /// read as a warning.
 pub(super) fn instead_of(finding: &Finding) -> Option<&'static str> {
     let is_alone = matches!(finding.code, "nobody-found" | "no-network");
+    // These two findings are `Ok` only if a relay is connected.
     if is_alone && finding.severity == Severity::Ok {
         Some("nobody else was found nearby, as is usual at home; rooms with a relay work from here")
     } else {

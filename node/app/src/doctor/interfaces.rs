@@ -1,4 +1,6 @@
 //! Examines this machine's interfaces and routes.
+//!
+//! A [`Link`] is an IPv4 address of an interface, with its subnet.
 
 use std::{
     collections::BTreeMap,
@@ -65,20 +67,27 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
     let routes = Routes {
         default: leaves_by(&links, OUTSIDE_ADDRESS),
         multicast: leaves_by(&links, MDNS_GROUP),
-        networks: interfaces
-            .iter()
-            .filter(|interface| interface.kind == InterfaceKind::Lan && !interface.is_unplugged())
-            .flat_map(|interface| &interface.links)
-            .filter_map(|link| Some((link.name.clone(), leaves_by(&links, other_host(link)?))))
-            .collect(),
+        networks: routes_to_own_networks(&interfaces, &links),
         gateways: gateways(),
     };
     Ok((interfaces, routes))
 }
 
+/// Returns each plugged-in LAN interface, with the interface through which packets to its own network really leave.
+fn routes_to_own_networks(interfaces: &[Interface], links: &[Link]) -> Vec<(String, Option<String>)> {
+    let lans = interfaces.iter().filter(|interface| interface.kind == InterfaceKind::Lan && !interface.is_unplugged());
+    let mut routes = Vec::new();
+    for link in lans.flat_map(|interface| &interface.links) {
+        if let Some(host) = other_host(link) {
+            routes.push((link.name.clone(), leaves_by(links, host)));
+        }
+    }
+    routes
+}
+
 fn kind_of(name: &str, links: &[Link]) -> InterfaceKind {
     let is_loopback = !links.is_empty() && links.iter().all(|link| link.address.is_loopback());
-    // Providers use that range, too, but a VPN gives out single addresses without a subnet.
+    // Internet providers use the VPNs' range, too, but only a VPN gives out single addresses without a subnet.
     let has_vpn_address = links.iter().any(|link| link.prefix == 32 && is_in_vpn_range(link.address.into()));
     if is_loopback || name == "lo" {
         InterfaceKind::Loopback
@@ -123,9 +132,9 @@ pub(crate) fn is_in_vpn_range(ip: IpAddr) -> bool {
 
 /// Returns the interface through which packets to `to` leave.
 pub(crate) fn leaves_by(links: &[Link], to: IpAddr) -> Option<String> {
-    let own = route(to).ok()?;
+    let source_address = route(to).ok()?;
     // Two interfaces may have the same address. Then the one whose network contains `to` is right.
-    let mut with_address = links.iter().filter(|link| IpAddr::V4(link.address) == own);
+    let mut with_address = links.iter().filter(|link| IpAddr::V4(link.address) == source_address);
     let first = with_address.clone().next();
     with_address.find(|link| link.holds(to)).or(first).map(|link| link.name.clone())
 }
@@ -167,7 +176,7 @@ mod system {
 
     pub(super) fn names() -> Vec<String> {
         let Ok(entries) = fs::read_dir("/sys/class/net") else { return Vec::new() };
-        // The directory also has a file about bonding.
+        // Not every entry is an interface: there may be a file `bonding_masters`.
         let interfaces = entries.flatten().filter(|entry| entry.path().join("ifindex").exists());
         interfaces.filter_map(|entry| entry.file_name().into_string().ok()).collect()
     }

@@ -1,4 +1,6 @@
 //! Listens for multicasts on several interfaces at once.
+//!
+//! A [`Link`] is an IPv4 address of an interface, with its subnet.
 
 use std::{
     collections::BTreeMap,

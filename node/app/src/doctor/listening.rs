@@ -3,6 +3,9 @@
 //! On every interface the doctor sends a few packets, which the system loops back. A packet that does not come back was
 //! dropped by this machine itself. The doctor also sends the query of libp2p's mDNS, which every node on a LAN answers
 //! by multicast.
+//!
+//! A [`Link`] is an IPv4 address of an interface, with its subnet. [`call`] sends a packet there by multicast. A *reflector* is
+//! a router that passes mDNS on between networks.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,8 +30,8 @@ use super::{
 const SERVICE: &str = "_p2p._udp.local.";
 /// The query as a packet: id 0, one question, type PTR, class IN.
 const QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x0c\0\x01";
-/// The same for the type TXT, which nodes answer, too. Avahi's reflector passes this one on. The PTR question it answers from
-/// its cache, without addresses, and tells the nodes to keep quiet.
+/// The same query for the type TXT, which nodes answer, too. It is needed behind Avahi's reflector, which answers the PTR
+/// query from its cache, without addresses, but passes this one on.
 const UNCACHED_QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x10\0\x01";
 /// The time between the two questions.
 const QUESTION_GAP: Duration = Duration::from_millis(170);
@@ -83,7 +86,7 @@ pub(super) async fn observe(
         collector.listen(&mut listeners, Instant::now() + FIRST_LISTEN.max(PERIOD)),
         browse(FIRST_LISTEN)
     );
-    // `browse` also finds nodes by the fallback. Add those that mDNS over IPv4 has missed.
+    // `browse` also finds nodes by broadcast and over IPv6. Add those that mDNS over IPv4 has missed.
     for (peer, address) in browsed {
         if let Some((ip, _)) = Prober::destination(&address)
             && collector.found.get(&peer).is_none_or(|found| found.interface.is_none())
@@ -172,7 +175,7 @@ impl Collector {
     /// Remembers nodes, with only those addresses that a node would dial: a packet must not make the doctor dial others.
     fn record_answers(&mut self, from: IpAddr, interface: Option<&str>, answers: Vec<(PeerId, Multiaddr)>) {
         let host = |address: &Multiaddr| Prober::destination(address).map(|(ip, _)| ip);
-        // These nodes run on the packet's sender. Their addresses in other subnets are no sign of a reflector.
+        // The nodes that run on the packet's sender. If these also have addresses in other subnets, that is no sign of a reflector.
         let senders: BTreeSet<PeerId> =
             answers.iter().filter(|(_, address)| host(address) == Some(from)).map(|(peer, _)| *peer).collect();
         let is_on_link = |ip| self.links.iter().any(|link| link.holds(ip));
@@ -217,8 +220,10 @@ fn parse(bytes: &[u8]) -> Option<MdnsPacket> {
         _ => None,
     });
     let addresses = texts.flatten().filter_map(|text| {
+        // A record reads `dnsaddr=ADDRESS/p2p/ID`, perhaps in quotes.
         let text = text.strip_prefix(b"\"").and_then(|text| text.strip_suffix(b"\"")).unwrap_or(text);
-        let address: Multiaddr = std::str::from_utf8(text.strip_prefix(b"dnsaddr=")?).ok()?.parse().ok()?;
+        let written = text.strip_prefix(b"dnsaddr=")?;
+        let address: Multiaddr = std::str::from_utf8(written).ok()?.parse().ok()?;
         let Some(Protocol::P2p(peer)) = address.iter().last() else { return None };
         Some((peer, address))
     });

@@ -1,4 +1,7 @@
 //! Tests that need a peer's help. Each node is dialled at all its addresses and, if one works, asked for help.
+//!
+//! A [`Prober`] holds one connection, and is called `helper` once its peer takes part in the tests. In a *dial-back*, that
+//! peer tries to reach a port of this machine. A [`Link`] is an IPv4 address of an interface, with its subnet.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -99,7 +102,7 @@ fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) 
         local_interface: None,
         on_link: false,
         answers_arp: None,
-        who: None,
+        help: None,
         clock_ahead_ms: None,
         multicast_test: None,
         dial_backs: Vec::new(),
@@ -143,19 +146,17 @@ async fn meet(links: &[Link], mut peer: ObservedPeer, ports: Ports) -> ObservedP
     if let Some(mut helper) = helper
         && peer.met().is_some_and(|met| met.helps)
     {
-        let address = peer.dials.iter().find(|(_, met)| met.is_ok()).map(|(address, _)| address.clone());
-        // On a connection of its own, so that each test shows its own failure.
+        let working_address = peer.dials.iter().find(|(_, met)| met.is_ok()).map(|(address, _)| address.clone());
+        // The transfer has a connection of its own, so that each test shows its own failure.
         let transfer = async {
-            let (prober, met) = dial_once(&address?).await;
-            if met.is_err() {
-                return None;
-            }
-            prober?.transfer(TRANSFER_DURATION).await
+            let address = working_address?;
+            let (Some(mut prober), Ok(_)) = dial_once(&address).await else { return None };
+            prober.transfer(TRANSFER_DURATION).await
         };
         let ((), transfer) = futures::join!(test_with_helper(&mut peer, &mut helper, links, link, ports), transfer);
         peer.transfer = transfer;
     } else if peer.met().is_some() {
-        peer.who = Some(Err(NoHelp::TooOld));
+        peer.help = Some(Err(NoHelp::TooOld));
     } else if peer.on_link {
         let ip = peer.ip;
         peer.answers_arp = spawn_blocking(move || answers_arp(ip)).await.ok().flatten();
@@ -214,11 +215,11 @@ async fn test_with_helper(
 ) {
     match who(helper).await {
         Ok((who, ahead_ms)) => {
-            peer.who = Some(Ok(who));
+            peer.help = Some(Ok(who));
             peer.clock_ahead_ms = Some(ahead_ms);
         }
         Err(why) => {
-            peer.who = Some(Err(why));
+            peer.help = Some(Err(why));
             return;
         }
     }
@@ -228,8 +229,8 @@ async fn test_with_helper(
     {
         match test_multicast(helper, links, link).await {
             Ok(test) => peer.multicast_test = Some(test),
-            // Its clock remains known, and the ports are still tested.
-            Err(why) => peer.who = Some(Err(why)),
+            // The judges report this as a peer that did not help. The dial-backs may work all the same.
+            Err(why) => peer.help = Some(Err(why)),
         }
     }
     let own = links.iter().find(|link| Some(&link.name) == peer.local_interface.as_ref()).map(|link| link.address);
@@ -296,11 +297,12 @@ async fn test_multicast(helper: &mut Prober, links: &[Link], link: &Link) -> Res
     })
 }
 
-/// Asks the helper to connect to a port of this machine. Returns `None` if it does not.
+/// Asks the helper to connect to a port of this machine. Returns `None` if it does not try.
 async fn dial_back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
     let via = Via::Tcp;
     // If the port is in use, a node has it. Then the helper's word that it was let in is enough.
     let listener = TcpListener::bind((own, port)).await.ok();
+    // For port 0, the system has chosen one.
     let port = listener.as_ref().and_then(|listener| Some(listener.local_addr().ok()?.port())).unwrap_or(port);
     let came = async {
         let listener = listener.as_ref()?;
@@ -313,7 +315,7 @@ async fn dial_back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<
     Some(DialBack { via, port, outcome, came })
 }
 
-/// Asks the helper to send datagrams to a port of this machine. Returns `None` if it does not.
+/// Asks the helper to send datagrams to a port of this machine. Returns `None` if it does not try.
 async fn dial_back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
     let via = Via::Udp;
     // If a node has the port, any free one is tested instead. That misses a firewall's rule for the node's port.

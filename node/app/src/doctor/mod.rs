@@ -107,6 +107,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     let neighbours = machine.neighbours.as_deref().unwrap_or_default();
     let running_addresses: Vec<Multiaddr> = neighbours.iter().flat_map(|(_, addresses)| addresses.clone()).collect();
     let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running_addresses)).await;
+    // Both lists are empty if the profile's node is not running.
     let (connected, awaiting_approval) = running_node(&config).await.unwrap_or_default();
     let mut findings = Vec::new();
     let mut relays = Relays::default();
@@ -146,7 +147,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         reflected: heard.reflected,
         peers,
         files,
-        neighbours: Some(machine.neighbours.map(|neighbours| neighbours.len())),
+        neighbours: machine.neighbours.map(|neighbours| neighbours.len()),
         relays,
     }));
     findings.extend(machine.clones.iter().map(of_clone));
@@ -189,7 +190,7 @@ fn observe(config: &Config) -> std::io::Result<Machine> {
         has_relays: matches!(&files, Ok(Some(on_disk)) if relays::can_be_tested(on_disk)),
         files,
         neighbours: inspect::neighbours(config),
-        // The next start reports a list that cannot be read.
+        // If the list of clones cannot be read, the node's next start reports that.
         clones: match config.directory() {
             Ok(Some(directory)) => inspect::clones(&directory).unwrap_or_default(),
             _ => Vec::new(),

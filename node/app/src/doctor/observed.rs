@@ -9,7 +9,7 @@ use distchat_node::{
 };
 
 /// All observations.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct Observed {
     /// Whether the node would use mDNS.
     pub(crate) mdns: bool,
@@ -24,12 +24,13 @@ pub(crate) struct Observed {
     pub(crate) multicast_checks: Vec<MulticastCheck>,
     /// Hosts that look for libp2p nodes by mDNS, and the interface on which they were heard.
     pub(crate) callers: Vec<(IpAddr, String)>,
-    /// Hosts of other subnets whose announcements arrive, each with the reflector that passes them on.
+    /// Hosts of other subnets whose announcements arrive, each with its *reflector*: the router that passes mDNS on.
     pub(crate) reflected: BTreeMap<IpAddr, IpAddr>,
     pub(crate) peers: Vec<ObservedPeer>,
+    /// `None` if the profile has no directory.
     pub(crate) files: Option<Files>,
     /// How many nodes of this user run on this machine, or why that is unknown.
-    pub(crate) neighbours: Option<Result<usize, String>>,
+    pub(crate) neighbours: Result<usize, String>,
     pub(crate) relays: Relays,
 }
 
@@ -116,8 +117,8 @@ pub(crate) struct ObservedPeer {
     /// Whether it has answered the system's request for its hardware address (ARP), which firewalls let pass. Unknown on
     /// some systems.
     pub(crate) answers_arp: Option<bool>,
-    /// What it says about itself, or why it does not help. `None` if it was not reached.
-    pub(crate) who: Option<Result<Who, NoHelp>>,
+    /// What it says about itself when asked to help with the tests, or why it does not help. `None` if it was not reached.
+    pub(crate) help: Option<Result<Who, NoHelp>>,
     /// How far its clock is ahead, in milliseconds.
     pub(crate) clock_ahead_ms: Option<i64>,
     pub(crate) multicast_test: Option<MulticastTest>,
@@ -142,6 +143,7 @@ pub(crate) struct MulticastTest {
     /// The interface of this machine that leads to the peer, used for sending.
     pub(crate) here: String,
     pub(crate) send_error_here: Option<String>,
+    /// Whether this machine's own packet came back through its firewall.
     pub(crate) echo_here: bool,
     /// The interfaces of this machine on which the peer was heard.
     pub(crate) heard_here: Vec<String>,

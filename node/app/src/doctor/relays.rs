@@ -32,6 +32,7 @@ pub(super) async fn observe(node: Builder) -> Result<Relays, String> {
 
 async fn ask(node: &Client) -> Result<Relays, String> {
     let mut rooms = node.exchange_mail(Vec::new()).await.map_err(|problem| problem.message)?;
+    // "No UDP" may only mean that QUIC has not connected yet, so ask again.
     if rooms.iter().any(|relay| relay.nat == Some(Nat::NoUdp)) {
         tokio::time::sleep(QUIC_DELAY).await;
         rooms = node.relays().await.map_err(|problem| problem.message)?;
@@ -41,13 +42,13 @@ async fn ask(node: &Client) -> Result<Relays, String> {
     let is_punching = |peer: &FarPeer| peer.is_relayed && peer.punch_failure.is_none();
     let far_peers = async || node.far_peers().await.unwrap_or_default();
     let settled = async {
-        // The list of another process's node is current only for programs that want its events.
+        // If another process runs the node, its list of peers stays current only during a subscription.
         let _notices = node.notices().await;
         while node.peers().len() < expected || far_peers().await.iter().any(is_punching) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
-    // What is known by then is reported.
+    // A timeout is no error: what is known by then is reported.
     let _ = tokio::time::timeout(HOLE_PUNCH_TIMEOUT, settled).await;
     let peers = node.peers();
     let mut named = Vec::new();

@@ -17,6 +17,8 @@ pub(crate) fn json(finding: &Finding) -> String {
 
 /// Returns the findings as text for people, with a summary at the end.
 pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
+    // A pipe gets the wording of earlier releases, which had no headlines.
+    let has_headlines = wording == Wording::Plain;
     let mut text = String::new();
     for finding in findings {
         let mark = match finding.severity {
@@ -24,13 +26,12 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
             Severity::Warning => "WARNING",
             Severity::Error => "ERROR  ",
         };
-        // The released wording has no headlines.
-        if let Some(sentence) = wording.pick(headline::instead_of(finding), None) {
+        if has_headlines && let Some(sentence) = headline::instead_of(finding) {
             push_paragraph(&mut text, &format!("{mark}  "), sentence);
             continue;
         }
         let title = title(finding);
-        let headline = wording.pick(headline::of(finding), None);
+        let headline = if has_headlines { headline::of(finding) } else { None };
         push_paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
         if headline.is_some() {
             push_paragraph(&mut text, "         saw: ", &title);

@@ -1,5 +1,7 @@
 //! Compares this machine's clock with those of peers.
 
+use std::net::IpAddr;
+
 use super::remedies::HERE;
 use crate::doctor::{
     finding::Finding,
@@ -9,16 +11,19 @@ use crate::doctor::{
 /// How far clocks may differ without a warning, in milliseconds. A node tolerates as much silently.
 const TOLERATED_SKEW_MS: i64 = 30_000;
 
+struct PeerClock {
+    ip: IpAddr,
+    /// How far the peer's clock is ahead. By as much, this machine is behind.
+    ahead_ms: i64,
+}
+
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    // Each peer, and how far its clock is ahead. By as much, this machine is behind.
-    let clocks: Vec<(&ObservedPeer, i64)> =
-        seen.peers.iter().filter_map(|peer| Some((peer, peer.clock_ahead_ms?))).collect();
-    let is_skewed = |ahead: i64| ahead.unsigned_abs() > TOLERATED_SKEW_MS.unsigned_abs();
-    let skewed: Vec<&(&ObservedPeer, i64)> = clocks.iter().filter(|(_, ahead)| is_skewed(*ahead)).collect();
-    let largest_skew = clocks.iter().map(|(_, ahead)| *ahead).max_by_key(|ahead| ahead.unsigned_abs());
-    let Some(largest_skew) = largest_skew else { return Vec::new() };
+    let clocks: Vec<PeerClock> = seen.peers.iter().filter_map(clock_of).collect();
     let Some(median) = median(&clocks) else { return Vec::new() };
+    let is_skewed = |ahead: i64| ahead.unsigned_abs() > TOLERATED_SKEW_MS.unsigned_abs();
+    let skewed: Vec<&PeerClock> = clocks.iter().filter(|clock| is_skewed(clock.ahead_ms)).collect();
     if skewed.is_empty() {
+        let largest_skew = clocks.iter().map(|clock| clock.ahead_ms.abs()).max().unwrap_or(0);
         return vec![Finding::ok(
             "clock",
             format!("the clock agrees with {} within {}", whose_clocks(&clocks), duration_in_words(largest_skew)),
@@ -28,7 +33,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let own_offset =
         |ahead: i64| format!("{} {}", duration_in_words(ahead), if ahead > 0 { "behind" } else { "ahead" });
     // This machine's clock is the wrong one if most of several peers agree on another time.
-    let agreeing = clocks.iter().filter(|(_, ahead)| !is_skewed(ahead - median)).count();
+    let agreeing = clocks.iter().filter(|clock| !is_skewed(clock.ahead_ms - median)).count();
     if clocks.len() > 1 && is_skewed(median) && agreeing * 2 > clocks.len() {
         let title = format!("this machine's clock is wrong: it is {}", own_offset(median));
         return vec![
@@ -39,8 +44,8 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     }
 
     let mut findings = Vec::new();
-    for (peer, ahead) in skewed {
-        let title = format!("this machine's clock is {} that of {}", behind_or_ahead_of(*ahead), peer.ip);
+    for peer in skewed {
+        let title = format!("this machine's clock is {} that of {}", behind_or_ahead_of(peer.ahead_ms), peer.ip);
         let finding = if clocks.len() > 1 {
             Finding::warning("clock-peer", title)
                 .cause(format!("the clock of {} is wrong: it also differs from the others", peer.ip))
@@ -55,6 +60,11 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     findings
 }
 
+fn clock_of(peer: &ObservedPeer) -> Option<PeerClock> {
+    peer.clock_ahead_ms.map(|ahead_ms| PeerClock { ip: peer.ip, ahead_ms })
+}
+
+/// Describes this machine's clock, given how far a peer's is `ahead`.
 fn behind_or_ahead_of(ahead: i64) -> String {
     if ahead > 0 {
         format!("{} behind", duration_in_words(ahead))
@@ -63,15 +73,15 @@ fn behind_or_ahead_of(ahead: i64) -> String {
     }
 }
 
-fn whose_clocks(clocks: &[(&ObservedPeer, i64)]) -> String {
+fn whose_clocks(clocks: &[PeerClock]) -> String {
     match clocks {
-        [(one, _)] => format!("that of {}", one.ip),
+        [one] => format!("that of {}", one.ip),
         many => format!("those of {} others", many.len()),
     }
 }
 
-fn median(clocks: &[(&ObservedPeer, i64)]) -> Option<i64> {
-    let mut sorted: Vec<i64> = clocks.iter().map(|(_, ahead)| *ahead).collect();
+fn median(clocks: &[PeerClock]) -> Option<i64> {
+    let mut sorted: Vec<i64> = clocks.iter().map(|clock| clock.ahead_ms).collect();
     sorted.sort_unstable();
     sorted.get(sorted.len().saturating_sub(1) / 2).copied()
 }

@@ -18,6 +18,7 @@ pub(super) fn weigh(seen: &Observed, findings: &mut [Finding]) {
 /// Returns a sentence about a node that is reached despite the finding.
 fn evidence(seen: &Observed, finding: &Finding) -> Option<String> {
     let is_of_discovery = finding.code.starts_with("multicast-") || finding.code == "peer-deaf";
+    // A finding that names no peer concerns all of them.
     let is_concerned = |ip: &std::net::IpAddr| finding.peer.as_ref().is_none_or(|peer| *peer == ip.to_string());
     let is_met_by_fallback = |peer: &&ObservedPeer| peer.by_fallback && peer.met().is_some() && is_concerned(&peer.ip);
     if is_of_discovery && let Some(peer) = seen.peers.iter().find(is_met_by_fallback) {

@@ -37,15 +37,15 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
         }
     }
     match &seen.neighbours {
-        Some(Err(why)) => findings.push(
+        Err(why) => findings.push(
             Finding::warning("run-dir", "nodes on this machine cannot find each other without a network")
                 .cause(why.clone())
                 .fix("give another directory with --run-dir, or remove that one"),
         ),
-        Some(Ok(count @ 1..)) => {
+        Ok(count @ 1..) => {
             findings.push(Finding::ok("run-dir", format!("this user's nodes on this machine: {count}")));
         }
-        Some(Ok(0)) | None => {}
+        Ok(0) => {}
     }
     findings
 }
@@ -177,10 +177,10 @@ mod tests {
     fn run_directory_problems_are_reported() {
         let mut seen = healthy();
         seen.files = None;
-        seen.neighbours = Some(Err("/run/x: it belongs to another user".into()));
+        seen.neighbours = Err("/run/x: it belongs to another user".into());
         let found = only(judge(&seen));
         assert_eq!((found.code, found.severity), ("run-dir", Severity::Warning));
-        seen.neighbours = Some(Ok(2));
+        seen.neighbours = Ok(2);
         assert_eq!(only(judge(&seen)).severity, Severity::Ok);
     }
 }

@@ -20,7 +20,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 fn no_network(seen: &Observed) -> Option<Finding> {
     let is_usable = |interface: &Interface| (interface.ip6 || !interface.links.is_empty()) && !interface.is_unplugged();
     let has_lan = seen.interfaces.iter().any(|interface| interface.kind == InterfaceKind::Lan && is_usable(interface));
-    // A peer that was found by the fallback proves a network, even one with only link-local IPv6 addresses.
+    // A peer that was found by broadcast or over IPv6 proves a network, even one with only link-local IPv6 addresses.
     if has_lan || seen.peers.iter().any(|peer| peer.by_fallback) {
         return None;
     }
@@ -61,6 +61,7 @@ fn multicast_off(interface: &Interface) -> Option<Finding> {
 /// Reports networks whose hosts are reached through another interface.
 fn misrouted_networks(seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
+    // Packets to the network of the interface `own` leave through the interface `by`.
     for (own, by) in &seen.routes.networks {
         match by {
             Some(by) if by == own => {}
@@ -122,6 +123,7 @@ fn multicast_route(seen: &Observed) -> Option<Finding> {
 fn default_route(seen: &Observed) -> Option<Finding> {
     let by = seen.routes.default.as_ref()?;
     let other = seen.interface(by)?;
+    // `multicast_route` reports an interface that has both routes.
     let is_left_to_multicast_route = seen.routes.multicast.as_ref() == Some(by);
     if other.kind == InterfaceKind::Lan || is_left_to_multicast_route {
         return None;

@@ -3,6 +3,9 @@
 //! Alone, a machine can notice two things: the system refuses to send a packet, or the packet's echo does not come back
 //! through the machine's own firewall. A peer reports the same two things of its side, and on which interface it heard
 //! this machine.
+//!
+//! Of an interface, `mute` is the system's error for sending, and `deaf` its error for listening. `here` is this machine's
+//! interface towards a peer, and `there` the peer's report.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -25,6 +28,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     for multicast in &seen.multicast_checks {
         // Containers and tunnels that drop multicasts keep nobody apart.
         let lan = seen.interface(&multicast.interface).filter(|interface| interface.kind == InterfaceKind::Lan);
+        // An interface that is unplugged, or has multicast off, is left to `interfaces`.
         if lan.is_some_and(|interface| !interface.has_multicast_off() && !interface.is_unplugged()) {
             findings.extend(judge_alone(multicast, heard_on(seen, &multicast.interface)));
         }

@@ -1,4 +1,7 @@
 //! Which nodes are there, whether connections work in both directions, and whether both sides speak the same version.
+//!
+//! A dial ends in [`Met`] or [`Unmet`]. A peer is *found* if it was discovered, and not only given by address. It is *on link*
+//! if it is in a subnet of this machine. A *reflector* is a router that passes mDNS on between networks.
 
 use distchat_node::probe::{Met, Outcome, Refusal, Unmet, Via};
 
@@ -40,7 +43,8 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 
 /// Whether the peer is a DistributedChat node, of any version.
 fn is_distchat(met: &Met) -> bool {
-    met.speaks || met.family.starts_with(FAMILY) || !met.versions.is_empty()
+    let speaks_own_version = met.speaks;
+    speaks_own_version || met.family.starts_with(FAMILY) || !met.versions.is_empty()
 }
 
 fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
@@ -174,7 +178,7 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
 fn isolated(finding: Finding, peer: &ObservedPeer) -> Finding {
     let ip = peer.ip;
     let condition = if peer.is_found() { "Its announcements arrive, so" } else { "If it is on and has that address," };
-    // Without ARP, a firewall looks the same.
+    // If the system does not tell whether ARP was answered, a firewall cannot be ruled out.
     let (symptom, other_cause) = match peer.answers_arp {
         Some(_) => ("does not even answer ARP, which firewalls let pass", ""),
         None => ("does not answer", ", or a firewall drops the packets"),
@@ -209,33 +213,38 @@ fn closed_ports(peer: &ObservedPeer) -> Vec<Finding> {
 }
 
 fn no_help(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
-    let Some(Err(why)) = &peer.who else { return None };
+    let Some(Err(why)) = &peer.help else { return None };
     let title = format!("{} could not help to test multicast and this machine's ports", peer.ip);
     Some(match why {
         NoHelp::TooOld => Finding::ok("peer-no-help", title).cause("it runs an older version, which cannot do that"),
         NoHelp::Refused(Refusal::Often) => Finding::warning("peer-no-help", title)
             .cause("it helps only a few times a minute")
             .fix("run doctor again in a minute"),
-        NoHelp::Refused(_) if peer.ip.is_ipv6() => {
-            Finding::ok("peer-no-help", title).cause("it was reached over IPv6, and these tests use IPv4")
-        }
-        NoHelp::Refused(_) if seen.reflected.contains_key(&peer.ip) && peer.is_found() => {
-            Finding::ok("peer-no-help", title).cause("it is on another network, and found through an mDNS reflector")
-        }
-        NoHelp::Refused(_) if !peer.on_link && seen.vpn_to(peer).is_some() => {
-            Finding::ok("peer-no-help", title).cause("it is reached through a VPN, and these tests are for a LAN")
-        }
-        NoHelp::Refused(_) if !peer.on_link && peer.is_found() => {
-            Finding::ok("peer-no-help", title).cause("it is on this link, but in another subnet")
-        }
-        NoHelp::Refused(_) if !peer.on_link => other_network(peer),
-        NoHelp::Refused(_) => Finding::warning("peer-no-help", title)
-            .cause("it does not see this machine on any of its own networks")
-            .fix(format!("check that both machines have the same netmask (here: {})", HERE.show_addresses())),
+        NoHelp::Refused(_) => explain_refusal(peer, seen, title),
         NoHelp::Lost(why) => Finding::warning("peer-no-help", title)
             .cause(format!("the test was interrupted: {why}"))
             .fix("run doctor again"),
     })
+}
+
+/// A peer helps only hosts of its own IPv4 subnets. Explains its refusal by where it is.
+fn explain_refusal(peer: &ObservedPeer, seen: &Observed, title: String) -> Finding {
+    let harmless_cause = if peer.ip.is_ipv6() {
+        "it was reached over IPv6, and these tests use IPv4"
+    } else if seen.reflected.contains_key(&peer.ip) && peer.is_found() {
+        "it is on another network, and found through an mDNS reflector"
+    } else if peer.on_link {
+        return Finding::warning("peer-no-help", title)
+            .cause("it does not see this machine on any of its own networks")
+            .fix(format!("check that both machines have the same netmask (here: {})", HERE.show_addresses()));
+    } else if seen.vpn_to(peer).is_some() {
+        "it is reached through a VPN, and these tests are for a LAN"
+    } else if peer.is_found() {
+        "it is on this link, but in another subnet"
+    } else {
+        return other_network(peer);
+    };
+    Finding::ok("peer-no-help", title).cause(harmless_cause)
 }
 
 fn other_network(peer: &ObservedPeer) -> Finding {
@@ -252,7 +261,7 @@ fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     if peer.is_found() || !is_discoverable {
         return None;
     }
-    let has_mdns_off = matches!(&peer.who, Some(Ok(who)) if !who.mdns);
+    let has_mdns_off = matches!(&peer.help, Some(Ok(who)) if !who.mdns);
     let finding =
         Finding::warning("peer-not-found", format!("{} was not discovered, although multicast works", peer.ip));
     Some(if has_mdns_off {
@@ -262,11 +271,14 @@ fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     })
 }
 
-/// Reports whether others can reach this machine through TCP or UDP.
+/// Reports whether others can reach this machine through TCP or UDP. Each peer has tried that in a [`DialBack`].
 fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
-    let dial_backs = |peer: &ObservedPeer| peer.dial_backs.iter().find(|back| back.via == via).cloned();
-    let tried: Vec<(&ObservedPeer, DialBack)> =
-        seen.peers.iter().filter_map(|peer| Some((peer, dial_backs(peer)?))).collect();
+    let mut tried: Vec<(&ObservedPeer, &DialBack)> = Vec::new();
+    for peer in &seen.peers {
+        if let Some(back) = peer.dial_backs.iter().find(|back| back.via == via) {
+            tried.push((peer, back));
+        }
+    }
     let (name, code) = match via {
         Via::Tcp => ("TCP connections", "tcp-in-blocked"),
         Via::Udp => ("UDP packets (QUIC)", "udp-in-blocked"),
@@ -282,6 +294,7 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
     }
     let some_arrive = tried.iter().any(|(_, back)| has_arrived(back));
     let how = match &back.outcome {
+        // The doctor could not listen, because another process had the port.
         Outcome::Closed if back.came.is_none() => "nothing listens there any more".to_owned(),
         Outcome::Closed => "they are rejected before they reach the program".to_owned(),
         Outcome::Done | Outcome::Silence => "they are silently dropped".to_owned(),
@@ -307,7 +320,7 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
     Some(finding)
 }
 
-/// If this machine could not listen on the port itself, the helper's word counts.
+/// If the doctor could not listen on the port itself, `came` is unknown, and the peer's report counts.
 fn has_arrived(back: &DialBack) -> bool {
     back.came.unwrap_or(back.outcome == Outcome::Done)
 }
@@ -317,11 +330,12 @@ fn nobody(seen: &Observed) -> Vec<Finding> {
     if seen.peers.iter().any(|peer| peer.met().is_none_or(is_distchat)) {
         return Vec::new();
     }
-    // A reflector's queries are those of other hosts.
+    // Callers are hosts whose mDNS queries arrive. Reflectors are left out, since they only repeat those of others.
     let callers: Vec<_> = seen.callers.iter().filter(|(ip, _)| !seen.reflected.values().any(|by| by == ip)).collect();
     if !callers.is_empty() {
         return callers.into_iter().map(|(ip, interface)| deaf_caller(seen, ip, interface)).collect();
     }
+    // If nodes were announced from another network, `reflectors` reports them.
     if seen.reflected.is_empty() { vec![nobody_found(seen)] } else { Vec::new() }
 }
 

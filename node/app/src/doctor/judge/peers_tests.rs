@@ -121,12 +121,12 @@ fn peer_that_refuses_probes_is_reported() {
         (NoHelp::Lost("gone".into()), Severity::Warning),
     ] {
         let mut seen = healthy();
-        seen.peers[0].who = Some(Err(why));
+        seen.peers[0].help = Some(Err(why));
         seen.peers[0].multicast_test = None;
         assert_eq!(the(judge(&seen), "peer-no-help").severity, severity);
     }
     let mut seen = healthy();
-    seen.peers[0].who = Some(Err(NoHelp::Refused(Refusal::Foreign)));
+    seen.peers[0].help = Some(Err(NoHelp::Refused(Refusal::Foreign)));
     seen.peers[0].on_link = false;
     assert_eq!(the(judge(&seen), "peer-no-help").severity, Severity::Ok, "it was heard, so it is on this link");
     seen.peers[0].found_on = None;
@@ -138,7 +138,7 @@ fn undiscovered_peer_is_reported_with_its_cause() {
     let mut seen = healthy();
     seen.peers[0].found_on = None;
     assert!(the(judge(&seen), "peer-not-found").cause.contains("in time"));
-    if let Some(Ok(who)) = &mut seen.peers[0].who {
+    if let Some(Ok(who)) = &mut seen.peers[0].help {
         who.mdns = false;
     }
     assert!(the(judge(&seen), "peer-not-found").cause.contains("--no-mdns"));

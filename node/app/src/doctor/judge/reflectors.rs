@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use crate::doctor::{finding::Finding, observed::Observed};
 
+/// Reports announced hosts that no node dials, because their addresses are public.
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let undialled = seen.reflected.iter().filter(|(ip, _)| {
         matches!(ip, IpAddr::V4(ip) if !ip.is_private())

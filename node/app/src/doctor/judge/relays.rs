@@ -10,22 +10,35 @@ use distchat_node::{FarPeer, Nat, PunchFailure, RelayState, RoomRelay};
 use crate::doctor::finding::{Finding, Severity};
 use crate::doctor::observed::Observed;
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    // Rooms at one relay may have different tokens, or one may be full.
-    let mut by_relay_and_problem = BTreeMap::<_, (&RoomRelay, Vec<&str>)>::new();
-    for relay in &seen.relays.rooms {
-        let (_, rooms) = by_relay_and_problem.entry((&relay.relay, &relay.problem)).or_insert((relay, Vec::new()));
-        rooms.push(relay.room.as_str());
-    }
+/// Rooms that share a finding, because they have the same relay and the same problem with it, or none.
+struct RoomGroup<'a> {
+    /// The first room's status, which stands for all.
+    status: &'a RoomRelay,
+    rooms: Vec<&'a str>,
+}
 
-    let mut findings: Vec<Finding> =
-        by_relay_and_problem.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", "))).collect();
+pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for group in group_by_relay_and_problem(&seen.relays.rooms) {
+        findings.push(of_relay(group.status, &group.rooms.join(", ")));
+    }
     findings.extend(seen.relays.rooms.iter().find_map(of_clock));
     for moved in &seen.relays.moves {
         findings.push(Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
     }
     findings.extend(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)));
     findings
+}
+
+/// Rooms at one relay can have different problems: their tokens may differ, or one's mailbox may be full.
+fn group_by_relay_and_problem(statuses: &[RoomRelay]) -> Vec<RoomGroup<'_>> {
+    let mut groups = BTreeMap::new();
+    for status in statuses {
+        let relay_and_problem = (&status.relay, &status.problem);
+        let group = groups.entry(relay_and_problem).or_insert(RoomGroup { status, rooms: Vec::new() });
+        group.rooms.push(status.room.as_str());
+    }
+    groups.into_values().collect()
 }
 
 /// Marks an empty LAN as harmless if a relay is connected: somebody who works from home expects nobody nearby.
@@ -40,16 +53,16 @@ pub(super) fn excuse_empty_lan(seen: &Observed, findings: &mut [Finding]) {
     }
 }
 
-fn of_relay(relay: &RoomRelay, rooms: &str) -> Finding {
-    let name = format!("the relay {} of {rooms}", relay.relay);
-    let finding = match relay.state {
-        RelayState::Connected if relay.problem.is_some() => {
+fn of_relay(status: &RoomRelay, rooms: &str) -> Finding {
+    let name = format!("the relay {} of {rooms}", status.relay);
+    let finding = match status.state {
+        RelayState::Connected if status.problem.is_some() => {
             Finding::warning("relay-refused", format!("{name} answers, but its mailbox has a problem"))
                 .fix("tell whoever runs the relay; members who are online together are not affected")
         }
         RelayState::Connected => {
-            let time = relay.round_trip_ms.map(|ms| format!(" in {ms} ms")).unwrap_or_default();
-            let nat = match relay.nat {
+            let time = status.round_trip_ms.map(|ms| format!(" in {ms} ms")).unwrap_or_default();
+            let nat = match status.nat {
                 Some(Nat::KeepsPort) => "; UDP arrives there with its port unchanged",
                 Some(Nat::ChangesPort) => "; the router here changes UDP ports",
                 Some(Nat::NoUdp) => ", but only by TCP, through which fewer routers let a hole be punched",
@@ -64,23 +77,28 @@ fn of_relay(relay: &RoomRelay, rooms: &str) -> Finding {
         RelayState::Full => Finding::error("relay-refused", format!("{name} is at a limit"))
             .fix("ask whoever runs the relay to raise it: `distchat relay --help` lists the limits"),
         _ => {
-            let is_ipv6 = relay.relay.starts_with('[');
+            let is_ipv6 = status.relay.starts_with('[');
             let online = if is_ipv6 { "has IPv6" } else { "is online" };
             Finding::error("relay-unreachable", format!("{name} does not answer")).fix(format!(
                 "check that this machine {online}, that the relay runs, and that its port is open for TCP and UDP"
             ))
         }
     };
-    finding.cause(relay.problem.clone().unwrap_or_default()).with_peer(&relay.relay)
+    finding.cause(status.problem.clone().unwrap_or_default()).with_peer(&status.relay)
 }
 
-fn of_clock(relay: &RoomRelay) -> Option<Finding> {
-    let about = clock::about(relay.clock_offset_ms?.unsigned_abs());
+fn of_clock(status: &RoomRelay) -> Option<Finding> {
+    // The node reports these two only if the clocks differ by more than it tolerates.
+    let offset_ms = status.clock_offset_ms?;
+    let cause = status.clock_warning()?;
+
+    let about = clock::about(offset_ms.unsigned_abs());
     let finding =
         Finding::warning("relay-clock", format!("this machine's clock and a relay's differ by about {about}"));
-    Some(finding.cause(relay.clock_warning()?).fix("turn on time synchronisation on both").with_peer(&relay.relay))
+    Some(finding.cause(cause).fix("turn on time synchronisation on both").with_peer(&status.relay))
 }
 
+/// Reports a peer for which *punching* has failed: the attempt to replace the circuit with a direct connection.
 fn of_peer(name: &str, peer: &FarPeer) -> Option<Finding> {
     if !peer.is_relayed {
         return None;

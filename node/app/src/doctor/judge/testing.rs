@@ -42,7 +42,7 @@ pub(super) fn peer() -> ObservedPeer {
         local_interface: Some("eth0".into()),
         on_link: true,
         answers_arp: Some(true),
-        who: Some(Ok(Who { clock_ms: 0, interface: "wlan0".into(), mdns: true })),
+        help: Some(Ok(Who { clock_ms: 0, interface: "wlan0".into(), mdns: true })),
         clock_ahead_ms: Some(20),
         multicast_test: Some(MulticastTest {
             here: "eth0".into(),
@@ -89,7 +89,7 @@ pub(super) fn healthy() -> Observed {
             aside: Vec::new(),
             lock: ProfileLock::Free,
         }),
-        neighbours: Some(Ok(0)),
+        neighbours: Ok(0),
     }
 }
 

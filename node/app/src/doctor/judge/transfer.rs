@@ -9,7 +9,8 @@ use crate::doctor::{
 
 pub(super) fn judge(seen: &Observed) -> impl Iterator<Item = Finding> {
     seen.peers.iter().filter_map(|peer| {
-        let mut finding = of_transfer(peer, peer.transfer?).with_peer(peer.ip);
+        let transfer = peer.transfer?;
+        let mut finding = of_transfer(peer, transfer).with_peer(peer.ip);
         finding.interface = peer.local_interface.clone();
         Some(finding)
     })
