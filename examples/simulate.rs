@@ -1,4 +1,5 @@
-//! Simulates replicas under every fault at once, in virtual time.
+//! Simulates replicas under every fault at once, in virtual time. At the *repair* all faults end, and the replicas must then
+//! become equal.
 //!
 //! - Many runs: `cargo run --release --example simulate -- --seeds 10000 --from 0`
 //! - One run, told step by step: `cargo run --release --example simulate -- --seed 42 --trace`
@@ -100,9 +101,9 @@ fn links() -> Result<()> {
 
 fn crowd(replicas: usize) -> Result<()> {
     let seed = 1;
-    let dials = 8;
+    let dials_per_replica = 8;
     let writers = replicas.min(100);
-    let run = scenario::crowd(seed, replicas, dials, writers).map_err(Error::msg)?;
+    let run = scenario::crowd(seed, replicas, dials_per_replica, writers).map_err(Error::msg)?;
     println!("{replicas} replicas with at most {} connections are equal after {:.1?}", run.connections, run.time);
     println!("  a replica began {:.1} rounds on average, and {} at most", run.rounds, run.most_rounds);
     println!("  it sent {} bytes on average; the transcript has {}", run.bytes, run.transcript_bytes);

@@ -87,6 +87,7 @@ fn talk(chats: &[Chat]) -> Result<()> {
             chat.wait_from(mark, &text, PATIENCE, |event| is_message(event, &text));
         }
         times.push(start.elapsed());
+        // Spread the messages evenly over the minute.
         sleep((MEASURE * n / MESSAGES).saturating_sub(began.elapsed()));
     }
     let between = unicast_bytes(chats)?;
@@ -111,8 +112,10 @@ fn unicast_bytes(chats: &[Chat]) -> Result<u64> {
         let read = |name: &str| std::fs::read_to_string(format!("/proc/{}/net/{name}", chat.pid()));
         let tables = read("netstat")? + &read("snmp")?;
         let count = |name: &str| network_counter(&tables, name);
-        bytes +=
-            count("InOctets")? + ETHERNET_HEADER * count("InSegs")? - count("InMcastOctets")? - count("InBcastOctets")?;
+        let ip_bytes = count("InOctets")?;
+        let tcp_segments = count("InSegs")?;
+        let discovery_bytes = count("InMcastOctets")? + count("InBcastOctets")?;
+        bytes += ip_bytes + ETHERNET_HEADER * tcp_segments - discovery_bytes;
     }
     Ok(bytes)
 }
@@ -135,7 +138,7 @@ fn peer_events(chats: &[Chat], state: &str) -> usize {
     let count = |chat: &Chat| {
         let events = chat.events();
         let events = events.iter().filter(|event| is(event, "peer") && event["state"] == state);
-        // A connection is reported again once its author is known.
+        // A connection is reported a second time once its author is known. Only the first report counts.
         events.filter(|event| state != "connected" || event["author"].is_null()).count()
     };
     chats.iter().map(count).sum()

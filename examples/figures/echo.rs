@@ -26,7 +26,7 @@ use crate::{
 };
 
 const SIZE: (u16, u16) = (120, 40);
-/// How many keys are measured for a row, and for how long at most.
+/// How many keys are measured in each situation, and for how long at most.
 const KEYS: usize = 1_000;
 const LONGEST: Duration = Duration::from_secs(60);
 /// How long catching up may take.
@@ -58,6 +58,7 @@ pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
     // The node may still be building its search index, which must not be measured.
     machine::at_rest(std::process::id()).await?;
 
+    // First with a core for each side, then with shared cores. The last program stays for the other measurements.
     all_catching_up(&room, &address, CorePinning::new()?).await?;
     let typist = all_catching_up(&room, &address, None).await?;
     let typist = idle(typist).await?;

@@ -11,7 +11,7 @@ use crate::{least, machine};
 pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
     let host = Machine::loopback();
     let daemon = block_in_place(|| host.chat("node0").data_dir(history).room("general").options(["daemon"]).start());
-    // It builds its search index first, which must not be measured.
+    // The daemon builds its search index first, which must not be measured.
     machine::at_rest(daemon.pid()).await?;
     let idle = gauge::rss(daemon.pid());
     let mut command = host.chat("new").data_dir(scratch).options(["tail", "general", "--sync", "-n", "1"]).command();

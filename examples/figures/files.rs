@@ -32,7 +32,8 @@ pub(crate) fn pair(scratch: &Path, bytes: u64, LinkOptions { kilobits, round_tri
     let _link = if is_limited { Some(lan.slow_link(0, kilobits, round_trip_ms)) } else { None };
     let chats = start(&lan, scratch, 2);
     let source = scratch.join("source");
-    let [sender, fetcher] = &chats[..] else { return Ok(()) };
+    let sender = &chats[0];
+    let fetcher = &chats[1];
     let mut quiet = Vec::new();
     for number in 0..20 {
         quiet.push(latency(sender, fetcher, &format!("quiet {number}")));
@@ -64,7 +65,7 @@ pub(crate) fn pair(scratch: &Path, bytes: u64, LinkOptions { kilobits, round_tri
         bytes / 1_000_000
     );
     println!("  memory above idle: sender {:.0} MB, fetcher {:.0} MB", grown(sender, idle[0]), grown(fetcher, idle[1]));
-    // The fetcher's copies make room for that of the baseline.
+    // Delete the fetcher's folder, so that the disk has space for the baseline's copy.
     fs::remove_dir_all(scratch.join("1"))?;
     if !is_limited {
         let (copied, synced) = scp(&lan, scratch, &source)?;
@@ -105,11 +106,10 @@ pub(crate) fn class(scratch: &Path, bytes: u64, LinkOptions { kilobits, joiners,
         for chat in fetchers.clone() {
             chat.send("/get");
         }
-        let mut slowest = None;
         for chat in fetchers {
-            slowest = Some(wait(chat, "held", name, start));
+            wait(chat, "held", name, start);
         }
-        times.extend(slowest);
+        times.push(start.elapsed());
     }
     if let [one, all] = times[..] {
         println!("  one host {one:.1?}; {joiners} at once {all:.1?}: a ratio of {:.2}", all.div_duration_f64(one));
@@ -257,7 +257,7 @@ fn plain_copy(lan: &Lan, source: &Path, target: &Path) -> Result<Duration> {
     let listener = lan.on(0, || TcpListener::bind((&*lan.address(0), 0)))?;
     let address = listener.local_addr()?;
     let mut stream = lan.on(1, || TcpStream::connect(address))?;
-    // What was removed before must not be written meanwhile.
+    // Sync the folder, so that earlier deletions do not reach the disk during the measurement.
     File::open(target.with_file_name("."))?.sync_all()?;
     let start = Instant::now();
     thread::scope(|scope| {

@@ -1,4 +1,4 @@
-//! Long histories for rows to start from: several authors talked at once, and each holds everything.
+//! Long histories for measurements to start from: several authors talked at once, and each holds everything.
 
 use std::{
     path::{Path, PathBuf},
@@ -19,23 +19,23 @@ pub(crate) async fn of(kept: &Path, messages: usize) -> Result<PathBuf> {
     if dir.exists() {
         return Ok(dir);
     }
-    let part = kept.join(format!("history-{messages}.part"));
-    if part.exists() {
-        std::fs::remove_dir_all(&part)?;
+    let unfinished = kept.join(format!("history-{messages}.part"));
+    if unfinished.exists() {
+        std::fs::remove_dir_all(&unfinished)?;
     }
-    std::fs::create_dir_all(&part)?;
+    std::fs::create_dir_all(&unfinished)?;
     let start = Instant::now();
-    let nodes = cluster(&part, HOLDERS).await?;
+    let nodes = cluster(&unfinished, HOLDERS).await?;
     talk(&nodes, messages.div_ceil(HOLDERS) * HOLDERS).await?;
     close(nodes).await;
     let mut fingerprints = Vec::new();
     for n in 0..HOLDERS {
-        let Member { node, room, .. } = member(&part, &format!("node{n}")).await?;
+        let Member { node, room, .. } = member(&unfinished, &format!("node{n}")).await?;
         fingerprints.push(room.fingerprint().await?);
         node.shutdown().await;
     }
     ensure!(fingerprints.windows(2).all(|pair| pair.first() == pair.last()), "the holders differ");
-    std::fs::rename(&part, &dir)?;
+    std::fs::rename(&unfinished, &dir)?;
     println!("  ({messages} messages said by {HOLDERS} nodes in {:.1?})", start.elapsed());
     Ok(dir)
 }

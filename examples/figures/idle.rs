@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ffi::OsString, fs, thread::sleep, time::Duratio
 use anyhow::{Context, Error, Result};
 use distchat_tests::{Chat, Lan, Terminal, skip};
 
-/// Longer than the threads of the start linger.
+/// After this time, the temporary threads of the program's start have ended.
 const SETTLE: Duration = Duration::from_secs(20);
 /// As long as discovery takes to repeat itself.
 const MEASURE: Duration = Duration::from_secs(60);

@@ -28,24 +28,24 @@ pub(crate) enum Sources {
 /// Lets a node with an empty history in `scratch` join nodes of `history`.
 pub(crate) async fn run(history: &Path, scratch: &Path, sources: Sources) -> Result<()> {
     let peers = if sources == Sources::One { 1 } else { 3 };
-    let mut old: Vec<Member> = Vec::new();
+    let mut holders: Vec<Member> = Vec::new();
     for n in 0..peers {
-        old.push(member(history, &format!("node{n}")).await?);
+        holders.push(member(history, &format!("node{n}")).await?);
     }
     machine::at_rest(std::process::id()).await?;
-    let expect = old.first().context("no peers")?.room.fingerprint().await?;
+    let expect = holders.first().context("no peers")?.room.fingerprint().await?;
     let Member { node: new, room: joined, mut events } = member(scratch, "new").await?;
 
     let cpu = machine::cpu();
     let start = Instant::now();
-    for Member { node, .. } in &old {
+    for Member { node, .. } in &holders {
         new.connect(node.listeners().into_iter().next().context("it does not listen")?).await?;
     }
     let mut connected = None;
-    let mut screen = None;
+    let mut first_screen = None;
     let mut seen = 0;
     let screenful = SCREEN.min(expect.messages as usize / 2);
-    while screen.is_none() {
+    while first_screen.is_none() {
         let event =
             tokio::time::timeout(Duration::from_secs(20), events.next()).await.context("the joiner is stuck")?;
         match event.context("the joiner has shut down")? {
@@ -53,20 +53,20 @@ pub(crate) async fn run(history: &Path, scratch: &Path, sources: Sources) -> Res
             Event::Message { .. } => {
                 seen += 1;
                 if seen == screenful {
-                    screen = Some(start.elapsed());
+                    first_screen = Some(start.elapsed());
                 }
             }
             _ => {}
         }
     }
-    // Reading a million events would cost as much as a node.
+    // Reading all further events would take as much CPU as a node, so the room is polled from here on.
     drop(events);
     let until = Instant::now() + Duration::from_secs(120);
     while joined.info().messages < expect.messages {
         ensure!(Instant::now() < until, "the joiner has {} messages after two minutes", joined.info().messages);
-        let is_death_pending = sources == Sources::ThreeAndOneDies && old.len() == peers;
+        let is_death_pending = sources == Sources::ThreeAndOneDies && holders.len() == peers;
         if is_death_pending && joined.info().messages > expect.messages / 2 {
-            let dying = old.remove(0).node;
+            let dying = holders.remove(0).node;
             dying.shutdown().await;
         }
         tokio::time::sleep(Duration::from_millis(2)).await;
@@ -80,10 +80,10 @@ pub(crate) async fn run(history: &Path, scratch: &Path, sources: Sources) -> Res
         expect.messages,
         cpu,
         connected.unwrap_or_default(),
-        screen.unwrap_or_default(),
+        first_screen.unwrap_or_default(),
     );
     new.shutdown().await;
-    for Member { node, .. } in old {
+    for Member { node, .. } in holders {
         node.shutdown().await;
     }
 

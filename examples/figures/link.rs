@@ -13,7 +13,7 @@ use tokio::task::block_in_place;
 use crate::machine;
 
 pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
-    // Work on a copy, made by backup and restore: linking changes the profile, and other rows use it, too.
+    // Work on a copy, made by backup and restore: linking changes the profile, and other measurements use it, too.
     let host = Machine::loopback();
     let old = scratch.join("old");
     let profile = |name: &str| host.chat(name).data_dir(&old).without_rooms();
@@ -23,7 +23,7 @@ pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
         timed(profile("old").options(["restore"]).options([&backup]))
     })?;
     let daemon = block_in_place(|| profile("old").room("general").options(["daemon"]).start());
-    // It builds its search index first, which must not be measured.
+    // The daemon builds its search index first, which must not be measured.
     machine::at_rest(daemon.pid()).await?;
     block_in_place(|| {
         let plain = timed(profile("plain").options(["tail", "general", "--sync", "-n", "1"]))?;
@@ -38,6 +38,7 @@ pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
             Ok(rooms.find(|room| room["room"] == "general").and_then(|room| room["messages"].as_u64()))
         };
         let held = messages("new")?.context("the new device lacks the room")?;
+        // A name is a message, too, so the counts of the two profiles need not be equal.
         let tolerance = 2;
         let expected = messages("plain")?.unwrap_or(0);
         ensure!(held + tolerance >= expected, "the new device has only {held} messages");

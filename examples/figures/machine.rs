@@ -41,7 +41,7 @@ fn times(process: u32, user_field: usize) -> Duration {
 }
 
 /// Waits until a process has nothing left to do. A node builds its search index when it has nothing else to do, and
-/// scrubs its history, which takes minutes for a million messages.
+/// checks its history for damage, which takes minutes for a million messages.
 pub(crate) async fn at_rest(process: u32) -> Result<()> {
     let start = Instant::now();
     loop {

@@ -101,7 +101,7 @@ pub(crate) fn run(history: &Path, scratch: &Path, link: LinkOptions) -> Result<(
     binary::distchat();
     let lan = Lan::new(1 + link.joiners);
     let _link = lan.slow_link(0, link.kilobits, link.round_trip_ms);
-    // Otherwise they would fetch from each other, too.
+    // Cut the joiners off from each other, so that they fetch only over the slow link.
     for joiner in 2..=link.joiners {
         lan.split(&[joiner], &(1..joiner).collect::<Vec<_>>());
     }
@@ -111,6 +111,7 @@ pub(crate) fn run(history: &Path, scratch: &Path, link: LinkOptions) -> Result<(
     }
     let hosts = (0..=link.joiners).map(|host| Host::start(&lan, host, scratch)).collect::<Result<Vec<_>>>()?;
     let (took, mut live) = catch_up(&lan, &hosts)?;
+    // How often a node has taken a peer for misbehaving. A slow link should not cause that.
     let charges = hosts.iter().map(|host| host.ask("/counters", "/charged")).sum::<Result<u64>>()?;
     drop(hosts);
 

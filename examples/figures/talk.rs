@@ -60,7 +60,7 @@ pub(crate) async fn cluster(disk: &Path, count: usize) -> Result<Vec<Member>> {
 
 /// Measures the time from the call to the event on each other node, for one message at a time on an idle network.
 pub(crate) async fn latency(disk: &Path) -> Result<()> {
-    const WARM: usize = 50;
+    const WARM_UP: usize = 50;
     const COUNT: usize = 500;
     let nodes = cluster(disk, NODES).await?;
     let mut readers: Vec<Events> = nodes.iter().skip(1).map(|member| member.node.events()).collect();
@@ -69,17 +69,18 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
     let mut to_each_peer = Vec::new();
     let mut to_last_peer = Vec::new();
     let mut from_disk_to_peer = Vec::new();
-    for n in 0..WARM + COUNT {
+    for n in 0..WARM_UP + COUNT {
         let text = format!("latency {n}");
         let start = Instant::now();
         let arrivals = futures::future::join_all(readers.iter_mut().map(|events| arrival(events, &text)));
-        let (said, arrivals) = futures::join!(async { room.broadcast(&text).await.map(|_| start.elapsed()) }, arrivals);
-        let said = said?;
+        let posting = async { room.broadcast(&text).await.map(|_| start.elapsed()) };
+        let (until_stored, arrivals) = futures::join!(posting, arrivals);
+        let until_stored = until_stored?;
         let arrivals = arrivals.into_iter().collect::<Option<Vec<Instant>>>().context("a node has shut down")?;
-        if n >= WARM {
-            to_own_disk.push(said);
+        if n >= WARM_UP {
+            to_own_disk.push(until_stored);
             to_each_peer.extend(arrivals.iter().map(|at| *at - start));
-            from_disk_to_peer.extend(arrivals.iter().map(|at| (*at - start).saturating_sub(said)));
+            from_disk_to_peer.extend(arrivals.iter().map(|at| (*at - start).saturating_sub(until_stored)));
             to_last_peer.push(arrivals.iter().map(|at| *at - start).max().unwrap_or_default());
         }
     }

@@ -13,14 +13,14 @@ use rand::RngExt;
 
 /// How many characters are typed before the line is cleared, so that it does not become two.
 const LINE: usize = 80;
-/// The length of a pause, in milliseconds. It is random, so that keys do not keep step with the frames. There are two
+/// The length of a pause, in milliseconds. It is random, so that keys do not keep step with the redraws. There are two
 /// pauses between two keys, which is still faster than people type.
 const PAUSES: std::ops::Range<u64> = 3..20;
 
 /// What was measured.
 #[derive(Clone, Default)]
 pub(crate) struct EchoTimes {
-    /// From the key to the last byte of the frame that shows it: see [`Terminal::echo_time`].
+    /// From the key to the last byte of the redraw that shows it: see [`Terminal::echo_time`].
     pub(crate) keys: Vec<Duration>,
     /// The round trip of a byte through `cat`: what two otherwise idle processes cost on this machine while it is that
     /// busy.

@@ -122,7 +122,8 @@ fn join(address: &str, code: &str, number: u32) -> Result<(WebSocket<TcpStream>,
     Ok((socket, idle))
 }
 
-/// Each text is the time at which it was due, in microseconds since `start`.
+/// Posts as one guest, and returns how late each message of all guests arrived. For that, each text is the time at which it
+/// was due, in microseconds since `start`.
 fn talk(mut socket: WebSocket<TcpStream>, number: u32, start: Instant) -> Result<Vec<Duration>> {
     let mut due = (0..POSTS_PER_GUEST).map(|round| POST_INTERVAL * round + POST_INTERVAL * number / GUESTS).peekable();
     let mut delays = BTreeMap::new();

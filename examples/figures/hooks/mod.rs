@@ -34,22 +34,22 @@ pub(crate) fn run() -> Result<()> {
         let (address, path) = url.context("no URL")?;
         let length = payload.to_string().len();
         let request = format!("POST /{path} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {length}\r\n\r\n{payload}");
-        let kept = TcpStream::connect(address)?;
+        let kept_open = TcpStream::connect(address)?;
         for _ in 0..ROUNDS {
             for (way, times) in [Way::Socket, Way::OpenConnection, Way::NewConnection].into_iter().zip(&mut times) {
                 let start = Instant::now();
                 match way {
                     Way::Socket => drop(socket.ask("say", payload.clone())?),
-                    Way::OpenConnection => post(&kept, &request)?,
+                    Way::OpenConnection => post(&kept_open, &request)?,
                     Way::NewConnection => post(&TcpStream::connect(address)?, &request)?,
                 }
                 times.push(start.elapsed());
             }
         }
     }
-    let [socket, kept, new] = times.map(|mut times| percentile(&mut times, 50));
+    let [socket, kept_open, new] = times.map(|mut times| percentile(&mut times, 50));
     println!("  the socket: a median of {socket:.2?} in {} posts", HOOKS * ROUNDS);
-    for (connection, time) in [("an open", kept), ("a new", new)] {
+    for (connection, time) in [("an open", kept_open), ("a new", new)] {
         println!("  a hook, on {connection} connection: {time:.2?}, {:.2} times that", time.div_duration_f64(socket));
     }
     Ok(())

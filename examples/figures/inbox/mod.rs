@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use distchat_tests::{Chat, Machine, transcript};
 use serde_json::{Value, json};
 
-/// After so many lines comes a mention, and a reply in the one thread.
+/// The history consists of stretches of this many lines. Each ends with a mention, and a reply in the only thread.
 const STRETCH: usize = 500;
 
 pub(crate) struct Socket(BufReader<UnixStream>);
@@ -52,7 +52,7 @@ pub(crate) fn run(count: usize) -> Result<()> {
         std::thread::sleep(Duration::from_secs(1));
     }
     drop(writer);
-    // The daemon scans new lines for its inbox, and is at most this far behind.
+    // Give the reader time to scan the new lines for its inbox.
     std::thread::sleep(Duration::from_secs(5));
     reader.stop();
     reader.restart();
@@ -62,6 +62,7 @@ pub(crate) fn run(count: usize) -> Result<()> {
         let mut found = 0;
         for _ in 0..9 {
             let start = Instant::now();
+            // Only `thread` uses the key.
             let answer = socket.ask(verb, json!({"at_most": 100, "key": root}))?;
             times.push(start.elapsed());
             found = answer.pointer(list).and_then(Value::as_array).context("no list")?.len();

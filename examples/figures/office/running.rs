@@ -15,14 +15,14 @@ use crate::{
     private::teams::{Group, ROOMS},
 };
 
-/// From the last change of a room's members until gossipsub's back-offs are over.
+/// For this long after a room's members have changed, gossipsub's back-off timers still wake the node.
 const SETTLE: Duration = Duration::from_secs(100);
 /// As long as discovery and pings take to repeat themselves.
 const IDLE: Duration = Duration::from_secs(90);
 /// Some writes come only after several lines. To include them, a sample is the mean of a round of lines.
 const ROUNDS: usize = 5;
 const LINES: u64 = 6;
-/// So long that lines share no commit.
+/// The pause between lines, which is so long that no two share a commit.
 const PAUSE: Duration = Duration::from_millis(1200);
 
 /// What a process has used since its start.
@@ -67,11 +67,11 @@ pub(super) fn disk(groups: &[(&str, Group)]) -> Result<()> {
         }
         samples.push(of_all(groups, written)?);
     }
-    for (at, (kind, group)) in groups.iter().enumerate() {
+    for (group_index, (kind, group)) in groups.iter().enumerate() {
         for (role, hosts) in [("sender", 0..1), ("receiver", 1..group.chats.len())] {
             let mut bytes: Vec<u64> = Vec::new();
             for (before, after) in samples.iter().zip(&samples[1..]) {
-                bytes.extend(hosts.clone().map(|host| (after[at][host] - before[at][host]) / LINES));
+                bytes.extend(hosts.clone().map(|host| (after[group_index][host] - before[group_index][host]) / LINES));
             }
             let mean = bytes.iter().sum::<u64>() as f64 / bytes.len() as f64;
             println!("    {kind}, {role}: {:.1} KB (mean {:.1} KB)", median(bytes) as f64 / 1e3, mean / 1e3);

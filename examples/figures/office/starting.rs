@@ -13,7 +13,7 @@ use super::median;
 
 const ROOMS: usize = 20;
 const TIMES: usize = 5;
-/// Longer than the threads of the start linger.
+/// After this time, the temporary threads of the program's start have ended.
 const SETTLE: Duration = Duration::from_secs(15);
 const LINE: &str = "a short line";
 
@@ -62,6 +62,7 @@ pub(super) fn start() -> Result<()> {
     println!(
         "  a daemon's start, median of {TIMES}; threads and descriptors when ready, and {SETTLE:?} after the last"
     );
+    // The last daemon of each profile keeps running, and is measured again at rest.
     let mut resting = Vec::new();
     for (kind, options) in [
         (RoomKind::Private, ""),

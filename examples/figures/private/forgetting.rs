@@ -18,13 +18,14 @@ use crate::{machine::percentile, talk::arrival};
 const PINGS: usize = 2000;
 /// A quarter of the room's lifetime of 7 days.
 const PERIOD_SECONDS: u64 = 42 * 60 * 60;
-/// The periods of two years. During the first year, the cache of gossip ids, which holds two minutes, is still filling.
+/// The periods of two years. One year would not show whether memory levels off: the cache of gossip ids fills for two
+/// real minutes, which is about as long as that year takes.
 const PERIODS: u64 = 418;
 /// After a month, and after each half year.
 const REPORTED_PERIODS: [u64; 5] = [17, 104, 209, 313, PERIODS];
 /// How many lines each of two members posts in a period.
 const LINES: usize = 100;
-/// What the period holds whose erasing is timed.
+/// The content of the large period, during whose erasing posts are timed.
 const LARGE_LINES: usize = 100_000;
 const LARGE_FILE: usize = 200_000_000;
 
@@ -141,8 +142,9 @@ fn erasing(disk: &Path) -> Result<()> {
         }
         longest
     };
-    // The disk must have taken all that first.
+    // The lines and the file must be on disk before anything is timed.
     ensure!(std::process::Command::new("sync").status()?.success());
+    // A warm-up, whose result is not used.
     slowest_post("settling");
     let before = slowest_post("before");
     let profile = ann.launch().profile_dir();

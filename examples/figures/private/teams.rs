@@ -21,6 +21,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const CHANGES: usize = 3;
 const NEWEST: &str = "the newest line";
 
+/// Hosts that share [`ROOMS`] rooms. The first host has created them.
 pub(crate) struct Group {
     pub(crate) chats: Vec<Chat>,
     lan: Lan,
@@ -116,7 +117,7 @@ impl Group {
         Ok(group.greeted("acme"))
     }
 
-    /// Sends a line through every room. All end in `general`.
+    /// Sends a line through every room. Afterwards, `general` is the current room of all chats.
     fn greeted(self, prefix: &str) -> Self {
         for (label, author) in labels().zip(self.chats.iter().cycle()) {
             author.send(&format!("/join {prefix}/{label}\nhello {label}"));
@@ -125,6 +126,7 @@ impl Group {
             for label in labels() {
                 chat.wait_text(&format!("hello {label}"));
             }
+            // The answer to `/fingerprint` shows that the `/join` is done.
             chat.ask(&format!("/join {prefix}/general\n/fingerprint"), "fingerprint");
         }
         self

@@ -1,4 +1,6 @@
 //! How long people wait. The slow link is the relay's, so each host has the whole round trip to it.
+//!
+//! A *site* is a LAN behind a NAT. To *punch* is to replace a circuit with a direct connection, which a symmetric NAT prevents.
 
 use std::{
     thread::sleep,
@@ -22,9 +24,10 @@ const SCREEN: u64 = 50;
 const MESSAGE: u64 = 200;
 /// So each message finds both nodes idle.
 const PAUSE: Duration = Duration::from_millis(20);
-/// Longer than a circuit stays after a punch.
+/// How long the laptop stays at a site. By then, a circuit that a punch has replaced is closed.
 const STAY: Duration = Duration::from_secs(5);
 
+/// Takes each site's NAT, and its number of hosts.
 fn internet(sites: &[(Nat, usize)]) -> Internet {
     Internet::with_slow_link(sites, Uplink::Server, KILOBITS, ROUND_TRIP_MS)
 }
@@ -53,7 +56,8 @@ pub(super) fn accept() -> Result<()> {
         }
         let took = start.elapsed();
         println!("  {source}: the newest {SCREEN} of {LINES} lines after {took:.0?}; raw TCP fetches all in {raw:.0?}");
-        // The next newcomer is to find only the mailbox. `send` ends once that has everything.
+        // The next newcomer is to find only the mailbox. So Ann leaves with a `send`, which ends once the mailbox has
+        // all her lines.
         ann.kill9();
         ann.launch().clone().options(["send", "p/team", "bye"]).run(b"");
     }
@@ -87,12 +91,13 @@ pub(super) fn roam() -> Result<()> {
     let net = internet(&[(Preserving, 1), (Preserving, 1), (Symmetric, 0), (Changing, 0)]);
     let relay = net.relay(&[]);
     let [laptop, bob] = pair(&net, &relay, "direct");
+    let laptop_host = 0;
     // The routes alternate, so that a dead connection cannot pass for the new one.
     for (number, (site, route)) in [(2, "relayed"), (3, "direct"), (2, "relayed"), (0, "direct")].iter().enumerate() {
         sleep(STAY);
-        net.go(0, *site);
+        net.go(laptop_host, *site);
         let start = Instant::now();
-        net.wait_online(0);
+        net.wait_online(laptop_host);
         let raw = start.elapsed();
         latency(&bob, &laptop, &format!("there {number}?"));
         latency(&laptop, &bob, &format!("here {number}!"));

@@ -1,6 +1,8 @@
 //! What many nodes cost the relay. They are nodes of the library in this process.
 //!
 //! A *team* is here just the members of one private room.
+//!
+//! A *site* is a LAN behind a NAT. To *punch* is to replace a circuit with a direct connection, which a symmetric NAT prevents.
 
 use std::{
     thread::sleep,
@@ -33,6 +35,7 @@ pub(super) fn run() -> Result<()> {
     println!("  {TEAMS} teams of {SITES}: {}", cost(&net, &relay, MEASURE));
     let peers: Vec<_> = nodes.iter().flat_map(Node::far_peers).collect();
     let relayed = peers.iter().filter(|peer| peer.is_relayed).count();
+    // Both nodes of a pair list it.
     println!("  {} pairs are relayed, {} punched", relayed / 2, (peers.len() - relayed) / 2);
     ensure!(peers.len() == TEAMS * SITES * (SITES - 1), "some pairs are not connected, so the nodes were not idle");
     for node in &nodes {
@@ -46,7 +49,8 @@ pub(super) fn run() -> Result<()> {
 pub(super) fn team() -> Result<()> {
     let net = Internet::new(&[(Nat::Symmetric, 1); SITES]);
     let mut relay = net.relay(&[]);
-    let (_runtimes, nodes) = start(&net, &relay, &[0; 100 / SITES])?;
+    let all_in_one_team = [0; 100 / SITES];
+    let (_runtimes, nodes) = start(&net, &relay, &all_in_one_team)?;
     let pairs = || nodes.iter().map(|node| node.far_peers().len()).sum::<usize>() / 2;
     let wait = |wanted| {
         let start = Instant::now();

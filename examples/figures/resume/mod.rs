@@ -25,7 +25,7 @@ async fn fill(dir: &Path, count: usize) -> Result<Cursor> {
     say(&room, count).await?;
     let cursor = node.arrivals(room.name()).end().await?;
     say(&room, MISSED).await?;
-    // The indexer would take a core from the measurement.
+    // Wait for the search indexer, which would take a core from the measurement. Any search tells whether it still runs.
     while node.search("x", 0).await?.indexing.is_some() {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }

@@ -30,8 +30,8 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
     let text: String = (0..lines).map(|number| format!("message number {number} {WORDS}\n")).collect();
     let file = scratch.join("lines");
     std::fs::write(&file, &text)?;
-    let mut baseline = original::run(&file)?;
-    match baseline {
+    let mut previous_time = original::run(&file)?;
+    match previous_time {
         Some(took) => println!("  Elixir: {:.0} lines/s in all memories", lines as f64 / took.as_secs_f64()),
         None => println!("  Elixir is not installed"),
     }
@@ -60,14 +60,15 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
             let writer = programs.first_mut().and_then(|writer| writer.child.stdin.as_mut());
             writer.context("no writer")?.write_all(text.as_bytes())?;
         }
-        for _ in &programs {
+        // Each program reports once.
+        for _report in 0..programs.len() {
             finished.recv_timeout(PATIENCE).context("a host has not shown all lines")?;
         }
         let took = start.elapsed();
         let cpu = cpu() - before;
 
-        let ratio = baseline.map(|above| format!(", {:.2} of the above", above.div_duration_f64(took)));
-        baseline = Some(took);
+        let ratio = previous_time.map(|above| format!(", {:.2} of the above", above.div_duration_f64(took)));
+        previous_time = Some(took);
         println!(
             "  {}: {:.0} lines/s on all disks{}; {:.1} us of the nodes' CPU for each; at most {} MB in a node",
             if through_daemon { "send --lines" } else { "line mode" },
@@ -83,7 +84,7 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
 /// Waits until the host's node has all others in its room.
 fn wait_for_peers(launch: Launch) -> Result<()> {
     let start = Instant::now();
-    // A chat that came first would run the node itself.
+    // Wait for the node's socket. Without it, the chat below would start the node itself.
     while !launch.profile_dir().join("socket").exists() {
         ensure!(start.elapsed() < PATIENCE, "the node does not start");
         thread::sleep(SETTLE / 100);

@@ -12,7 +12,7 @@ use distchat_tests::Lan;
 
 use super::{HOSTS, Program};
 
-/// No port mapper, and no scheduler that spins while the others need its core.
+/// Erlang uses a fixed port instead of its port mapper, and idle schedulers do not spin, since all hosts share the cores.
 const ERLANG_FLAGS: &str = "-start_epmd false -erl_epmd_port 4370 +sbwt none +sbwtdcpu none +sbwtdio none";
 
 /// Returns how long the lines of a file take to reach all hosts, or `None` if Elixir is not installed.
