@@ -1,6 +1,8 @@
 //! The other authors of conversations: finding them by name or key, requests, blocking, verifying and rebinding.
 //!
 //! A *request* is a conversation that somebody else has begun, and that the user has neither accepted nor blocked.
+//!
+//! A nick is *bound* to a key when the user first addresses somebody by it. *Rebinding* moves it to another key.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -47,8 +49,12 @@ pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), Pri
         ContactInput::Notes => add_notes(step)?,
         ContactInput::Address(FoundPerson { author, nick, .. }, people) => {
             get_or_add(step, author, Standing::Accepted, &people)?;
-            if let Some(nick) = nick.filter(|nick| step.account.rooms.called(nick).is_none()) {
-                get_or_add(step, author, Standing::Accepted, &people)?.called = Some(nick);
+            // This is checked afterwards, because a new conversation may have got the nick as its alias.
+            let unbound_nick = nick.filter(|nick| step.account.rooms.called(nick).is_none());
+            if let Some(nick) = unbound_nick
+                && let Some(partner) = step.account.rooms.partner_mut(author)
+            {
+                partner.called = Some(nick);
             }
         }
         ContactInput::Request(author, people) => {
@@ -270,6 +276,7 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     if bound.is_none() && !called.contains(&author) {
         return Err(unknown(nick));
     }
+    // The name may go to the key that has it now, to one that had it before, or to one that a retirement offers.
     let may_pass_name_on = |bound: &Partner| {
         let is_offered = seen
             .retirements

@@ -44,15 +44,16 @@ fn encode(part: &Mark, tips: &[AuthorTip]) -> Vec<u8> {
     body
 }
 
-fn read(body: &[u8], part: &Mark) -> Option<Vec<AuthorTip>> {
+/// Returns `None` if the body is about another part, or is malformed.
+fn decode(body: &[u8], part: &Mark) -> Option<Vec<AuthorTip>> {
     let (tips, rest) = body.strip_prefix(part)?.as_chunks::<TIP_LEN>();
     if !rest.is_empty() {
         return None;
     }
-    tips.iter().map(read_tip).collect()
+    tips.iter().map(decode_tip).collect()
 }
 
-fn read_tip(bytes: &[u8; TIP_LEN]) -> Option<AuthorTip> {
+fn decode_tip(bytes: &[u8; TIP_LEN]) -> Option<AuthorTip> {
     let (author, rest) = bytes.split_first_chunk()?;
     let key = Key::from_bytes(rest.first_chunk()?);
     let seq = u64::from_be_bytes(*rest.last_chunk()?);
@@ -81,13 +82,13 @@ impl Cut {
     ///
     /// Whoever has first posted a cut of `room` is the mover. The cuts of other authors are ignored.
     pub(crate) fn read(messages: &[(Key, AuthorId, &[u8])], room: &Mark, part: &Mark) -> Option<Self> {
-        let (key, mover, _) = messages.iter().find(|(.., body)| read(body, room).is_some())?;
+        let (key, mover, _) = messages.iter().find(|(.., body)| decode(body, room).is_some())?;
         let mut tips = BTreeMap::<_, Vec<_>>::new();
         for (_, author, body) in messages {
             if author != mover {
                 continue;
             }
-            for tip in read(body, part).unwrap_or_default() {
+            for tip in decode(body, part).unwrap_or_default() {
                 tips.entry(tip.author).or_default().push(tip);
             }
         }

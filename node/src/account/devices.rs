@@ -24,11 +24,11 @@ pub(crate) struct Devices {
     id: Option<DeviceId>,
     /// A random id that linked devices share, so that they recognise each other.
     group: Option<DeviceId>,
-    /// This profile's former id. It took a new one when it accepted a clone with the same id.
+    /// This profile's former id. The profile took a new one when the user accepted a clone with the same id.
     was: Option<DeviceId>,
     /// Whether this profile has got its key from another device.
     is_linked: bool,
-    /// The name that the user had on the first device, without having chosen one.
+    /// The default nick of the first device, for a user who has chosen none.
     nick: Option<String>,
     others: BTreeMap<DeviceId, OtherDevice>,
     clones: BTreeMap<DeviceId, OtherDevice>,
@@ -70,6 +70,7 @@ pub(crate) enum DeviceInput {
     Met(Identity),
     /// These devices were connected until now.
     Saw(Vec<DeviceId>),
+    /// The user accepts a clone as a device.
     Accept(DeviceId),
     Unlist(DeviceId),
 }
@@ -86,7 +87,8 @@ pub(super) fn handle(step: &mut Step<'_>, input: DeviceInput) {
         DeviceInput::Grant => {
             devices.id.get_or_insert(new_id);
             devices.group.get_or_insert(new_group);
-            // The new device has nothing that this one could catch up with.
+            // If this profile is a copy, it stops waiting for its original. Otherwise it would post no decisions for
+            // the new device.
             step.account.baseline = None;
         }
         DeviceInput::Met(identity) => devices.meet(&identity, now_ms),

@@ -69,6 +69,7 @@ pub(super) fn between(before: &Account, after: &Account, opens_rooms: bool, now_
         if is_open && !was_open {
             effects.push(Effect::Open(new.alias.clone()));
         } else if was_open && !is_open && is_conversation {
+            // A conversation closes, as after a block. A private room stays open until the user leaves it here.
             effects.push(Effect::Close(new.alias.clone()));
         }
     }

@@ -27,10 +27,12 @@ const MAX_SUBNETS: usize = 16;
 #[serde(default)]
 pub(crate) struct PublicRooms {
     /// Whether the home guard is on, so that strangers are held back. `None` while the user has not chosen.
-    pub(crate) holds: Option<bool>,
+    #[serde(rename = "holds")]
+    pub(crate) is_guard_on: Option<bool>,
     pub(crate) rooms: BTreeMap<Topic, PublicRoom>,
     /// Who has answered first at each address that the user gave.
     answered: Vec<(Multiaddr, AuthorId)>,
+    /// The homes on which this device has last agreed with the user's other devices.
     #[serde(skip_serializing_if = "Agreed::is_empty")]
     agreed: Agreed,
 }

@@ -40,7 +40,29 @@ struct PrivateRoom {
     via: Via,
 }
 
-/// What `devices.cbor` has beside the fields of [`Devices`]. An interrupted link leaves the file of another key.
+impl PrivateRoom {
+    fn into_entry(self, alias: Alias) -> RoomEntry {
+        let mut entry = RoomEntry {
+            name: self.full_name,
+            alias,
+            membership: if self.joined { Membership::Joined } else { Membership::Left },
+            partner: self.partner,
+            dismissed: self.dismissed,
+            declined: self.declined,
+            invited_before: self.invited_before,
+            continues: self.continues,
+            followed_ms: self.followed_ms,
+            via: self.via,
+            team: None,
+        };
+        if let Some(at_ms) = self.replaced_ms {
+            entry.depart(at_ms, self.successor);
+        }
+        entry
+    }
+}
+
+/// The author for whom `devices.cbor` was written. After an interrupted link, that is not the author of the profile.
 #[derive(Default, Deserialize)]
 pub(crate) struct DevicesOwner {
     pub(crate) author: Option<AuthorId>,
@@ -64,16 +86,7 @@ pub(crate) fn account(me: AuthorId, private: PrivateFile, devices: Devices, home
         account.rooms.set_joined(topic, !room.is_left);
     }
     for (alias, room) in private.rooms {
-        let PrivateRoom {
-            full_name, partner, dismissed, declined, invited_before, continues, followed_ms, via, ..
-        } = room;
-        let membership = if room.joined { Membership::Joined } else { Membership::Left };
-        let new = RoomEntry::new(full_name, membership, partner);
-        let mut entry = RoomEntry { alias, dismissed, declined, invited_before, continues, followed_ms, via, ..new };
-        if let Some(at_ms) = room.replaced_ms {
-            entry.depart(at_ms, room.successor);
-        }
-        account.rooms.insert(entry);
+        account.rooms.insert(room.into_entry(alias));
     }
     account
 }

@@ -1,6 +1,7 @@
 //! What must still be done because of a change of the account.
 //!
-//! The invariant: an intent can be carried out any number of times. Its posts have tokens, which the history remembers.
+//! The invariant: an intent can be carried out any number of times. Each of its posts has a token, and the history
+//! takes only one message for each token.
 
 use distchat_crdt::{
     AuthorId, Topic, kind,
@@ -103,7 +104,7 @@ impl Intent {
         match (&self.task, entry) {
             (IntentKind::Announce { room, successor, left_out }, _) => {
                 post(room, kind::MOVED, Moved { successor: *successor, left_out: left_out.clone() }.body());
-                // Older releases show only this. They are in no room that forgets.
+                // Older releases show no move, so a text follows. They cannot be in a room that forgets.
                 if room.expose().lifetime().is_none() {
                     post(room, kind::TEXT, farewell(room, left_out, &seen.people).into_bytes());
                 }
@@ -150,7 +151,7 @@ impl Intent {
     }
 }
 
-/// Whether somebody who was removed may read a room.
+/// Whether somebody who was removed may read a room: it has a successor, belongs to a team, or a member has moved on.
 pub(super) fn has_removed_reader(account: &Account, seen: &Observed, room: &RoomEntry) -> bool {
     if !room.is_current() {
         return true;

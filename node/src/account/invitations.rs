@@ -1,4 +1,7 @@
 //! The invitations that wait for the user, and how their rooms relate to the user's rooms.
+//!
+//! Two successors of the same room are *rivals*. A *mark* is a hash that names a room without giving away its secret. A
+//! room is *current* if it is private, has no successor, and belongs to no team.
 
 use distchat_crdt::{AuthorId, Key, Topic, private, relay::RelayAddress};
 
@@ -45,7 +48,9 @@ impl Relation {
             return by_mark;
         }
         // The user has already left the replaced room, for another successor.
-        let rival = rooms.get(replaced?.successor()?.topic)?;
+        let replaced = replaced?;
+        let chosen_successor = replaced.successor()?;
+        let rival = rooms.get(chosen_successor.topic)?;
         if rival.is_current() { Some(Self::Rival(rival.topic())) } else { None }
     }
 
@@ -56,6 +61,7 @@ impl Relation {
             Some(..0) => Some(Self::Predecessor(current.topic())),
             Some(0) => Some(Self::Rival(current.topic())),
             Some(1..) => Some(Self::Successor(current.topic())),
+            // A successor with a new label.
             None if private::may_follow(old, new) => Some(Self::Successor(current.topic())),
             None => None,
         }
@@ -100,6 +106,7 @@ pub(crate) fn pending<'a>(account: &'a Account, seen: &'a Observed) -> Vec<Pendi
 }
 
 impl<'a> Pending<'a> {
+    /// Returns `None` if the invitation is declined, accepted or outdated, or its sender is blocked.
     fn of(rooms: &'a Rooms, seen: &Observed, invitation: &'a ObservedMessage<Invite>) -> Option<Self> {
         let ObservedMessage { room, key, author: from, ref content } = *invitation;
         let conversation = rooms.get(room).filter(|entry| !entry.declined.contains(&key))?;
@@ -123,6 +130,7 @@ impl<'a> Pending<'a> {
         let relation = if is_invited_after_leaving { None } else { Relation::of(rooms, &content.room, replaces) };
         let is_outdated = match relation {
             Some(Relation::Predecessor(_)) => true,
+            // The sender may have given up the rival, and have joined the user's room.
             Some(Relation::Rival(room)) => seen.has_joined_since(invitation, room),
             Some(Relation::Successor(_)) | None => false,
         };

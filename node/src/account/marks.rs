@@ -50,6 +50,7 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
     let state = &mut stored.state;
     if let StateChange::Nick(nick) = change {
         let nick = check_nick(nick)?;
+        // A new name overrules the one with which the node was started.
         stored.configured_nick.take_if(|configured| configured != nick);
         // The same name again still replaces the names of single rooms.
         state.nick = Some(nick.to_owned());
@@ -64,6 +65,7 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
     }
     let mut has_changed = state.apply(change);
     match change {
+        // The time of reading is noted even if the position was there already.
         StateChange::Read { room, up_to } if state.read(room) == Some(*up_to) => {
             stored.read_ms.insert(room.clone(), now_ms);
             has_changed = true;
@@ -93,6 +95,7 @@ fn has_space_for(state: &ProfileState, change: &StateChange) -> bool {
 /// room gets a copy of the mutes and of the notification level.
 pub(crate) fn after_renaming(state: &ProfileState, renamed: &[Renamed]) -> Vec<StateChange> {
     let conversations = renamed.iter().filter(|room| room.from.is_conversation());
+    // All old aliases are cleared first, because two conversations may exchange theirs.
     let mut changes: Vec<_> = conversations.clone().map(|room| StateChange::Forgotten(room.from.name())).collect();
     for Renamed { from, to, .. } in conversations {
         if state.joined.contains(from) {
@@ -120,16 +123,19 @@ pub(crate) fn inherited(mut state: ProfileState, nick: Option<String>) -> Profil
     state
 }
 
-/// Whether the user has read a line that was written after they marked its room as unread. A device of 0.5 leaves the mark there.
+/// Whether the user has read a line that was written after they marked its room as unread. Reading should have cleared
+/// the mark, but release 0.5 does not know it.
 fn has_read_past_unread_mark(field: &Field, ledger: &Ledger) -> bool {
     let (Field::Read(room) | Field::Unread(room)) = field else { return false };
     let Some(Value::Key(read)) = ledger.get(&Field::Read(room.clone())) else { return false };
     let mark = Field::Unread(room.clone());
     let is_marked = ledger.get(&mark).is_some();
-    is_marked && Some(*read) > ledger.place(&mark)
+    let marked_at = ledger.place(&mark);
+    is_marked && Some(*read) > marked_at
 }
 
-/// Whether a room that is marked as closed is also joined. A device of 0.6 leaves the mark there when it joins.
+/// Whether a room is both joined and closed, that is, taken off the user's list. Joining should have cleared the mark,
+/// but release 0.6 does not know it.
 fn has_joined_closed_room(field: &Field, ledger: &Ledger) -> bool {
     let Field::OffList(room) = field else { return false };
     ledger.get(&Field::Joined(room.clone())).is_some()
@@ -164,6 +170,7 @@ impl Following<'_> {
             (Field::Nick, Some(Value::Text(nick))) => StateChange::Nick(nick.clone()),
             (Field::TypingOff, off) => StateChange::Typing(off.is_none()),
             (Field::Joined(room), Some(_)) => StateChange::Joined(self.local_name(room)?),
+            // The number of messages at the time of leaving comes separately, in `Field::LeftAt`.
             (Field::Joined(room), None) => StateChange::Left { room: self.local_name(room)?, messages: 0 },
             (Field::OffList(room), mark) => {
                 StateChange::Closed { room: self.local_name(room)?, closed: mark.is_some() }

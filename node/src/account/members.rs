@@ -86,7 +86,8 @@ pub(crate) fn is_reachable(account: &Account, seen: &Observed, author: AuthorId)
     account.rooms.standing_of(author) != Some(Standing::Blocked) && !seen.is_retired(author)
 }
 
-/// Whom these moves have removed. A move does not count if it removes the user, or its own author is removed.
+/// Whom these moves have left out. A move does not count if it leaves out the user, or if its author is removed: now,
+/// as one of `removed`, or by the move that the user has followed.
 pub(super) fn removed_by(moves: &[(Mark, Move)], me: AuthorId, removed: &[AuthorId]) -> BTreeSet<AuthorId> {
     let mut all = BTreeSet::new();
     for (_, moved) in moves {

@@ -1,8 +1,9 @@
 //! The account: which rooms the user is in, whom they know, which devices they have, and what is left to do about it.
 //!
-//! This is a pure core, without a runtime, a store, a clock or a random source. [`Account::handle`] takes an [`AccountInput`], and returns
-//! a refusal or the next account. What must follow from a change is an [intent](intents) inside that account. So one write commits
-//! both, and a kill leaves nothing half done. What others have posted comes in as [`Observed`].
+//! This is a pure core, without a runtime, a store, a clock or a random source. [`Account::handle`] takes an
+//! [`AccountInput`], and returns a refusal or the next account. What must follow from a change is an [intent](intents)
+//! inside that account. So one write commits both, and a kill leaves nothing half done. What the history says comes in
+//! as [`Observed`], which the code calls `seen`.
 //!
 //! Three queries decide, and the drivers in `node/` obey: [`members::candidates`] says who is invited to a successor, the
 //! [`plan`] says which rooms, periods and relay tags are open, and [`plan::AccessPlan::admits`] says whether a peer may enter.
@@ -72,7 +73,7 @@ pub(crate) struct Account {
     pub(crate) intents: Vec<Intent>,
     /// The values on which this device has last agreed with the user's other devices.
     agreed: Agreed,
-    /// Only on a copy that has not got its original's decisions yet.
+    /// Set while this profile is a restored or copied one that has not got the decisions of its original yet.
     baseline: Option<Baseline>,
 }
 
@@ -166,6 +167,7 @@ pub(crate) struct AccountChange {
 struct Step<'a> {
     account: Account,
     context: Context<'a>,
+    /// The room that the input has added or entered.
     room: Option<Topic>,
     warnings: Vec<Effect>,
 }

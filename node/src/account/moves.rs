@@ -3,7 +3,8 @@
 //! Anybody in a room can claim to have moved on. So another member's move changes no room: the user follows it, or dismisses it.
 //!
 //! A *move* says that its author has gone on to a successor, and whom they have left out. Two successors of the same
-//! room are *rivals*. A *mark* is a hash that names a room without giving away its secret.
+//! room are *rivals*. A *mark* is a hash that names a room without giving away its secret. A move is *open* until
+//! the user follows or dismisses it.
 
 use distchat_crdt::{AuthorId, Key, Topic, private::Moved};
 
@@ -99,6 +100,8 @@ fn open_claims(
     claims
 }
 
+/// `followed` is the move by which the user has come to `room`. A rival is compared with it: which of the two came
+/// first, and whom the rival keeps although `followed` has left them out.
 fn describe(
     claim: &MoveClaim,
     seen: &Observed,
@@ -223,7 +226,7 @@ pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, seen: &Observed) {
     let Some(entry) = account.rooms.get(room) else { return };
     let marks = match entry.departure() {
         Some(_) if entry.has_stopped_waiting() => Vec::new(),
-        // An earlier room's own mark stands for the wait for its invitees.
+        // An earlier room has no moves to dismiss. Listing its own mark records that it no longer waits for invitees.
         Some(_) => vec![entry.name.mark],
         None => of(account, seen, &invitations::pending(account, seen), entry).iter().map(|(mark, _)| *mark).collect(),
     };

@@ -25,6 +25,7 @@ struct Sighting {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct People {
     sightings: BTreeMap<AuthorId, Vec<Sighting>>,
+    /// The public rooms in which somebody was seen.
     pub(super) public: BTreeMap<Topic, SecretName>,
 }
 

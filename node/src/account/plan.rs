@@ -1,4 +1,7 @@
 //! What should be open now, and to whom.
+//!
+//! A *notice* records who has heard of a move that this device has made. A room is *current* if it is private, has no
+//! successor, and belongs to no team.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +59,7 @@ pub(crate) struct AccessPlan {
 pub(crate) struct EarlierPlan {
     /// The last successor, unless the user has forgotten it.
     current: Option<Topic>,
-    /// The user, the invitees and members of the current room, and whom the mover has overlooked.
+    /// The user, the invitees and members of the current room, and the authors of whom the mover had not heard.
     pub(crate) admitted: BTreeSet<AuthorId>,
     /// The invitees who have not followed. The move and their invitations are deposited again for them.
     pub(crate) awaited: BTreeSet<AuthorId>,
@@ -64,8 +67,8 @@ pub(crate) struct EarlierPlan {
     awaits_device: bool,
     /// Whether the relay has yet to get the user's own move.
     pub(crate) is_undeposited: bool,
-    /// Those who stay behind may enter until they have heard of the move. These have heard. `None` if this device tells
-    /// nobody.
+    /// Who has stayed behind and has heard of the move. Any other author may enter to hear of it. `None` if this device
+    /// lets nobody in for that.
     told: Option<BTreeSet<AuthorId>>,
 }
 
@@ -115,6 +118,7 @@ fn yet_to_follow(
     invitees: &BTreeSet<AuthorId>,
 ) -> BTreeSet<AuthorId> {
     let mut followed = seen.people.in_room(current);
+    // Whoever invites to a room is in it, even if none of their messages there has arrived.
     for invitation in &seen.invitations {
         if invitation.content.room.topic == current {
             followed.insert(invitation.author);
@@ -229,6 +233,7 @@ impl AccessPlan {
         rooms
     }
 
+    /// Returns the rooms that can carry an envelope to an author.
     pub(crate) fn carriers(&self, account: &Account, people: &People, to: AuthorId) -> Carriers {
         let common = common_rooms(account, people, to);
         let mut not_yet_entered = self.rooms_awaiting(to);

@@ -2,6 +2,9 @@
 //!
 //! The invariant: only the user's own act makes a node dial a relay: creating a room, accepting an invitation, or `via`. What
 //! another member posts is a proposal.
+//!
+//! A relay's address has three parts: its *key* identifies the relay, its *place* is the host and port, and its *token*
+//! permits the use.
 
 use std::sync::Arc;
 
@@ -82,6 +85,7 @@ pub(crate) fn would_leak(account: &Account, room: &RoomEntry, relay: &Option<Rel
     relay.is_some() && is_news(room, relay, seen) && intents::has_removed_reader(account, seen, room)
 }
 
+/// Sets a room's relay, and proposes it to the members unless that is needless or would leak the address.
 fn propose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, seen: &Observed) {
     // Even if nothing can be proposed, the choice holds on this device.
     if room.is_current() && is_news(room, &relay, seen) && !would_leak(&step.account, room, &relay, seen) {
@@ -93,6 +97,7 @@ fn propose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, s
 }
 
 /// Sets a room's relay. Its earlier rooms with the same relay follow, or they would keep the node at the old one.
+/// `answered` is the proposal about which the user is not to be asked any more.
 fn choose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, answered: Option<Key>) {
     for earlier in step.account.rooms.earlier(room) {
         if let Some(entry) = step.account.rooms.get_mut(earlier.full_name.topic)

@@ -33,7 +33,8 @@ pub(crate) struct RoomEntry {
     pub(crate) alias: Alias,
     pub(crate) membership: Membership,
     pub(crate) partner: Option<Partner>,
-    /// The successors that the user does not want to be told of. An earlier room's own mark ends the wait for its invitees.
+    /// The successors that the user does not want to be told of. An earlier room lists its own mark here once it no
+    /// longer waits for its invitees.
     pub(super) dismissed: Vec<Mark>,
     /// The invitations in this conversation that the user has declined.
     pub(super) declined: Vec<Key>,
@@ -84,7 +85,8 @@ pub(crate) struct Partner {
     pub(super) trust: Trust,
     /// A further alias: the nick by which the user has first addressed them.
     pub(super) called: Option<Alias>,
-    /// The other keys that went by the name when the user moved it to this one. They cause no warning.
+    /// The other keys that went by this contact's nick when the user bound it to this key. They do not count as
+    /// namesakes.
     #[serde(default)]
     pub(super) former: Vec<AuthorId>,
     /// Whether they are accepted only as long as they share a team with the user.
@@ -104,7 +106,7 @@ pub(crate) struct Via {
     pub(crate) relay: Option<RelayAddress>,
     /// The last proposal that the user has answered, or overruled.
     pub(super) answered: Option<Key>,
-    /// The address in an invitation whose token the relay has replaced. The room may still propose it.
+    /// An address from an invitation, with a token that the relay no longer takes. A proposal of it counts as declined.
     #[serde(default)]
     pub(super) outdated: Option<RelayAddress>,
     /// The relays that the user has left, and when. Absent members still look there, so each is kept until it has the
@@ -349,7 +351,7 @@ impl Rooms {
         self.left.iter().copied()
     }
 
-    /// Whether an alias is in use, or one that looks like it. That of the own room always is.
+    /// Whether an alias is in use, or one that looks like it. `dm/me` always counts as in use.
     pub(super) fn is_taken(&self, alias: &Alias) -> bool {
         let called = self.iter().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
         let taken = self.iter().map(|entry| &entry.alias).chain(called).map(|taken| taken.as_str());
@@ -382,6 +384,7 @@ impl Rooms {
 
     /// Adds an entry under the alias `wanted`, with a number behind it if that is taken.
     pub(super) fn add(&mut self, wanted: &str, entry: RoomEntry) {
+        // If `wanted` makes no valid alias, digits of the topic stand in.
         let prefix = if entry.partner.is_some() { "dm" } else { "p" };
         let short = format!("{prefix}/{}", entry.topic().short());
         let alias = self.free_alias(wanted).or_else(|| self.free_alias(&short)).unwrap_or(entry.alias);
@@ -408,7 +411,8 @@ impl Rooms {
 
     pub(super) fn predecessors<'a>(&'a self, of: &'a SecretName) -> impl Iterator<Item = &'a RoomEntry> {
         self.iter().filter(|entry| entry.departure().is_some()).filter(move |entry| {
-            entry.successor() == Some(of) || private::moves_between(entry.name.expose(), of.expose()) == Some(1)
+            let is_one_move_before = private::moves_between(entry.name.expose(), of.expose()) == Some(1);
+            entry.successor() == Some(of) || is_one_move_before
         })
     }
 
@@ -416,6 +420,7 @@ impl Rooms {
     /// between, the successor is found by its name.
     pub(super) fn current_after<'a>(&'a self, earlier: &'a RoomEntry) -> Option<&'a RoomEntry> {
         let chain = std::iter::successors(Some(earlier), |entry| self.get(entry.successor()?.topic));
+        // The limit ends the walk if successors form a cycle.
         let last = chain.take(self.entries.len()).last()?;
         let is_later = |entry: &&RoomEntry| private::moves_between(last.name.expose(), entry.name.expose()) >= Some(0);
         if last.departure().is_none() { Some(last) } else { self.current().find(is_later) }

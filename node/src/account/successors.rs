@@ -2,6 +2,8 @@
 //!
 //! The invariant: however a successor is joined, it takes over its predecessor's alias. So nothing is written to the old
 //! room out of habit.
+//!
+//! Two successors of the same room are *rivals*. A *mark* is a hash that names a room without giving away its secret.
 
 use distchat_crdt::{
     AuthorId, RoomName, Topic,
@@ -74,6 +76,7 @@ fn skipped_rooms(account: &Account, room: &SecretName, seen: &Observed) -> Vec<S
             .find_map(|invitation| invitation.content.replaces)?;
         pending.iter().map(|invitation| &invitation.content.room).find(|room| room.mark == mark).cloned()
     };
+    // The limit ends the walk if invitations form a cycle.
     std::iter::successors(predecessor_of(room), predecessor_of).take(pending.len()).collect()
 }
 
@@ -137,6 +140,7 @@ fn predecessor_mark(account: &Account, room: &SecretName, seen: &Observed) -> Op
     moves_here.find_map(|moved| may_lead_here(moved.room))
 }
 
+/// Adds a room under an alias of its own. `public` is the public room that it continues, if any.
 fn add_unrelated(step: &mut Step<'_>, room: &SecretName, public: Option<&RoomName>) {
     let continues = public.map(|public| (public.clone(), step.context.now_ms));
     let entry = RoomEntry { continues, ..RoomEntry::new(room.clone(), Membership::Joined, None) };
@@ -238,6 +242,7 @@ pub(super) fn move_on(
     let left_out = known.into_iter().filter(|author| !invited.contains(author)).collect();
 
     let at_ms = step.context.now_ms;
+    // Even a room that the user had left must be open, so that its members get the move.
     step.account.rooms.set_joined(old.topic, true);
     if room.is_public() {
         add_unrelated(step, &new, Some(room));

@@ -1,6 +1,10 @@
 //! Lets a name mean the same person on all devices.
 //!
-//! The invariant: a name that the user has given a key here goes to another one only by a decision that replaces theirs.
+//! The invariant: once the user has given a name to a key on this device, only a later decision of theirs moves the
+//! name to another key.
+//!
+//! Beside its alias, a conversation may have a second one, `called`: the nick by which the user has first addressed the
+//! person. `wanted` always lists the fields that are to take the ledger's value.
 
 use std::collections::BTreeMap;
 
@@ -61,7 +65,7 @@ fn new_alias(entry: &RoomEntry, wanted: &FieldChanges<'_>, ledger: &Ledger) -> O
 
 pub(super) fn follow(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledger) {
     let rooms = &mut step.account.rooms;
-    // The further aliases are freed first, because a conversation may be renamed to one of them.
+    // The second aliases are freed first, because a conversation may be renamed to one of them.
     for (field, _) in wanted {
         if let Field::Called(author) = field {
             set_called(rooms, *author, None);

@@ -1,6 +1,8 @@
 //! Gives the account the values that other devices have decided.
 //!
 //! The invariant: the alias of a private room never comes to mean another room, except the successor of the one that it meant.
+//!
+//! `wanted` always lists the fields that are to take the ledger's value. A value of `None` takes a decision back.
 
 use distchat_crdt::{RoomName, Topic, private::CONVERSATION};
 
@@ -39,6 +41,7 @@ pub(super) fn all(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledge
     }
 }
 
+/// Whether this is the full name of a private room outside of teams.
 fn is_private(name: &RoomName) -> bool {
     name.is_secret() && name.label() != CONVERSATION && name.team_id().is_none()
 }
@@ -49,10 +52,7 @@ fn follow_moves(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledger)
     }
     let rooms = &mut step.account.rooms;
     while let Some((old, successor)) = next_move(rooms, wanted) {
-        let replaced = replace(rooms, old, successor, ledger, step.context.now_ms);
-        if replaced.is_none() {
-            break;
-        }
+        replace(rooms, old, successor, ledger, step.context.now_ms);
     }
 }
 
@@ -70,24 +70,32 @@ fn next_move(rooms: &Rooms, wanted: &FieldChanges<'_>) -> Option<(Topic, SecretN
     None
 }
 
-/// Gives a room its successor. Returns `None` if the account lacks the room.
-fn replace(rooms: &mut Rooms, old: Topic, successor: SecretName, ledger: &Ledger, now_ms: u64) -> Option<()> {
+/// Gives the room `old` its successor.
+fn replace(rooms: &mut Rooms, old: Topic, successor: SecretName, ledger: &Ledger, now_ms: u64) {
     let at_ms = if let Some(Value::Number(at_ms)) = ledger.get(&Field::MovedAt(old)) { *at_ms } else { now_ms };
     // The user has come back to a rival that they had abandoned.
     let is_back =
         |rival: &RoomEntry| rival.successor().is_some() && ledger.get(&Field::Replaced(rival.topic())).is_none();
     match rooms.get(successor.topic).cloned() {
+        // Whether the user is in the new room is a field of its own, which `edit` applies.
         None => rooms.succeed(old, RoomEntry::new(successor, Membership::Left, None), at_ms),
         Some(known) if is_back(&known) => {
             rooms.succeed(old, RoomEntry { membership: Membership::Joined, ..known }, at_ms)
         }
-        Some(_) => rooms.get_mut(old)?.depart(at_ms, Some(successor)),
+        // The successor is here under an alias of its own, and keeps that.
+        Some(_) => {
+            if let Some(entry) = rooms.get_mut(old) {
+                entry.depart(at_ms, Some(successor));
+            }
+        }
     }
-    rooms.get_mut(old)?.followed_ms = Some(now_ms);
-    Some(())
+    if let Some(entry) = rooms.get_mut(old) {
+        entry.followed_ms = Some(now_ms);
+    }
 }
 
-/// Adds a room or a contact, unless it is here, or the user has forgotten it.
+/// Adds a room or a contact, unless it is here, or the user has forgotten it. It begins as left, or as a request:
+/// [`edit`] applies its other fields. Returns `None` if the field names neither.
 fn add(step: &mut Step<'_>, field: &Field, value: Option<&Value>, ledger: &Ledger) -> Option<()> {
     let rooms = &mut step.account.rooms;
     let (entry, default_alias) = match (field, value?) {
@@ -123,11 +131,15 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
         (Field::Team(team), Some(Value::Text(alias))) => {
             step.account.teams.add(*team, alias);
         }
-        (Field::Left(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_none()),
-        // These decisions do not apply to a team's room, which follows the roster.
+        // A team's room is joined unless it has `Left`. Any other is joined only if it has `Member`.
+        (Field::Left(room), _) => {
+            let topic = rooms.get(*room)?.topic();
+            rooms.set_joined(topic, value.is_none());
+        }
+        // These decisions apply neither to an unknown room, nor to a team's room, which follows the roster.
         (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)
             if rooms.get(*room)?.team.is_some() => {}
-        (Field::Member(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_some()),
+        (Field::Member(room), _) => rooms.set_joined(*room, value.is_some()),
         // Both devices have moved on by themselves. The later time holds.
         (Field::MovedAt(room), Some(Value::Number(at_ms))) => rooms.get_mut(*room)?.departure_mut()?.at_ms = *at_ms,
         (Field::Continues(room, public), Some(Value::Number(at_ms))) if public.is_public() => {
@@ -171,6 +183,7 @@ fn edit_partner(partner: &mut Partner, field: &Field, value: Option<&Value>) {
         Field::Blocked(_) => partner.standing = Standing::Accepted,
         Field::Contact(_) if value == Some(&Value::Number(ACCEPTED)) => {
             if partner.standing == Standing::Accepted {
+                // The contact now stays accepted without a common team, too.
                 partner.is_by_team = false;
             } else if partner.standing == Standing::Request {
                 partner.standing = Standing::Accepted;

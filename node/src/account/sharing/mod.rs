@@ -4,6 +4,9 @@
 //!
 //! A *decision* is a message that sets one field, such as whether a contact is blocked. The *ledger* holds the values
 //! that result from the decisions of all devices.
+//!
+//! A *copy* is a profile that was restored from a backup or copied by hand, and its *original* the profile it came
+//! from.
 
 mod aliases;
 mod follow;
@@ -159,10 +162,13 @@ pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
     is_admin || account.rooms.current().any(RoomEntry::is_joined)
 }
 
-pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
-    account
-        .baseline
-        .take_if(|baseline| context.now_ms > baseline.at_ms + BASELINE_LIFETIME_MS && !account.devices.has_others());
+/// Ends a copy's wait for an original that has not turned up.
+pub(super) fn expire_baseline(step: &mut Step<'_>) {
+    let Some(baseline) = &step.account.baseline else { return };
+    let is_expired = step.context.now_ms > baseline.at_ms + BASELINE_LIFETIME_MS;
+    if is_expired && !step.account.devices.has_others() {
+        step.account.baseline = None;
+    }
 }
 
 /// Lets the original's decisions overrule the values with which a copy began. What the user has decided on the copy
@@ -172,8 +178,9 @@ pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
     inherited.retain(|(field, _)| is_settled_by(ledger, field));
     let present = values(&step.account);
     for pair @ (field, _) in &inherited {
-        let is_undone = present.contains(pair) && ledger.get(field).is_none();
-        if !is_undone {
+        let is_unchanged_here = present.contains(pair);
+        let is_undone_by_original = ledger.get(field).is_none();
+        if !is_unchanged_here || !is_undone_by_original {
             continue;
         }
         if let Field::Blocked(author) = field
@@ -185,6 +192,7 @@ pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
         }
         follow::edit(step, field, None);
     }
+    // Values that count as agreed are not posted as news, so the next round replaces them with those of the ledger.
     inherited.retain(|(field, _)| ledger.has(field));
     step.account.agreed.assume(inherited);
 }

@@ -41,6 +41,7 @@ impl Keys for KeysOf {
     fn conversation_with(&self, other: AuthorId) -> Option<SecretName> {
         let pair = [self.0.min(other), self.0.max(other)];
         let label = private::CONVERSATION.parse().ok()?;
+        // The first bytes of the two keys alternate. They tell all simulated people apart.
         let secret = std::array::from_fn(|index| pair[index % 2].0[0]);
         private::name(&label, &secret).map(Into::into)
     }
@@ -56,9 +57,11 @@ pub(super) struct Disk {
     pub(super) account: Account,
     history: BTreeMap<Topic, BTreeMap<Key, Rc<SimMessage>>>,
     pub(super) seen: Arc<Observed>,
+    /// The tokens of the intents that have posted, so that none posts twice.
     tokens: BTreeSet<(Topic, [u8; 16])>,
     /// The direct messages that wait for a carrier.
     unsealed: Vec<(AuthorId, Rc<SimMessage>)>,
+    /// The messages that wait for the relay.
     pub(super) outbox: Vec<Rc<SimMessage>>,
 }
 
@@ -101,7 +104,7 @@ pub(super) struct SimDevice {
     pub(super) writes_until_crash: Option<u32>,
     pub(super) writes: u64,
     /// The number of writes at the last upkeep, which is skipped until that changes.
-    kept_up: Option<u64>,
+    writes_at_upkeep: Option<u64>,
     /// The rooms and the number of decisions after the last round, which is skipped until either changes.
     agreed: Option<(Rooms, usize)>,
     notes: SecretName,
@@ -118,7 +121,7 @@ impl SimDevice {
             now_ms,
             writes_until_crash: None,
             writes: 0,
-            kept_up: None,
+            writes_at_upkeep: None,
             agreed: None,
             notes,
             rng,
@@ -135,16 +138,18 @@ impl SimDevice {
 
     /// Reads the account as it was saved, and resumes its work.
     pub(super) fn restart(&mut self) -> Result<(), Stop> {
+        // A device's name is not saved.
         let name = self.name().to_owned();
         let mut bytes = Vec::new();
         ciborium::into_writer(&self.disk.account, &mut bytes).unwrap();
         self.disk.account = ciborium::from_reader(&bytes[..]).unwrap();
         self.disk.account.devices.name = name;
         self.writes_until_crash = None;
-        self.kept_up = None;
+        self.writes_at_upkeep = None;
         self.upkeep()
     }
 
+    /// Counts a write to the disk, or crashes before it.
     fn write(&mut self) -> Result<(), Stop> {
         if let Some(left) = &mut self.writes_until_crash {
             *left = left.checked_sub(1).ok_or(Stop::Crash)?;
@@ -219,15 +224,15 @@ impl SimDevice {
     }
 
     pub(super) fn upkeep(&mut self) -> Result<(), Stop> {
-        if self.kept_up == Some(self.writes) {
+        if self.writes_at_upkeep == Some(self.writes) {
             return Ok(());
         }
         self.carry_out_intents()?;
         self.commit(AccountInput::Review(self.disk.seen.clone()))?;
-        self.round()?;
+        self.share_decisions()?;
         self.plan = AccessPlan::of(&self.disk.account, &self.disk.seen, self.now_ms);
         self.seal();
-        self.kept_up = Some(self.writes);
+        self.writes_at_upkeep = Some(self.writes);
         Ok(())
     }
 
@@ -244,6 +249,7 @@ impl SimDevice {
         Ok(())
     }
 
+    /// Puts each waiting direct message into an envelope, in every room that can carry it through the relay.
     fn seal(&mut self) {
         for (to, message) in std::mem::take(&mut self.disk.unsealed) {
             let carriers = self.plan.carriers(&self.disk.account, &self.disk.seen.people, to).relayed;
@@ -271,7 +277,8 @@ impl SimDevice {
         self.disk.history.get(&self.notes.topic).map_or(0, BTreeMap::len)
     }
 
-    fn round(&mut self) -> Result<(), Stop> {
+    /// One round with the user's other devices: posts this one's decisions, and follows theirs.
+    fn share_decisions(&mut self) -> Result<(), Stop> {
         let account = &self.disk.account;
         let is_idle = self
             .agreed

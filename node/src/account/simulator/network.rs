@@ -23,6 +23,7 @@ pub(super) fn meet(one: &mut SimDevice, other: &mut SimDevice, is_far: bool, ora
     if one.me() == other.me() {
         greet(one, other)?;
         greet(other, one)?;
+        // Accepting a copy may have given `other` a new id.
         greet(one, other)?;
     }
     loop {
@@ -35,7 +36,7 @@ pub(super) fn meet(one: &mut SimDevice, other: &mut SimDevice, is_far: bool, ora
     }
 }
 
-/// The user accepts each copy of their profile.
+/// Lets `device` meet a peer with the same key. If that is a clone, the user accepts it.
 fn greet(device: &mut SimDevice, peer: &mut SimDevice) -> Result<(), Stop> {
     if peer.disk.account.rooms.conversation_with(peer.me()).is_none() {
         peer.commit(AccountInput::Device(DeviceInput::Identify))?;
@@ -56,6 +57,7 @@ fn send(from: &mut SimDevice, to: &mut SimDevice, is_far: bool, oracle: &Oracle)
     if conversation.is_some_and(|entry| from.disk.messages(entry.topic()).next().is_some()) {
         to.answer_call(from.me())?;
     }
+    // The plan has a verdict only on earlier rooms. Any other admits whoever knows its name.
     let admits = |host: &SimDevice, room, guest: &SimDevice| host.plan.admits(room, guest.me(), is_far) != Some(false);
     let theirs: Vec<Topic> = open_rooms(to).map(RoomEntry::topic).filter(|room| admits(to, *room, from)).collect();
     let common: Vec<Topic> = open_rooms(from)
@@ -95,6 +97,7 @@ impl SimMailbox {
 
             let mut due: Vec<_> = device.disk.outbox.extract_if(.., |message| message.room.topic == room).collect();
             let earlier = device.plan.earlier.get(&room);
+            // What a node deposits again and again, because the relay deletes old items.
             let is_renewed = |message: &&Rc<SimMessage>| match &message.body {
                 SimBody::Plain(kind::NICK, _) => message.author == device.me(),
                 SimBody::Plain(kind::MOVED, _) => earlier.is_some(),

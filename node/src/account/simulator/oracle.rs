@@ -18,6 +18,8 @@ pub(super) const MEMBERS: [AuthorId; 3] = [AuthorId([b'a'; 32]), AuthorId([b'b';
 /// The one who gets removed, and blocked.
 pub(super) const OUTCAST: AuthorId = AuthorId([b'x'; 32]);
 
+/// Positive if `to` is a later room, 0 for the same room or a rival (another successor of the same room), and negative
+/// for an earlier one. `None`, for unrelated rooms, compares as less than any number.
 fn moves_between(from: &SecretName, to: &SecretName) -> Option<i8> {
     private::moves_between(from.expose(), to.expose())
 }
@@ -25,8 +27,10 @@ fn moves_between(from: &SecretName, to: &SecretName) -> Option<i8> {
 /// Whether a device has a move that leaves out the outcast, in a room before this one.
 pub(super) fn knows_of_removal(device: &SimDevice, room: &SecretName) -> bool {
     let mut removals = device.disk.seen.moves.iter().filter(|moved| moved.content.left_out.contains(&OUTCAST));
-    removals
-        .any(|moved| device.disk.account.rooms.get(moved.room).and_then(|old| moves_between(&old.name, room)) > Some(0))
+    removals.any(|moved| {
+        let Some(old) = device.disk.account.rooms.get(moved.room) else { return false };
+        moves_between(&old.name, room) > Some(0)
+    })
 }
 
 pub(super) fn check_direct_message(device: &SimDevice, to: AuthorId, message: &SimMessage) -> Result<(), Stop> {
@@ -87,10 +91,12 @@ impl Oracle {
         require(is_member, || format!("{} admits the removed to {}", host.name(), earlier.alias))
     }
 
-    /// Each member has got the secret of each successor, of a rival, or of a later one. The mailbox alone does that, unless
-    /// the mover's devices may be in rival rooms: a member who sees the mover in their own room no longer looks in the old one.
+    /// Each member has got the secret of each successor, of a rival, or of a later room. Until `all_have_met`, only the
+    /// mailbox has carried invitations. That is enough unless the mover's devices may be in rival rooms: a member who
+    /// sees the mover in their own room no longer fetches the old room's mail.
     pub(super) fn check_invited(&self, devices: &[SimDevice], all_have_met: bool) -> Result<(), Stop> {
         for Move { author, device, successor, .. } in &self.moves {
+            // Two successors at the same distance are rivals.
             let distances: Vec<i8> =
                 self.moves.iter().filter_map(|other| moves_between(successor, &other.successor)).collect();
             let distinct: BTreeSet<&i8> = distances.iter().collect();

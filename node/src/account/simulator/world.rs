@@ -1,4 +1,6 @@
 //! The users: what they do, on which device, and when.
+//!
+//! `at` and `with` are indexes of devices. The *outcast* is the one person who gets removed and blocked.
 
 use distchat_crdt::{
     AuthorId, DeviceId,
@@ -73,7 +75,7 @@ impl World {
     }
 
     fn play(&mut self) -> Result<(), Stop> {
-        self.found_team()?;
+        self.create_rooms()?;
         for _ in 0..STEPS {
             self.random_step()?;
         }
@@ -82,12 +84,14 @@ impl World {
         let all = 0..self.devices.len();
         self.step(0, UserAction::Wait { days: RETENTION_MS / DAY_MS + 5 })?;
         self.settle(all.clone().flat_map(|at| [(at, UserAction::Mail), (at, UserAction::Accept)]).collect())?;
-        self.oracle.check_invited(&self.devices, false)?;
+        let all_have_met = false;
+        self.oracle.check_invited(&self.devices, all_have_met)?;
 
         for (at, with) in pairs(self.devices.len()) {
             self.step(at, UserAction::Meet { with, is_far: false })?;
         }
-        self.oracle.check_invited(&self.devices, true)?;
+        let all_have_met = true;
+        self.oracle.check_invited(&self.devices, all_have_met)?;
 
         // Each person's first device collects their decisions in one round, and hands them out in the next.
         for _ in 0..2 {
@@ -100,7 +104,7 @@ impl World {
         self.oracle.check_agreement(&self.devices)
     }
 
-    fn found_team(&mut self) -> Result<(), Stop> {
+    fn create_rooms(&mut self) -> Result<(), Stop> {
         for person in MEMBERS.into_iter().chain([OUTCAST]) {
             self.add(Disk::new(Account::new(person)));
         }
@@ -124,19 +128,19 @@ impl World {
     /// Repeats steps until they change nothing.
     fn settle(&mut self, steps: Vec<(usize, UserAction)>) -> Result<(), Stop> {
         let writes = |world: &Self| world.devices.iter().map(|device| device.writes).sum::<u64>();
-        let mut idle = 0;
+        let mut idle_rounds = 0;
         for _ in 0..MAX_ROUNDS {
             let before = writes(self);
             for &(at, action) in &steps {
                 self.step(at, action)?;
             }
-            // A deposit is no write, and is fetched in the next round.
-            idle = if writes(self) == before { idle + 1 } else { 0 };
-            if idle == 2 {
+            // One round without a write is not enough: it may have deposited what the next one fetches.
+            idle_rounds = if writes(self) == before { idle_rounds + 1 } else { 0 };
+            if idle_rounds == 2 {
                 break;
             }
         }
-        require(idle == 2, || "the devices do not come to rest".to_owned())
+        require(idle_rounds == 2, || "the devices do not come to rest".to_owned())
     }
 
     fn random_step(&mut self) -> Result<(), Stop> {
@@ -232,7 +236,7 @@ impl World {
         self.devices.len() - 1
     }
 
-    /// The user sits at both devices, and starts one that crashes again.
+    /// Lets a new device meet an old one. The user sits at both, and so repeats the meeting after a crash.
     fn set_up(&mut self, at: usize, new: usize) -> Result<(), Stop> {
         match self.meet(at, new, false) {
             Err(Stop::Crash) => {
@@ -246,6 +250,7 @@ impl World {
     fn meet(&mut self, at: usize, with: usize, is_far: bool) -> Result<(), Stop> {
         let Ok([one, other]) = self.devices.get_disjoint_mut([at, with]) else { return Ok(()) };
         let result = network::meet(one, other, is_far, &self.oracle);
+        // `step` does the upkeep of the device `at`. The other needs its own, also after a crash of the first.
         other.upkeep().and(result)
     }
 

@@ -134,6 +134,7 @@ pub(crate) fn check(record: &TeamRecord, me: AuthorId, change: &TeamChange) -> R
         TeamChange::Leave => Ok(()),
         TeamChange::Role(..) if own_role < Role::Owner => Err(TeamError::NeedsOwner),
         _ if own_role < Role::Admin => Err(TeamError::NeedsAdmin),
+        // `role` fails for somebody who is no member.
         TeamChange::Role(who, new) if role(who)? == Role::Owner && *new != Role::Owner => Err(TeamError::IsOwner),
         TeamChange::Remove(who) if role(who)? == Role::Owner => Err(TeamError::IsOwner),
         TeamChange::Remove(who) if role(who)? >= own_role => Err(TeamError::NeedsOwner),
@@ -185,6 +186,7 @@ fn set_relay(step: &mut Step<'_>, id: TeamId, relay: Option<RelayAddress>) -> Re
             append(step, id, &action)?;
         }
         Ok(None) => {}
+        // The user cannot change the roster, so the address holds only on this device.
         Err(PrivateError::Team(TeamError::NeedsAdmin | TeamError::Behind(_) | TeamError::Waiting(_)))
             if relay.is_some() => {}
         Err(error) => return Err(error),
@@ -205,10 +207,10 @@ pub(super) fn append(step: &mut Step<'_>, id: TeamId, action: &Action) -> Result
     let mut roster = record.roster.clone();
     let is_key = matches!(action, Action::Key(_));
     let has_space = roster.entries().len() < MAX_CHANGES || action.is_revocation() || is_key;
-    let entry = roster.append(signer, step.context.now_ms, action).map_err(|_| TeamError::TooManyChanges)?;
     if !has_space {
         return Err(TeamError::TooManyChanges.into());
     }
+    let entry = roster.append(signer, step.context.now_ms, action).map_err(|_| TeamError::TooManyChanges)?;
     if roster.team().void.contains(&entry) {
         return Err(TeamError::NeedsOwner.into());
     }

@@ -1,6 +1,10 @@
 //! How two nodes sync their rosters. They greet each other in turn, and each greeting depends only on the last one.
 //!
 //! The invariant: only members and the user's own devices get entries. Somebody who is out gets only the entry that says so.
+//!
+//! Somebody is *out* if they have left or were removed. A *notice* is a member's word that the user is out, where the
+//! roster here does not show that. A *claim* is a newcomer's proof that they hold an invitation. A roster's *heads* are
+//! the entries that no other follows yet. `unaware` lists the members who may not have heard of the last removal.
 
 use std::collections::BTreeSet;
 
@@ -153,7 +157,7 @@ fn take_news(record: &mut TeamRecord, me: AuthorId, from: AuthorId, greeting: Gr
     roster.merge(entries.into_iter().chain(removal.clone())).ok();
     let team = roster.team();
 
-    // A user who is a member believes only other members. Anybody else cannot tell who is one.
+    // A user who is a member believes only other members. A user who is none lacks the list, and believes anybody.
     let is_believed = team.role(from).is_some() || record.role(me).is_none();
     let is_refused = refusal.is_some() && is_believed;
     if removal.is_some() {
@@ -178,6 +182,7 @@ fn take_news(record: &mut TeamRecord, me: AuthorId, from: AuthorId, greeting: Gr
 
 /// Takes in a member's report of who has not heard of the last removal yet.
 pub(super) fn note_heard(record: &mut TeamRecord, from: AuthorId, (removals, unaware): &Unaware) {
+    // `removals` is a hash of the removals that the sender knows. A report about other ones says nothing.
     if *removals == record.team().removals && record.team().members.contains_key(&from) {
         record.unaware.retain(|author| unaware.contains(author));
     }

@@ -1,4 +1,6 @@
 //! Inviting to a team, accepting, and letting a newcomer in.
+//!
+//! A *claim* is a newcomer's proof that they hold an invitation. A member checks it, and writes the newcomer's join.
 
 use distchat_crdt::{
     AuthorId,
@@ -20,7 +22,8 @@ use crate::{
     },
 };
 
-/// In a conversation, this precedes the text. Earlier releases read it as an invitation to no room, and drop it.
+/// In a message, these zeros precede the invitation's text. Earlier releases read them as an invitation to no room, and
+/// drop the message.
 const BODY_PREFIX: [u8; 33] = [0; 33];
 
 pub(in crate::account) fn body(invitation: &Invitation) -> Vec<u8> {
@@ -66,6 +69,7 @@ pub(super) fn invite(
     seen: &Observed,
 ) -> Result<(), PrivateError> {
     let id = invitation.team;
+    // This also checks the user's role. If a check below fails, the whole step is dropped, and the entry with it.
     commands::append(step, id, &Action::Invite { key: invitation.key(), to })?;
     let record = step.account.teams.get_or_add(id);
     let places_taken = record.team().members.len() + open(record, step.context.now_ms).count();

@@ -35,13 +35,13 @@ const RECEIPT_READERS: usize = 32;
 pub(crate) struct Mail {
     /// The address that this device uses. It is the roster's, unless an invitation or the user has given another since.
     pub(super) relay: Option<RelayAddress>,
-    /// The roster's relay as last seen, so that only a change of it replaces `relay`.
+    /// The relay that the roster has last named. `relay` is overwritten only when the roster names another.
     followed: Option<RelayAddress>,
     /// The relay that the user has left, and when. Members who are away look there.
     former: Option<(RelayAddress, u64)>,
     /// The id of the mailbox, and the position after which to fetch.
     cursor: (u64, u64),
-    /// The heads of the roster there, and when it was deposited.
+    /// The heads of the roster that the mailbox has, and when that roster was deposited.
     deposited: (BTreeSet<EntryId>, u64),
     /// Whether the admins are yet to be told that this node has heard of a removal.
     pub(super) owes_receipt: bool,
@@ -139,7 +139,7 @@ pub(crate) fn relay(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> 
     let relay = record.mail.relay.as_ref()?;
     let is_needed = match record.standing(me) {
         TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind => true,
-        // With a notice, the leave is not in the roster here, so there is nothing to deposit.
+        // If only a notice says that the user has left, the roster here does not, so there is nothing to deposit.
         TeamStanding::Left => record.notice.is_none() && !is_deposited(record),
         TeamStanding::Removed | TeamStanding::Refused(_) => false,
     };

@@ -67,6 +67,7 @@ struct RemovalNotice {
 }
 
 impl RemovalNotice {
+    /// A notice is believed if it is proven, if it comes from a member, or if no roster is here to tell who is one.
     fn is_believed(&self, team: &team::Team, me: AuthorId) -> bool {
         self.is_proven(team, me) || team.members.contains_key(&self.from) || team.members.is_empty()
     }
@@ -121,7 +122,7 @@ impl TeamRecord {
         !self.roster.heads().is_empty()
     }
 
-    /// The user's role.
+    /// The user's role. A user who is out has none, even if the roster here does not show that.
     pub(crate) fn role(&self, me: AuthorId) -> Option<Role> {
         if self.notice.is_some() { None } else { self.team().role(me) }
     }
@@ -137,7 +138,7 @@ impl TeamRecord {
         self.team().former.get(&author)?.revocations.last()
     }
 
-    /// Whether the roster is missing, or is older than imported messages.
+    /// Whether the roster is missing, or lacks revocations that imported messages were written after.
     fn is_behind(&self) -> bool {
         let awaits_revocations = !self.awaited.is_empty() && !Bug::ServesImport.is_planted();
         !self.has_roster() || awaits_revocations
@@ -156,6 +157,7 @@ impl TeamRecord {
         } else if self.has_roster() || self.notice.is_some() {
             TeamStanding::Removed
         } else {
+            // Nothing of the roster is here yet, as on a newly linked device.
             TeamStanding::Behind
         }
     }
@@ -366,6 +368,7 @@ pub(crate) struct Founding {
 
 pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Result<(), PrivateError> {
     let me = step.account.me;
+    // Only a recovery may bring a team that the account lacks.
     if matches!(input, TeamInput::Recover(_)) {
         step.account.teams.get_or_add(id);
     }

@@ -109,7 +109,7 @@ impl Report<'_> {
             record.team().log.iter().chain(record.notice.iter().flat_map(|notice| &notice.removal))
         }
         let mut known = BTreeSet::new();
-        // Several members may have written the same join.
+        // Several members may have written the same join, which is shown once.
         let mut claims = BTreeSet::new();
         for entry in since.into_iter().flat_map(entries) {
             known.insert(entry.id());
@@ -158,6 +158,7 @@ impl Report<'_> {
         Some(TeamEvent { time_ms: entry.time_ms(), by: self.person(by), kind })
     }
 
+    /// What needs an admin's attention: removals that have become void, and invitations that several people have used.
     pub(crate) fn alerts(&self) -> Vec<TeamEvent> {
         if self.record.role(self.account.me).is_none() {
             return Vec::new();

@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// How many earlier rooms of its own a room can bring along.
+/// How many earlier rooms of its own a room can bring along. With itself, these are the 64 that a successor shows.
 const MAX_EARLIER: usize = 63;
 
 pub(super) fn create(
@@ -47,6 +47,7 @@ pub(super) fn create(
         earlier.extend(rooms_before(&step.account.rooms, source, id));
     }
     commands::append(step, id, &Action::Room(room.expose().clone(), earlier))?;
+    // This gives the account the new room.
     follow(step);
     step.room = Some(room.topic);
 
@@ -150,6 +151,7 @@ pub(in crate::account) fn follow(step: &mut Step<'_>) {
                 && step.account.rooms.find(name).is_some()
                 && team.rooms.iter().all(|room| room.name != *name)
             {
+                // This fails on a node that is out or behind. Another member then does it.
                 commands::append(step, id, entry.action()).ok();
             }
         }
@@ -204,44 +206,59 @@ fn may_end_room(account: &Account, author: AuthorId, room: &RoomEntry) -> bool {
 }
 
 /// Gives the account the earlier rooms whose lines a room of a team shows.
-fn bring_along(step: &mut Step<'_>, id: TeamId, room: &TeamRoom) -> Option<()> {
-    for EarlierRoom { name, successor, moved_ms } in &room.earlier {
-        let Some(next) = step.account.rooms.get_mut(*successor).filter(|next| next.team == Some(id)) else { continue };
-        if name.is_public() {
-            next.continues = Some((name.clone(), *moved_ms));
+fn bring_along(step: &mut Step<'_>, id: TeamId, room: &TeamRoom) {
+    for earlier in &room.earlier {
+        let Some(successor) = step.account.rooms.get_mut(earlier.successor) else { continue };
+        if successor.team != Some(id) {
             continue;
         }
-        let next = next.name.clone();
-        let name = SecretName::from(name.clone());
-        let known = step.account.rooms.get(name.topic).cloned();
-        if let Some(known) = &known {
-            let has_moved_elsewhere = known.successor().is_some_and(|other| *other != next);
-            if known.team == Some(id) || has_moved_elsewhere || !may_end_room(&step.account, room.by, known) {
-                continue;
-            }
-        }
-
-        let mut entry = known.clone().unwrap_or_else(|| RoomEntry::new(name, Membership::Joined, None));
-        let was_writable = known.is_some() && entry.departure().is_none();
-        if entry.successor().is_none() {
-            entry.depart(*moved_ms, Some(next));
-            entry.followed_ms = Some(step.context.now_ms);
-        }
-        entry.team = Some(id);
-        entry.departure_mut()?.is_kept = true;
-
-        let rooms = &mut step.account.rooms;
-        match known {
-            Some(_) => rooms.insert(entry),
-            None => rooms.add(&format!("{}-old", rooms.get(room.topic)?.alias), entry),
-        }
-        if was_writable && step.account.teams.get(id)?.role(step.account.me).is_some() {
-            // Posting their name marks when the user has followed. The new room shows what they wrote in the old one
-            // before.
-            step.intend(IntentKind::Introduce(room.name.clone().into()));
+        if earlier.name.is_public() {
+            successor.continues = Some((earlier.name.clone(), earlier.moved_ms));
+        } else {
+            let successor = successor.name.clone();
+            bring_along_private(step, id, room, earlier, successor);
         }
     }
-    Some(())
+}
+
+/// Makes a private room an earlier one of a team's `room`. Its `successor` is `room` itself, or a room in between.
+fn bring_along_private(step: &mut Step<'_>, id: TeamId, room: &TeamRoom, earlier: &EarlierRoom, successor: SecretName) {
+    let name = SecretName::from(earlier.name.clone());
+    let known = step.account.rooms.get(name.topic).cloned();
+    if let Some(known) = &known {
+        let is_done = known.team == Some(id);
+        let has_moved_elsewhere = known.successor().is_some_and(|other| *other != successor);
+        if is_done || has_moved_elsewhere || !may_end_room(&step.account, room.by, known) {
+            return;
+        }
+    }
+    let has_alias = known.is_some();
+    let was_writable = known.as_ref().is_some_and(|known| known.departure().is_none());
+
+    let mut entry = known.unwrap_or_else(|| RoomEntry::new(name, Membership::Joined, None));
+    if entry.successor().is_none() {
+        entry.depart(earlier.moved_ms, Some(successor));
+        entry.followed_ms = Some(step.context.now_ms);
+    }
+    entry.team = Some(id);
+    // The team's room shows its lines, so it stays in sync even if the user had left it.
+    if let Some(departure) = entry.departure_mut() {
+        departure.is_kept = true;
+    }
+    let rooms = &mut step.account.rooms;
+    if has_alias {
+        rooms.insert(entry);
+    } else if let Some(team_room) = rooms.get(room.topic) {
+        let alias = format!("{}-old", team_room.alias);
+        rooms.add(&alias, entry);
+    }
+
+    let is_member = step.account.teams.get(id).is_some_and(|record| record.role(step.account.me).is_some());
+    if was_writable && is_member {
+        // The user's name in the new room marks when they have followed. What they wrote in the old room until then
+        // is shown in the new one.
+        step.intend(IntentKind::Introduce(room.name.clone().into()));
+    }
 }
 
 /// Notes that a team's room was erased. It keeps its entry, or the roster would bring it back. Once the user is out of
@@ -250,6 +267,7 @@ pub(in crate::account) fn forget(Account { me, rooms, teams, .. }: &mut Account,
     rooms.set_joined(room, false);
     let record = teams.get_or_add(id);
     record.forgotten.insert(room);
+    // A room that the user has joined again no longer counts as forgotten.
     record.forgotten.retain(|room| rooms.is_left(*room));
     record.awaited.remove(&room);
 

@@ -29,6 +29,7 @@ pub(super) fn founder(now_ms: u64) -> TeamDevice {
 }
 
 fn invite(admin: &mut TeamDevice) -> Option<Invitation> {
+    // Each commit advances the clock, so each invitation gets another secret.
     let secret = *u128::from(admin.now_ms).to_le_bytes().first_chunk()?;
     let invitation = invitations::new(admin.record()?, secret);
     let command = TeamCommand::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
@@ -66,7 +67,7 @@ fn limits_are_enforced_and_a_long_roster_travels() {
     let mut away = join(1, invite(&mut owner), &mut owner);
     let last = invite(&mut owner);
     let invited = count_successes(MAX_MEMBERS, |_| invite(&mut owner).is_some());
-    assert_eq!(invited, MAX_MEMBERS - 3);
+    assert_eq!(invited, MAX_MEMBERS - 3, "two members and one invitation have their places already");
     let room = |number| TeamCommand::Room { label: format!("r{number}").parse().unwrap(), lifetime: None, from: None };
     let created = count_successes(MAX_ROOMS, |number| owner.take(TeamInput::Command(room(number))).unwrap());
     assert_eq!(created, MAX_ROOMS - 1);

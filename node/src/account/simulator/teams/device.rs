@@ -28,11 +28,11 @@ const MAILBOX_ID: u64 = 1;
 #[derive(Clone, Debug)]
 pub(super) struct Line {
     pub(super) author: AuthorId,
-    /// Who was out as far as its writer knew, and by which entry.
-    pub(super) after: Vec<(AuthorId, EntryId)>,
+    /// Who had left or was removed as far as its writer knew, and by which entry.
+    pub(super) known_removals: Vec<(AuthorId, EntryId)>,
 }
 
-/// Lines by their numbers.
+/// Lines by the number of the step that wrote them.
 pub(super) type Lines = BTreeMap<usize, Line>;
 
 #[derive(Clone)]
@@ -42,8 +42,8 @@ pub(super) struct TeamDevice {
     pub(super) account: Account,
     pub(super) lines: Lines,
     pub(super) outbox: BTreeSet<usize>,
-    /// Whether it takes whatever it can get, and confirms whatever it is asked to, once its user is out.
-    pub(super) is_stubborn: bool,
+    /// Whether it cheats once its user is out: it goes on fetching mail, and confirms any epoch to get lines.
+    pub(super) ignores_own_removal: bool,
     pub(super) now_ms: u64,
     /// How many more writes succeed before a crash.
     pub(super) writes_until_crash: Option<u32>,
@@ -58,7 +58,7 @@ impl TeamDevice {
             key,
             lines: Lines::new(),
             outbox: BTreeSet::new(),
-            is_stubborn: false,
+            ignores_own_removal: false,
             now_ms: 0,
             writes_until_crash: None,
         }
@@ -104,16 +104,19 @@ impl TeamDevice {
         Ok(greetings::compose(self.record().unwrap(), self.me(), from, Some(greeting), self.now_ms))
     }
 
-    /// Greets a peer for at most `turns` turns, and sends it the lines if it has confirmed.
-    pub(super) fn greet(&mut self, peer: &mut Self, turns: Option<usize>) -> Result<(), Stop> {
+    /// Exchanges greetings with a peer. After each turn, a greeting and its answer, each side sends its lines if it
+    /// admits the other. If the connection breaks after 0 turns, the peer gets the first greeting, but its answer is
+    /// lost.
+    pub(super) fn greet(&mut self, peer: &mut Self, breaks_after_turns: Option<usize>) -> Result<(), Stop> {
         let Some(record) = self.record() else { return Ok(()) };
         if peer.record().is_none() {
             return Ok(());
         }
         let mut sent = greetings::opening(record);
         for turn in 1.. {
+            // As on a real node, only the side that has begun may ask to join.
             let answer = Greeting { claim: None, ..peer.answer(self.me(), &sent, None)? };
-            if turns == Some(0) {
+            if breaks_after_turns == Some(0) {
                 break;
             }
             let next = self.answer(peer.me(), &answer, Some(&sent))?;
@@ -124,7 +127,7 @@ impl TeamDevice {
             self.take(TeamInput::Heard(heard))?;
             self.send_lines(peer, &answer);
             peer.send_lines(self, &sent);
-            if greetings::is_over(&sent, &answer, &next) || turns == Some(turn) {
+            if greetings::is_over(&sent, &answer, &next) || breaks_after_turns == Some(turn) {
                 break;
             }
             require(turn < 10, || "greetings do not end".to_owned())?;
@@ -138,7 +141,7 @@ impl TeamDevice {
 
     fn send_lines(&self, peer: &mut Self, theirs: &Greeting) {
         let policy = self.record().unwrap().policy(self.me());
-        let lies = peer.is_stubborn && policy.excluded.contains(&peer.me());
+        let lies = peer.ignores_own_removal && policy.excluded.contains(&peer.me());
         let Some(epoch) = theirs.epoch else { return };
         let confirmed = if lies { policy.epoch } else { epoch };
         if policy.admits(peer.me(), confirmed) {
@@ -171,7 +174,8 @@ impl TeamMailbox {
     pub(super) fn exchange(&mut self, device: &mut TeamDevice) -> Result<(), Stop> {
         let me = device.me();
         let now_ms = device.now_ms;
-        let Some(record) = device.record().filter(|record| device.is_stubborn || mail::relay(record, me).is_some())
+        let Some(record) =
+            device.record().filter(|record| device.ignores_own_removal || mail::relay(record, me).is_some())
         else {
             return Ok(());
         };

@@ -36,13 +36,14 @@ const MAX_ROUNDS: usize = 10;
 enum UserAction {
     Meet {
         with: usize,
-        turns: Option<usize>,
+        /// After how many greetings and answers the connection breaks. With `None`, it holds.
+        breaks_after_turns: Option<usize>,
     },
     Mail,
     Write,
     Invite(usize),
     /// Accepts the last invitation, for whomever it was meant.
-    Reuse,
+    AcceptLastInvitation,
     Remove(usize),
     Role(usize, Role),
     Leave,
@@ -63,8 +64,9 @@ struct World {
     backups: Vec<TeamDevice>,
     mailbox: TeamMailbox,
     invitation: Option<Invitation>,
-    /// All entries that anybody has ever had, and those that were ever void for anybody.
+    /// All entries that anybody has ever had.
     whole: Roster,
+    /// The entries that were ever void for anybody.
     voided: BTreeSet<EntryId>,
     now_ms: u64,
     rng: StdRng,
@@ -106,10 +108,11 @@ fn describe(device: &TeamDevice) -> String {
 
 impl World {
     fn play(&mut self) -> Result<(), Stop> {
+        // Device 0 is the founder's. The last person stays outside, for a later invitation.
         for newcomer in 1..PEOPLE - 1 {
             self.step(0, UserAction::Invite(newcomer))?;
-            self.step(newcomer, UserAction::Meet { with: 0, turns: None })?;
-            self.devices[newcomer].is_stubborn = self.rng.random();
+            self.step(newcomer, UserAction::Meet { with: 0, breaks_after_turns: None })?;
+            self.devices[newcomer].ignores_own_removal = self.rng.random();
         }
         self.step(0, UserAction::Role(1, Role::Admin))?;
         for at in 0..PEOPLE {
@@ -125,7 +128,7 @@ impl World {
         for _ in 0..MAX_ROUNDS {
             let before = summary(self);
             for (at, with) in pairs(self.devices.len()) {
-                self.step(at, UserAction::Meet { with, turns: None })?;
+                self.step(at, UserAction::Meet { with, breaks_after_turns: None })?;
             }
             if before == summary(self) {
                 return self.check_agreement();
@@ -140,15 +143,16 @@ impl World {
         // The remainders favour the first devices, which begin as owner and admin.
         let (at, action) = match self.rng.random_range(0..100) {
             0..28 => {
-                let turns = if self.rng.random_bool(0.3) { Some(self.rng.random_range(0..3)) } else { None };
-                (at, UserAction::Meet { with: other, turns })
+                let breaks_after_turns =
+                    if self.rng.random_bool(0.3) { Some(self.rng.random_range(0..3)) } else { None };
+                (at, UserAction::Meet { with: other, breaks_after_turns })
             }
             28..42 => (at, UserAction::Mail),
             42..50 => (at, UserAction::Write),
             50..59 => (at % 2, UserAction::Write),
             59..64 => (at, UserAction::Import { from: other % 2 }),
             64..69 => (at % 3, UserAction::Invite(other)),
-            69..71 => (at, UserAction::Reuse),
+            69..71 => (at, UserAction::AcceptLastInvitation),
             71..78 => (at % 3, UserAction::Remove(other)),
             78..84 => {
                 let role = [Role::Member, Role::Admin, Role::Admin, Role::Owner][self.rng.random_range(0..4)];
@@ -176,6 +180,7 @@ impl World {
         }
         let result = self.act(at, action);
         for device in &mut self.devices {
+            // A crash that has not struck during the step strikes now. The restart clears the countdown.
             if device.writes_until_crash.is_some() {
                 device.restart();
             }
@@ -190,7 +195,7 @@ impl World {
     }
 
     fn act(&mut self, at: usize, action: UserAction) -> Result<(), Stop> {
-        if matches!(action, UserAction::Reuse)
+        if matches!(action, UserAction::AcceptLastInvitation)
             && let Some(invitation) = self.invitation.clone()
         {
             return self.devices[at].commit(AccountInput::JoinTeam(invitation, String::new())).map(drop);
@@ -205,11 +210,12 @@ impl World {
         let people: Vec<AuthorId> = self.devices.iter().map(TeamDevice::me).collect();
         let device = &mut self.devices[at];
         match action {
-            UserAction::Meet { with, turns } => {
+            UserAction::Meet { with, breaks_after_turns } => {
                 if let Ok([one, other]) = self.devices.get_disjoint_mut([at, with]) {
-                    one.greet(other, turns)?;
-                    if turns.is_none() {
-                        other.greet(one, turns)?;
+                    one.greet(other, breaks_after_turns)?;
+                    let is_still_connected = breaks_after_turns.is_none();
+                    if is_still_connected {
+                        other.greet(one, None)?;
                     }
                 }
             }
@@ -217,10 +223,11 @@ impl World {
             UserAction::Write
                 if device.account.rooms.get(room).is_some() && rooms::refusal(&device.account, room).is_none() =>
             {
-                let after =
+                let known_removals =
                     record.team().log.iter().filter_map(|entry| Some((entry.excludes()?, entry.id()))).collect();
-                device.lines.insert(self.trace.len(), Line { author: me, after });
-                device.outbox.insert(self.trace.len());
+                let step_number = self.trace.len();
+                device.lines.insert(step_number, Line { author: me, known_removals });
+                device.outbox.insert(step_number);
             }
             UserAction::Invite(newcomer) => {
                 let invitation = invitations::new(&record, self.rng.random());
@@ -228,7 +235,7 @@ impl World {
                 let is_taken = device.take(TeamInput::Command(command))?;
                 if is_taken {
                     self.invitation = Some(invitation);
-                    self.act(newcomer, UserAction::Reuse)?;
+                    self.act(newcomer, UserAction::AcceptLastInvitation)?;
                 }
             }
             UserAction::Remove(who) => {
@@ -244,6 +251,7 @@ impl World {
                 let command = TeamCommand::Room { label: "dev".parse().unwrap(), lifetime: None, from: None };
                 device.take(TeamInput::Command(command))?;
             }
+            // The index of a person's first device is also the seed of their key.
             UserAction::Link if has_place && at < PEOPLE => {
                 let mut linked = TeamDevice::new(at as u8, team);
                 linked.account.teams.add(team, "acme");
@@ -277,7 +285,7 @@ impl World {
         }
         for (at, device) in self.devices.iter().enumerate() {
             for (number, line) in device.lines.iter().filter(|(_, line)| line.author != device.me()) {
-                let mut removals = line.after.iter().filter(|(who, _)| *who == device.me());
+                let mut removals = line.known_removals.iter().filter(|(who, _)| *who == device.me());
                 let may_read =
                     removals.all(|(who, removal)| self.voided.contains(removal) || self.is_back(*who, removal));
                 require(may_read, || {
