@@ -99,8 +99,8 @@ pub(super) struct AccountFile {
 impl AccountFile {
     /// Reads the account, or imports an earlier release's files. Blocks.
     ///
-    /// Migrate the history first, so that the earlier release refuses the profile. Without its files, it would treat
-    /// nobody as blocked.
+    /// Migrate the history first, so that the earlier release refuses the profile. The import removes that release's
+    /// files, without which it would treat nobody as blocked.
     pub(super) fn load(
         profile: &Profile,
         has_conversations: bool,
@@ -174,7 +174,7 @@ impl AccountFile {
             return Ok((entry, effects));
         }
         if is_from_team_member {
-            // Another member's removal is enforced also if it cannot be saved.
+            // A removal that a peer reports is enforced even if it cannot be saved.
             self.clearances.set_policies(account.teams.policies(account.me));
         }
         let sender = self.account.clone();

@@ -8,8 +8,8 @@ use tokio_util::sync::CancellationToken;
 use crate::util::{backoff::Backoff, poller::Poller};
 use crate::{model::event::Event, room::RoomContext, store::StoreError};
 
-/// Notices when the history's files are replaced, even if nothing is being written. The store then saves the history,
-/// and the user gets a warning. Never returns.
+/// Notices when another program replaces, moves or deletes the history's files, even if nothing is being written. The
+/// store then saves the history, and the user gets a warning. Never returns.
 pub(crate) async fn watch_for_replacement(shared: &RoomContext, poller: &Poller) {
     let mut reported = None;
     while shared.store.has_place() {
@@ -26,6 +26,7 @@ pub(crate) async fn watch_for_replacement(shared: &RoomContext, poller: &Poller)
         }
         reported = displaced;
     }
+    // A history in memory has no files to watch.
     std::future::pending().await
 }
 
@@ -41,9 +42,10 @@ pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
         };
         let Some(error) = failing else { return };
         // A disk may work and fail by turns. If it has failed recently, warn again only if a test write fails as well.
-        let mut unreported = Some(error);
+        let mut has_warned = false;
         if !backoff.is_spell(Instant::now()) {
-            warn_of_failure(&shared, unreported.take());
+            warn_of_failure(&shared, &error);
+            has_warned = true;
         }
         loop {
             tokio::select! {
@@ -55,14 +57,19 @@ pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
                 Err(StoreError::Closed) => return,
                 Err(error) => tracing::debug!(%error, "the disk still takes no writes"),
             }
-            warn_of_failure(&shared, unreported.take());
+            if !has_warned {
+                warn_of_failure(&shared, &error);
+                has_warned = true;
+            }
         }
     }
 }
 
-fn warn_of_failure(shared: &RoomContext, unreported: Option<StoreError>) {
+fn warn_of_failure(shared: &RoomContext, error: &StoreError) {
     // `watch_for_replacement` warns of a replaced history.
-    let Some(error) = unreported.filter(|error| !error.is_displaced()) else { return };
+    if error.is_displaced() {
+        return;
+    }
     let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
     shared.events.emit(Event::Warning { code: "disk".into(), message });
 }

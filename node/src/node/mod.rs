@@ -119,6 +119,7 @@ struct NodeParts {
     arrivals: Arc<ArrivalReader>,
 
     services: Services,
+    /// Stops the rooms. The network is stopped after them.
     stop: CancellationToken,
     stop_network: CancellationToken,
     /// Taken by the first call that shuts the node down.
@@ -440,6 +441,7 @@ impl NodeParts {
 
     /// Shuts the rest down, each part before those that it needs.
     async fn end(&self, tasks: Tasks) {
+        // No room is opened or closed from here on.
         let _turn = self.turns.lock().await;
         self.stop.cancel();
         join(tasks.supervisor, "the room supervisor").await;

@@ -105,7 +105,7 @@ impl Observer {
         if has_name { self.people(None).await } else { Ok(only_author) }
     }
 
-    /// Reads the invitations, moves, vias and retirements.
+    /// Reads the invitations, moves, choices of relays and retirements.
     pub(super) async fn messages(&self) -> Result<Observed, RoomError> {
         let mut seen = Observed::default();
         for message in self.store.account_messages().await? {
@@ -129,9 +129,9 @@ impl Observer {
         let account = self.account.read();
         let has_rooms = account.rooms.iter().next().is_some();
         let seen = if has_rooms { Box::pin(self.messages()).await? } else { Observed::default() };
-        let has_guards = account.rooms.iter().any(is_guarded);
+        let are_authors_needed = account.rooms.iter().any(plan_needs_authors);
         let has_far_peers = self.network.links().is_some_and(|links| !links.far_peers().is_empty());
-        if seen.has_messages() || has_guards || has_far_peers {
+        if seen.has_messages() || are_authors_needed || has_far_peers {
             Box::pin(self.with_people(seen)).await
         } else {
             Ok(seen.into())
@@ -150,7 +150,7 @@ impl Observer {
 
 /// Whether the plan needs to know a room's authors: to admit them to an earlier room, or to admit far peers to public
 /// rooms.
-fn is_guarded(room: &RoomEntry) -> bool {
+fn plan_needs_authors(room: &RoomEntry) -> bool {
     let is_earlier = room.departure().is_some();
     let uses_relay = room.is_current() && room.via.relay.is_some();
     is_earlier || uses_relay

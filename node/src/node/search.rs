@@ -103,6 +103,7 @@ impl Search<'_> {
             if part.period.is_some() {
                 continue;
             }
+            // Nothing after the cut is shown, so later hits must not use up the limit.
             let end_ms = part.horizon(Timestamp::MAX).millis() + 1;
             let store_query = self.store_query_until(std::slice::from_ref(name), end_ms)?;
             let found = self.shared.store.find(store_query, self.limit).await?;

@@ -59,7 +59,7 @@ use crate::{
 /// How many network events, requests for files, frames of presence, and orders to the supervisor may wait.
 const QUEUE_CAPACITY: usize = 256;
 
-/// For how long after its start a node keeps its backlog.
+/// For how long a node keeps the updates since its start, for [`Node::subscribe_from_start`].
 const BACKLOG_LIFETIME: Duration = Duration::from_secs(10);
 
 impl Node {

@@ -136,8 +136,8 @@ impl Supervisor {
     }
 
     /// Reloads a room after a disk failure. The room is paused until the disk works again.
-    fn reload_paused(&mut self, slot: Arc<Slot>, failure: RoomFailure) {
-        tracing::warn!(room = %slot.name, %failure, "a disk error stopped the room");
+    fn reload_paused(&mut self, slot: Arc<Slot>, failure: DiskFailure) {
+        tracing::warn!(room = %slot.name, failure = %failure.description, "a disk error stopped the room");
         if slot.stop.is_cancelled() {
             return;
         }
@@ -145,15 +145,11 @@ impl Supervisor {
         if is_newly_paused {
             self.shared.events.emit(slot.event());
         }
-        let delay = match failure {
-            // The disk failed under a running room. It may only be full, so the room can probably be loaded and read.
-            RoomFailure::Store(error) if error.is_of_disk() => StartDelay::None,
-            // Either loading has failed, or the failing disk has caused another error, such as data that looks damaged.
-            // A task that started at once would fail in the same way.
-            RoomFailure::Store(error) | RoomFailure::Loading(error) => {
-                let pause = slot.failed_by_disk(Instant::now());
-                StartDelay::RefuseCommands { error, pause }
-            }
+        let delay = if failure.may_load_at_once {
+            StartDelay::None
+        } else {
+            let pause = slot.failed_by_disk(Instant::now());
+            StartDelay::RefuseCommands { error: failure.error, pause }
         };
         self.children.start(slot, delay);
     }
@@ -171,8 +167,16 @@ enum ExitReason {
     /// The room was stopped, or has fallen asleep.
     Normal,
     /// The disk is full or fails. This is not the room's fault, so it does not count as a crash.
-    DiskFailure(RoomFailure),
+    DiskFailure(DiskFailure),
     Crash(Crash),
+}
+
+struct DiskFailure {
+    error: StoreError,
+    description: String,
+    /// Whether the disk may only be full, so that the room can still be read. Otherwise a task that started at once
+    /// would fail in the same way.
+    may_load_at_once: bool,
 }
 
 struct Crash {
@@ -241,12 +245,16 @@ impl Children {
     }
 
     fn classify(&self, failure: RoomFailure) -> ExitReason {
-        // Data that a failing disk returns may look damaged when it is not.
+        let description = failure.to_string();
+        // While the disk fails, it is blamed for any error: the data that it returns may look damaged when it is not.
         if failure.is_of_disk() || self.is_disk_failing() {
-            return ExitReason::DiskFailure(failure);
+            let has_loaded = !matches!(failure, RoomFailure::Loading(_));
+            let may_load_at_once = has_loaded && failure.is_of_disk();
+            let (RoomFailure::Store(error) | RoomFailure::Loading(error)) = failure;
+            return ExitReason::DiskFailure(DiskFailure { error, description, may_load_at_once });
         }
         let cause = if failure.is_permanent() { CrashCause::DamagedHistory } else { CrashCause::Other };
-        ExitReason::Crash(Crash { cause, description: failure.to_string() })
+        ExitReason::Crash(Crash { cause, description })
     }
 
     fn is_disk_failing(&self) -> bool {

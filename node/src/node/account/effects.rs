@@ -40,7 +40,7 @@ pub(in crate::node) struct Committer {
     files: Arc<files::FileService>,
     network: Network,
     events: Arc<EventHub>,
-    mail: Arc<Notify>,
+    courier_work: Arc<Notify>,
     relay_work: Arc<Notify>,
 }
 
@@ -55,7 +55,7 @@ impl Committer {
             files: wiring.files.clone(),
             network: wiring.shared.network.clone(),
             events: wiring.shared.events.clone(),
-            mail: wiring.shared.mail.clone(),
+            courier_work: wiring.shared.mail.clone(),
             relay_work: wiring.shared.relay_work.clone(),
         }
     }
@@ -149,6 +149,7 @@ impl Committer {
             let is_earlier = account.rooms.find(to).is_some_and(|entry| entry.departure().is_some());
             let is_open_conversation = from.is_conversation() && was_open;
             let is_replaced = *is_taken_over && (is_earlier || is_open_conversation);
+            // Front ends that show `from` are told that it means another room now, and both rooms are opened.
             if is_replaced {
                 self.events.emit(Update::Replaced { room: from.name(), old: to.name() });
                 if was_open {
@@ -163,13 +164,14 @@ impl Committer {
     }
 
     async fn set_standing(&self, alias: &RoomName, standing: Standing) -> Result<(), RoomError> {
-        self.mail.notify_one();
+        self.courier_work.notify_one();
         let Some(room) = self.rooms.get(alias) else { return Ok(()) };
         room.slot().access.set_standing(standing);
         self.files.watch(room.slot());
         room.greet(GreetPartner::IfNotEmpty).await
     }
 
+    /// Forgets what a room has deposited at the relay that it has left, and how far it has fetched there.
     async fn leave_relay(&self, room: &SecretName, left: &RelayAddress) -> Result<(), RoomError> {
         let has_other_relay = self.has_other_relay(room, left);
         if !has_other_relay && let Some(room) = self.rooms.get(room.expose()) {

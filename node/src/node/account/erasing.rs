@@ -100,6 +100,7 @@ impl Eraser {
             self.account.note(intent).await?;
         }
         let deleted = self.carry_out_intents().await?;
+        // If the room was deleted first, the intent has found nothing left.
         Ok(deleted.max(deleted_first))
     }
 
@@ -134,6 +135,8 @@ impl Eraser {
         let full_name = room.expose();
         let alias = account.rooms.alias(full_name);
         let closed = self.opener.close_unreported(&alias).await;
+        // A copy of a file is kept under the room through which it was fetched, which may be a successor. When a whole
+        // room is erased, `forget` removes the copies under the room itself.
         let mut fetched_through = account.rooms.later(room.topic);
         if author.is_some() {
             fetched_through.push(full_name.clone());

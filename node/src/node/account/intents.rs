@@ -97,6 +97,7 @@ impl Poster {
     /// Gives up a task that its room refuses, with a warning. Returns the error if the task is to be tried again.
     fn give_up(&self, task: &IntentKind, error: RoomError) -> Result<(), RoomError> {
         let is_refused = matches!(error, RoomError::Paused { .. } | RoomError::TooLong { .. });
+        // A failing disk pauses rooms, too, but that passes.
         let disk_works = self.store.disk_error().borrow().is_none();
         match consequence(task) {
             Some((code, consequence)) if is_refused && disk_works => {
@@ -128,7 +129,7 @@ struct IntentBatch<'a> {
     poster: &'a Poster,
     account: &'a Account,
     seen: &'a Observed,
-    /// The public rooms that were opened for a post.
+    /// The public rooms that were opened for a post, and are closed again afterwards.
     opened: Vec<RoomName>,
 }
 

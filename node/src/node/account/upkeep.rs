@@ -81,8 +81,9 @@ pub(in crate::node) struct Upkeep {
     rooms: OpenRooms,
     network: Network,
     events: Arc<EventHub>,
+    /// Wakes this task when the history has something new for the account.
     observed: Arc<Notify>,
-    mail: Arc<Notify>,
+    courier_work: Arc<Notify>,
     relay_work: Arc<Notify>,
     team_news: Arc<Notify>,
 }
@@ -100,7 +101,7 @@ impl Upkeep {
             network: wiring.shared.network.clone(),
             events: wiring.shared.events.clone(),
             observed: wiring.shared.observed.clone(),
-            mail: wiring.shared.mail.clone(),
+            courier_work: wiring.shared.mail.clone(),
             relay_work: wiring.shared.relay_work.clone(),
             team_news: wiring.team_news.clone(),
         }
@@ -201,12 +202,13 @@ impl Upkeep {
                 gate.notify();
             }
             self.relay_work.notify_one();
-            self.mail.notify_one();
+            self.courier_work.notify_one();
         }
         Ok(seen)
     }
 
-    /// Notes who has stayed behind in an earlier room, and has got the move. Returns whether anybody is still getting it.
+    /// Those who stay behind may enter an earlier room until they have the message that announces the move. This notes
+    /// who has it by now. Returns whether any such peer was there, so that another round is needed.
     async fn note_told(&self) -> Result<bool, RoomError> {
         let account = self.account.read();
         let plan = self.plan.borrow().clone();
@@ -225,13 +227,14 @@ impl Upkeep {
                 continue;
             }
             is_move_in_transit = true;
-            // A receipt covers all earlier messages of the same author.
+            let mut told = to_tell;
+            // A receipt for the user's last message covers all their earlier ones, and so the move.
             let own_tip = room.store()?.tip(room.slot().number, account.me).await?;
             if let Some((last, _)) = own_tip {
                 let receipt = room.receipt(last).await?;
-                to_tell.retain(|author| receipt.on.contains(author));
+                told.retain(|author| receipt.on.contains(author));
             }
-            self.account.note(AccountInput::Told(topic, to_tell)).await?;
+            self.account.note(AccountInput::Told(topic, told)).await?;
         }
         Ok(is_move_in_transit)
     }

@@ -24,8 +24,8 @@ use crate::{
 
 /// How many lines a page has at most.
 const MAX_PAGE: usize = 256;
-/// How often a waiting reader polls while a request may be accepted, or a pending line may come to count. No update
-/// reports these changes.
+/// How often a waiting reader polls while the user may accept a contact request, or a *pending* line may come to count,
+/// such as one whose author's join has not arrived. No update reports these changes.
 const UNDECIDED_POLL: Duration = Duration::from_secs(1);
 /// How often a waiting reader polls otherwise.
 const IDLE_POLL: Duration = Duration::from_secs(30);
@@ -63,6 +63,7 @@ impl ArrivalReader {
         let team = account.teams.state(access.lineage.team);
         let is_former_member = team.is_some_and(|team| team.former.contains_key(&account.me));
         if is_former_member {
+            // This fails, with an error that says whether the user has left or was removed.
             room.check_writable()?;
         }
         if access.is_replaced

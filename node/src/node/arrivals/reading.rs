@@ -3,7 +3,7 @@
 //! The invariant: a cursor passes a line only if the line is returned, pending, or left out for good.
 //!
 //! The *parts* are the room itself, its earlier rooms and their periods. A line is *pending* if it does not count yet,
-//! but may later.
+//! but may later: for example, its author's join of the team has not arrived.
 //!
 //! A position is *stale* if its log no longer has it, as after a restore. The reader then starts over, and is told of a
 //! *gap*.
@@ -31,7 +31,7 @@ const SKIP_BATCH: usize = 4096;
 const JOINING_MS: u64 = 10_000;
 /// How often in a room's lifetime an idle cursor gets a new time. A cursor that is a lifetime old reports a gap, as
 /// lines may have expired unread.
-const MOVES_PER_LIFETIME: u64 = 32;
+const RENEWALS_PER_LIFETIME: u64 = 32;
 
 #[derive(Clone, Copy)]
 struct LogEntry {
@@ -51,6 +51,7 @@ struct ChosenEntry {
 struct Log<'a> {
     part: &'a RoomPart,
     joined_ms: u64,
+    /// The entries that the cursor has passed as pending. They are judged again for each page.
     pending: Vec<(Position, LogEntry)>,
     new: VecDeque<(Position, LogEntry)>,
     end: Position,
@@ -104,7 +105,7 @@ pub(super) async fn page(
     let mut page = builder.page;
     if let Some(lifetime_ms) = lineage.lifetime.map(|lifetime| lifetime.millis()) {
         page.gap |= after.read_ms.saturating_add(lifetime_ms) < now_ms;
-        let has_been_idle = page.cursor.read_ms.saturating_add(lifetime_ms / MOVES_PER_LIFETIME) < now_ms;
+        let has_been_idle = page.cursor.read_ms.saturating_add(lifetime_ms / RENEWALS_PER_LIFETIME) < now_ms;
         if !page.has_more && has_been_idle {
             page.cursor.read_ms = now_ms;
         }
@@ -150,6 +151,7 @@ impl PageBuilder<'_> {
                 return Ok(());
             }
             let progress = cursor.parts.entry(short(log.part.topic)).or_default();
+            // A pending entry lies before the position, which must not go back.
             let was_pending = progress.pending.remove(&position.number);
             if !was_pending {
                 progress.position = position;
@@ -163,6 +165,7 @@ impl PageBuilder<'_> {
                         page_lines.push(Arrival { line, cursor: cursor.clone(), history });
                     }
                 }
+                // The room does not show the line, or shows it as that of a non-member.
                 line if may_count_later(log.part, entry, line.is_some()) => {
                     let earlier =
                         log.part.earlier.as_ref().and_then(|earlier| plan.earlier.get(&earlier.full_name.topic));
@@ -182,6 +185,7 @@ impl PageBuilder<'_> {
 
         for log in logs {
             *has_more |= log.has_unread();
+            // All lines of this stretch are handled, so the cursor also passes the other entries at its end.
             if log.new.is_empty() {
                 cursor.parts.entry(short(log.part.topic)).or_default().position = log.end;
             }

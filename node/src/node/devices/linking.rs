@@ -90,6 +90,7 @@ impl Builder {
         let (profile, device_name) = opening.await.map_err(|_| RoomError::Closed)?;
         let profile = profile.map_err(StartError::from)?;
 
+        // A temporary node with a throwaway key does the asking, while `profile` keeps the real one locked.
         let node = Node::start(Config { memory: true, ..config }).await?;
         // A separate task shuts the temporary node down, even if the caller stops waiting.
         let (stop, stop_signal) = tokio::sync::oneshot::channel::<()>();

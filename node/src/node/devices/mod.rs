@@ -63,6 +63,7 @@ impl Devices {
         }
     }
 
+    /// Devices talk through the own room, which is a conversation. So a node without conversations does not serve them.
     pub(super) async fn start(&self, services: &Services) {
         if !self.account.has_conversations() {
             return self.meeting.close().await;

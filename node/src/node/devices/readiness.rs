@@ -125,6 +125,7 @@ impl StartWait {
         is_still_in_sync && !self.account.read().is_behind()
     }
 
+    /// Whether each team and private room has heard from its members or its relay, who would know of a removal.
     async fn has_heard_members(&self) -> bool {
         let relays = self.relays.statuses().await;
         let account = self.account.read();

@@ -87,7 +87,7 @@ impl Node {
             return Ok(());
         }
         let mut tips = store.own_tips(number, Key::last_of(until)).await?;
-        // Older releases show only this.
+        // Older releases show no retirement, so a text comes first.
         let text = format!(
             "I no longer use this key. My new one is {}: check that with me in person.",
             successor.author().short()

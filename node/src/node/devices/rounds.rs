@@ -2,6 +2,9 @@
 //!
 //! A round reads the new decisions, and has each part of the profile post its news and follow the rest: see
 //! [`crate::model::devices::ledger`]. With one device there are no rounds.
+//!
+//! The parts are the account, the homes and the state. A *copy* is a profile that was restored or copied by hand. It is
+//! *behind* until it has the decisions of its *original*, and posts none until then.
 
 use std::{sync::Arc, time::Duration};
 
@@ -80,9 +83,10 @@ struct Rounds {
     last_read: Option<Key>,
     /// Since when the own room of a copy has been in sync.
     in_sync_since: Option<Instant>,
-    positions: Option<PositionsPost>,
+    last_positions: Option<PositionsPost>,
     /// Whether reading positions are waiting to be posted.
     has_waiting_positions: bool,
+    /// The last decision that this device has posted in this run.
     last_posted: Option<Key>,
 }
 
@@ -177,7 +181,7 @@ impl Decisions {
 
     /// Lets reading positions go out with the next round.
     pub(super) async fn release_positions(&self) {
-        self.rounds.lock().await.positions = None;
+        self.rounds.lock().await.last_positions = None;
     }
 
     /// Posts the last decisions. Call this after the tasks have ended.
@@ -308,7 +312,7 @@ impl Rounds {
     }
 
     fn next_positions_at(&self) -> Instant {
-        match self.positions {
+        match self.last_positions {
             Some(last) => last.at + last.wait,
             None => Instant::now(),
         }
@@ -318,11 +322,11 @@ impl Rounds {
     fn pace_positions(&mut self, news: &mut Vec<Decision>, is_device_connected: bool) {
         self.has_waiting_positions = news.iter().any(|decision| decision.field.is_position());
         if self.has_waiting_positions && is_device_connected && self.next_positions_at() <= Instant::now() {
-            let wait = match self.positions {
+            let wait = match self.last_positions {
                 Some(last) if last.at.elapsed() < 2 * last.wait => (2 * last.wait).min(LONGEST_POSITIONS_PAUSE),
                 _ => POSITIONS_PAUSE,
             };
-            self.positions = Some(PositionsPost { at: Instant::now(), wait });
+            self.last_positions = Some(PositionsPost { at: Instant::now(), wait });
             self.has_waiting_positions = false;
         } else {
             news.retain(|decision| !decision.field.is_position());

@@ -59,6 +59,7 @@ async fn judge(homes: &HomeNetworks, plan: &AccessPlan, slot: &Slot, visit: &Vis
             None => Admission::Undecided,
         });
     }
+    // The gate lists a near peer here only on a node without home networks, where anybody may enter.
     if !visit.is_far {
         return Ok(Admission::Admit);
     }

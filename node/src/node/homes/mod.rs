@@ -3,6 +3,9 @@
 //! The network's gate holds every peer back from every public room, and the [`review`] admits all but strangers outside
 //! of the room's homes. Its [`rules`] go by the [homes](crate::account::homes) of the profile, and by a [`survey`] of the interfaces. This guards
 //! against an accident, not against an attacker. Far peers and earlier rooms have an [`admission`] of their own.
+//!
+//! The *guard* is the switch for home networks. On a profile from before it existed, it may be *undecided*: strangers
+//! then enter, and the user is warned.
 
 mod admission;
 mod commands;
@@ -58,7 +61,7 @@ impl HomeNetworks {
     /// `guard` is what the node was started with.
     pub(super) fn new(wiring: &Wiring, guard: HomeGuard) -> Self {
         if guard == HomeGuard::On {
-            hold_by_default(&wiring.public_rooms);
+            guard_by_default(&wiring.public_rooms);
         }
         Self {
             rooms: wiring.public_rooms.clone(),
@@ -124,7 +127,7 @@ impl HomeNetworks {
         if self.network.home_gate().is_none() {
             return HomeGuard::Off;
         }
-        match self.rooms.read().holds {
+        match self.rooms.read().is_guard_on {
             None => HomeGuard::Undecided,
             Some(false) => HomeGuard::Off,
             Some(true) => HomeGuard::On,
@@ -134,7 +137,7 @@ impl HomeNetworks {
     fn set_guard(&self, on: bool) -> Result<(), HomeError> {
         let gate = self.network.home_gate().ok_or(HomeError::Off)?;
         self.rooms.edit(|rooms| {
-            let before = rooms.holds.replace(on);
+            let before = rooms.is_guard_on.replace(on);
             before != Some(on)
         });
         gate.notify();
@@ -258,16 +261,16 @@ pub(super) fn load(directory: Option<&Path>, is_new: bool) -> (Saved<PublicRooms
     let (rooms, warning) = Saved::load(directory, "homes.cbor", lost);
     let is_lost = warning.is_some();
     if is_new || is_lost {
-        hold_by_default(&rooms);
+        guard_by_default(&rooms);
     }
     (rooms, warning)
 }
 
-fn hold_by_default(rooms: &Saved<PublicRooms>) {
+fn guard_by_default(rooms: &Saved<PublicRooms>) {
     rooms.edit(|rooms| {
-        let is_undecided = rooms.holds.is_none();
+        let is_undecided = rooms.is_guard_on.is_none();
         if is_undecided {
-            rooms.holds = Some(true);
+            rooms.is_guard_on = Some(true);
         }
         is_undecided
     });

@@ -2,6 +2,9 @@
 //!
 //! The *gate* is the part of the network that keeps a peer out of a room until it is admitted. A peer is *held* if the
 //! rules do not admit it, so that the user has to decide.
+//!
+//! A *candidate* is a peer that waits at the gate. An *arrival* is a peer that has entered a room, or an import into
+//! it: either may give the room its first home. A *survey* lists the networks that this host is on.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -59,7 +62,7 @@ pub(super) struct Review {
 struct KnownLocation {
     connected: Instant,
     place: PeerLocation,
-    /// Since when the survey says otherwise.
+    /// Since when the survey has placed the peer elsewhere.
     doubted: Option<Instant>,
 }
 

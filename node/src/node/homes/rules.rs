@@ -1,6 +1,8 @@
 //! Who enters a public room, and which network becomes its first home.
 //!
-//! A *home* is a network on which the room admits strangers.
+//! A *home* is a network on which the room admits strangers. A peer is *beyond the router* if this node has dialled it
+//! on another subnet. A room's stage goes from `Alone` over `Shared` to `Settled`, after which only the user adds
+//! homes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -80,6 +82,8 @@ impl Rules {
         }
     }
 
+    /// `is_away`: the peer has said that this network is not a home of the room. Returns false if the call must be
+    /// repeated.
     fn note_peer(
         &mut self,
         homes: &HomeNetworks,

@@ -63,8 +63,10 @@ pub(super) struct Interface {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Gateway {
     None,
-    /// Its hardware address is not known. If it stays silent, this other router of the interface stands in.
+    /// The gateway's hardware address is not known. The value is that of another router of the interface, which stands
+    /// in if the gateway stays silent.
     Unresolved(Option<String>),
+    /// The gateway has this hardware address.
     At(String),
 }
 
@@ -297,7 +299,8 @@ impl Survey {
         } else {
             Duration::ZERO
         };
-        if self.taken? < since.at + wait {
+        let surveyed_at = self.taken?;
+        if surveyed_at < since.at + wait {
             return None;
         }
 

@@ -229,6 +229,7 @@ impl Inbox {
         let mut entries = Vec::new();
         for part in room.parts().await? {
             let mut of_part = part.store.inbox(part.number).await?;
+            // It is not known yet whether a pending line concerns the user.
             of_part.retain(|entry| entry.mark != Mark::Pending);
             entries.push((part, of_part));
         }
@@ -253,6 +254,7 @@ async fn read_lines(rooms: &[Room], ranks: &[Rank]) -> Result<BTreeMap<(usize, K
         let keys = ranks.iter().filter(|rank| rank.room == index).map(|rank| rank.key).collect();
         let found = room.lines_at(keys).await;
         for mut line in empty_if_gone(found)? {
+            // A line stays in the inbox even if, say, the name that it mentions has changed since.
             uphold(&mut line);
             lines.insert((index, line.key), (room.name().clone(), line));
         }

@@ -16,7 +16,7 @@ const QUIET_TIME: Duration = Duration::from_millis(100);
 /// How long a scan waits at most for its room to become quiet: normally, and while the room catches up.
 const MAX_BUSY_WAIT: Duration = Duration::from_secs(2);
 const MAX_CATCH_UP_WAIT: Duration = Duration::from_secs(30);
-/// How often a room is looked at while it awaits pending lines, or cannot be read.
+/// How often a room is scanned while it has lines that cannot be judged yet, or cannot be read.
 const RETRY: Duration = Duration::from_secs(20);
 
 pub(super) struct Notifier {
@@ -30,6 +30,7 @@ pub(super) struct Notifier {
 struct PendingScan {
     /// The first arrival since the last scan.
     since: Instant,
+    /// When the room counts as quiet, unless more arrives.
     quiet_at: Instant,
 }
 
@@ -79,6 +80,7 @@ impl Notifier {
                 }
                 waiting.insert(room.name().clone(), wait);
             }
+            // A room that catches up is not due at `quiet_at`, so without this pause the loop would spin.
             if !waiting.is_empty() {
                 sleep(QUIET_TIME).await;
             }

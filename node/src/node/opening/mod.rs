@@ -72,7 +72,7 @@ impl Opener {
         }
     }
 
-    /// Opens a public room, or one that the account has. Must be called in turn.
+    /// Opens a public room, or one that the account has. Must be called in turn, that is, inside [`Turns::run`].
     pub(super) async fn open(&self, name: &RoomName) -> Result<Room, RoomError> {
         let name = self.account.read().rooms.alias(name);
         if self.stop.is_cancelled() {
@@ -92,6 +92,7 @@ impl Opener {
         }
         let number = self.store.room(access.full_name.expose()).await?;
         let has_long_history = self.store.is_long(number).await?;
+        // If the room was open earlier in this run, it gets back its record of what the user has posted.
         let own_posts = self.rooms.registry().recall(&access.name);
         let slot = self.launcher.new_slot(access, (self.store.clone(), number), own_posts);
         let may_sleep = self.wakes.are_many_awake() && !has_long_history;
@@ -102,8 +103,8 @@ impl Opener {
         }
         let room = self.rooms.handle(slot);
         if !sleeps && !has_long_history {
-            // This is answered once the history is loaded. So the caller sees the room as it is, and so does the next
-            // call that opens or leaves a room.
+            // The fingerprint is not needed, but the room answers only once its history is loaded. So the caller sees
+            // the room as it is, and so does the next call that opens or leaves a room.
             room.fingerprint().await?;
         }
         // The last run may have ended before it scanned the room for the inbox.

@@ -156,6 +156,7 @@ impl Periods {
         let mut result = Ok(());
         // Erasing comes first, because it frees space.
         for id in self.stores.ids() {
+            // The ids are sorted by expiry.
             if id.expiry_ms > now_ms {
                 break;
             }
@@ -172,6 +173,7 @@ impl Periods {
         result
     }
 
+    /// Tests whether a period's store can write again. The node's disk monitor tests only the main history.
     async fn retry_disk(&self, slot: &Arc<Slot>) {
         let is_failing = slot.store.disk_error().borrow().is_some();
         if !is_failing {
@@ -197,6 +199,7 @@ impl Periods {
         let open = anchor.periods();
         let mut missing = self.schedule(anchor, now_ms);
         missing.retain(|period| open.iter().all(|slot| slot.access.period != Some(*period)));
+        // The newest period is opened first.
         missing.reverse();
         let mut adding = Vec::new();
         for &period in &missing {

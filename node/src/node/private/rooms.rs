@@ -168,6 +168,7 @@ impl Node {
         if let Some(sent) = teams::invitations::pending(&account, &seen).into_iter().find(|sent| sent.key == key) {
             let joined = Box::pin(self.inner.teams.join(sent.content.clone())).await;
             if let Err(PrivateError::Team(TeamError::Refused(_))) = joined {
+                // A refused invitation is of no further use, so it leaves the list.
                 self.decline_invitation(key).await.ok();
             }
             return joined;

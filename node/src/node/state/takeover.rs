@@ -45,6 +45,7 @@ pub(super) fn chat_file(stored: &mut StoredState, directory: &Path) -> bool {
     let rooms = rooms.into_iter().filter(|(_, room)| room.muted.is_some()).map(|(name, room)| (alias(name), room));
     let before = std::mem::replace(&mut stored.taken_over, rooms.collect());
     let mut changed: Vec<_> = stored.taken_over.iter().filter(|(name, room)| before.get(*name) != Some(room)).collect();
+    // `place` is a room's place in the chat's list. The rooms are joined in that order.
     changed.sort_by_key(|(_, room)| room.place);
     for (name, current) in changed {
         let Ok(room) = RoomName::parse_local(name) else { continue };
@@ -97,6 +98,7 @@ pub(in crate::node) async fn take_over_nick(
     if state.read().is_nick_taken_over {
         return Ok(());
     }
+    // Only the terminal chat and the web page write these files.
     let files = [CHAT_FILE, "web.json"].map(|file| directory.join(file));
     let was_used_by_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
     let mut names = BTreeSet::new();

@@ -100,7 +100,8 @@ impl Bookkeeper {
         Ok(())
     }
 
-    /// Takes retired keys out of the roster. The owner's key stays until the owner has handed over the team.
+    /// Copies members' retirements into the roster, where they count as leaving. The owner's key stays until the owner
+    /// has handed over the team.
     pub(super) async fn copy_retirements(&self, team: &TeamRecord) -> Result<(), RoomError> {
         let me = self.account.me();
         for retirement in self.retirements.all() {
@@ -117,7 +118,8 @@ impl Bookkeeper {
         Ok(())
     }
 
-    /// Finds a valid retirement that a team may see. A message contains its room's id, which gives access to a private room.
+    /// Finds a valid retirement that was posted in a public room, or in one of this team. Any other must stay out of
+    /// the roster: a message contains its room's id, which gives access to the room.
     async fn harmless_retirement(&self, team: TeamId, author: AuthorId) -> Result<Option<Message>, RoomError> {
         let mut harmless_rooms = Vec::new();
         for (name, _) in self.store.rooms().await? {

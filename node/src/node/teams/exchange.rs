@@ -1,6 +1,9 @@
 //! The task that greets peers about each team, answers their greetings, and lets in those who confirm its epoch.
 //!
 //! It never waits for a room: the rooms of a team may be waiting for it.
+//!
+//! A *greeting* is one step in syncing two rosters. A *claim* in it is a newcomer's proof that they hold an invitation.
+//! A *session* is one stretch of being connected to a peer, known by the time at which it began.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -109,10 +112,12 @@ impl Exchange {
         let mut asking = FuturesUnordered::new();
         let mut answering = FuturesUnordered::new();
         let mut admitting = FuturesUnordered::new();
+        // If this task has crashed before, the greetings that it had begun will never finish.
         self.links.clear();
         loop {
             let sessions = clearances.sessions();
             let account = self.account.read();
+            // A peer has a session as soon as it is connected, and is ready once the network lists it.
             let mut ready_sessions = BTreeMap::new();
             for (peer, _) in peers.borrow_and_update().iter() {
                 if let Some(session) = sessions.get(peer) {
@@ -140,6 +145,7 @@ impl Exchange {
                     None
                 }
                 _ = account_changes.changed() => None,
+                // This expels the peers that take too long to confirm a new epoch.
                 () = self.network.settle(None), if !clearances.is_settled(None) => None,
                 () = sleep_until(retry_at.unwrap_or_else(Instant::now)), if retry_at.is_some() => None,
             };
@@ -161,6 +167,7 @@ impl Exchange {
         Box::new(Frame { team: proof, author: self.account.me(), signature: self.signature, greeting })
     }
 
+    /// Whether a frame proves that its sender knows this team, and has the key of the author that it names.
     fn is_about(&self, (team, peer): LinkId, frame: &Frame) -> bool {
         let sender = peer.to_bytes();
         let knows_team = frame.team == team.proof(&sender, &self.network.peer_id().to_bytes());
@@ -240,6 +247,7 @@ impl Exchange {
             };
             let (mut updated_record, mut next) = self.receive_greeting(id, &answer, Some(&sent)).await?;
             if next.claim.is_some() && turn_to_claim.is_none() {
+                // The lock is kept until this exchange ends. After a timeout, the claim is sent without it.
                 turn_to_claim = Some(timeout(CLAIM_WAIT, self.claiming.lock()).await);
                 // Another member may have let the user in meanwhile.
                 updated_record = self.record(team)?;

@@ -304,6 +304,7 @@ impl Teams {
         if self.check(team, &change) == Err(TeamError::Unheard) {
             return Err(TeamError::Unheard.into());
         }
+        // A removal also takes out whoever has joined with the same invitation.
         let departing = match change {
             TeamChange::Remove(who) => report::came_with(&record, who).chain([who]).collect(),
             TeamChange::Leave => vec![self.account.me()],

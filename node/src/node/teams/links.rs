@@ -36,7 +36,8 @@ pub(super) struct Version {
     heads: BTreeSet<EntryId>,
     standing: TeamStanding,
     claim: Option<Claim>,
-    /// Only for an admin: the length of the team's `unaware` list. For other peers it is 0.
+    /// How many members may not have heard of the last removal. Only admins are kept up to date on that, so for other
+    /// peers it is 0.
     unaware: usize,
 }
 
@@ -52,7 +53,8 @@ impl Version {
 pub(super) enum GreetingStatus {
     #[default]
     New,
-    Greeting,
+    InProgress,
+    /// The peer knows this version.
     Told(Box<Version>),
     /// The peer does not have the team. It sends the first greeting once it does.
     Foreign,
@@ -63,6 +65,7 @@ pub(super) enum GreetingStatus {
 struct PeerLink {
     session: Option<Instant>,
     status: GreetingStatus,
+    /// How long to wait after a failed greeting.
     pause: Duration,
     author: Option<AuthorId>,
     /// The heads of this node's roster when the peer last had all of its entries.
@@ -117,7 +120,7 @@ impl Links {
                     state.links.entry(id).or_insert_with(|| PeerLink { session: Some(session), ..PeerLink::default() });
                 let needs_greeting = match &link.status {
                     GreetingStatus::New => true,
-                    GreetingStatus::Greeting => false,
+                    GreetingStatus::InProgress => false,
                     GreetingStatus::Foreign => link.is_due,
                     GreetingStatus::Told(version) => {
                         link.is_due || **version != Version::of(team, account.me, link.author)
@@ -132,7 +135,7 @@ impl Links {
                     }
                 };
                 if needs_greeting {
-                    link.status = GreetingStatus::Greeting;
+                    link.status = GreetingStatus::InProgress;
                     link.is_due = false;
                     due.push((id, link.author));
                 }
@@ -229,6 +232,7 @@ impl Links {
         members
     }
 
+    /// Whether any member has got the present roster in this run.
     pub(super) fn is_delivered(&self, team: &TeamRecord) -> bool {
         self.state().delivered.get(&team.id()) == Some(team.roster.heads())
     }

@@ -50,6 +50,7 @@ impl News {
         services.supervise("news of teams", self, move |news| news.run(at_start.clone()));
     }
 
+    /// `reported` is the account as users were last told of it.
     async fn run(self: Arc<Self>, mut reported: Arc<Account>) {
         let mut changes = self.account.changes();
         let mut online = BTreeMap::new();
@@ -76,6 +77,7 @@ impl News {
                     result = result.and(told);
                 }
                 let inside_before = online.insert(team.id(), inside.clone()).unwrap_or_default();
+                // An update without an event makes front ends read the team again.
                 if inside_before != inside || before != Some(team) {
                     self.events.emit(Update::Team { team: team.alias.clone(), event: None });
                 }
@@ -147,6 +149,7 @@ impl News {
                 self.events.warn("team-alert", format!("{}: {alert}", team.alias));
             }
         }
+        // Lines show whether their author is still a member.
         if before.team().former != team.team().former {
             for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
                 self.events.emit(Update::Line { room: entry.alias.name(), change: Change::Reload });

@@ -1,4 +1,5 @@
-//! Reads how far authors have written in the rooms of a team. A removal lists these tips.
+//! Reads how far authors have written in the rooms of a team. A removal lists these tips, and only the messages up
+//! to them count as written by a member.
 
 use std::{cmp::Reverse, sync::Arc};
 

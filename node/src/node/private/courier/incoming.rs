@@ -100,6 +100,7 @@ impl TriedEnvelopes {
         if self.keys.len() >= MAX_CACHED_KEYS {
             self.keys.clear();
         }
+        // An envelope that the store cannot return needs no further try either.
         let Some(envelope) = envelope else { return self.foreign.push(place) };
         let author = envelope.author();
         let conversation = self.keys.entry(author).or_insert_with(|| own_key.conversation(author));

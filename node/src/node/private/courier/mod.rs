@@ -29,7 +29,7 @@ pub(super) struct Courier {
     account: Arc<AccountFile>,
     conversations: Arc<Conversations>,
     store: Store,
-    mail: Arc<Notify>,
+    courier_work: Arc<Notify>,
 }
 
 impl Courier {
@@ -45,7 +45,7 @@ impl Courier {
             account: wiring.account.clone(),
             conversations: conversations.clone(),
             store: wiring.shared.store.clone(),
-            mail: wiring.shared.mail.clone(),
+            courier_work: wiring.shared.mail.clone(),
         }
     }
 
@@ -74,7 +74,7 @@ impl Courier {
             last_error = error;
             tokio::time::sleep(PAUSE).await;
             tokio::select! {
-                () = self.mail.notified() => pause = PAUSE,
+                () = self.courier_work.notified() => pause = PAUSE,
                 () = tokio::time::sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
             }
         }
@@ -84,6 +84,7 @@ impl Courier {
     pub(super) async fn run_once(&self) {
         if self.account.has_conversations() {
             self.open_envelopes().await.ok();
+            // With a new `Unreachable`, nothing is overdue. So this seals nothing, and only notes what has got through.
             self.send_envelopes(Urgency::Overdue(&mut Unreachable::default())).await.ok();
         }
     }

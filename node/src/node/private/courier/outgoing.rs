@@ -76,7 +76,7 @@ pub(super) struct Outbox {
     pins: Arc<Pins>,
     retirements: Arc<Retirements>,
     events: Arc<EventHub>,
-    mail: Arc<Notify>,
+    courier_work: Arc<Notify>,
 }
 
 /// A conversation with messages in the outbox.
@@ -127,7 +127,7 @@ impl Outbox {
             pins: wiring.shared.pins.clone(),
             retirements: wiring.shared.retirements.clone(),
             events: wiring.shared.events.clone(),
-            mail: wiring.shared.mail.clone(),
+            courier_work: wiring.shared.mail.clone(),
         }
     }
 
@@ -229,6 +229,7 @@ impl Outbox {
             if batches.is_empty() {
                 return Ok(());
             }
+            // The carriers are chosen once, and only if there is something to seal, because that may open a room.
             if carriers.is_empty() {
                 carriers = self.carriers(author, may_open).await?;
             }
@@ -242,6 +243,8 @@ impl Outbox {
                     let posted = other.post_body(kind::ENVELOPE, body.clone(), None).await;
                     copied = copied.and(posted.map(drop));
                 }
+                // Only the first carrier's envelope is tracked. It is noted even if a copy has failed, or it would be
+                // posted again.
                 let place = (carrier.slot().number, envelope.key());
                 self.store.mark_sealed(conversation.locations(&batch.keys), place).await.map_err(RoomError::from)?;
                 copied?;
@@ -304,6 +307,7 @@ impl Outbox {
         names.iter().filter_map(|name| self.rooms.get(name)).filter(takes_messages).collect()
     }
 
+    /// Marks the messages whose envelope a relay or a peer has got, and tells front ends.
     async fn note_carried(&self, conversation: &Undelivered) -> Result<(), RoomError> {
         let mut by_carrier = BTreeMap::<RoomName, Sealed>::new();
         for letter in self.store.outbox(conversation.number, Stage::Sealed..=Stage::Sealed, MAX_LOOKED_UP).await? {
@@ -327,7 +331,7 @@ impl Outbox {
             if !keys.is_empty() {
                 self.store.mark_carried(conversation.locations(&keys)).await?;
                 self.events.emit(Update::Carried { room: conversation.contact.room.clone(), keys });
-                self.mail.notify_one();
+                self.courier_work.notify_one();
             }
         }
         Ok(())

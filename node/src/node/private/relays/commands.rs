@@ -68,9 +68,11 @@ impl Node {
     pub async fn set_relay(&self, room: &RoomName, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
         let relays = &self.inner.private.relays;
         self.await_devices().await;
+        // This only checks that the room is private.
         self.inner.account.read().rooms.private(room)?;
         relays.check(Some(room), relay.as_ref())?;
         let open_room = self.join(room).await?;
+        // The room uses the address on trial until it is saved. Its mail may show that somebody was removed.
         let trial = match &relay {
             Some(relay) => Some(Box::pin(Trial::run(relays, &open_room, relay)).await?),
             None => None,
@@ -82,7 +84,7 @@ impl Node {
         let input = AccountInput::Relay(entry.topic(), RelayInput::Set(relay, seen));
         self.inner.driver.upkeep.carry_out(input).await?;
         drop(trial);
-        relays.leave_former_host().await;
+        relays.await_former_host().await;
         if would_leak { Err(PrivateError::MovedOn(room.clone())) } else { Ok(()) }
     }
 
@@ -117,7 +119,7 @@ impl Node {
         }
         let input = AccountInput::Relay(entry.topic(), RelayInput::Answer { proposal, yes, seen });
         self.inner.driver.upkeep.carry_out(input).await?;
-        relays.leave_former_host().await;
+        relays.await_former_host().await;
         Ok(())
     }
 

@@ -2,6 +2,9 @@
 //!
 //! The invariant: progress is noted only after the other side has the messages on disk. A kill in between repeats them, and a
 //! set takes each once. What is fetched is an import, and is checked as one.
+//!
+//! To *deposit* is to leave an item at the relay. The *cursor* here is the position in the mailbox up to which the room
+//! has fetched.
 
 use std::{
     sync::{Arc, OnceLock},
@@ -89,7 +92,7 @@ pub(super) struct MailProgress {
 #[derive(Clone, Copy)]
 struct Skipped {
     /// How many entries the roster had.
-    entries: usize,
+    roster_len: usize,
     /// How far the room has fetched.
     position: u64,
 }
@@ -102,7 +105,7 @@ pub(super) struct MailboxClient {
     rooms: OpenRooms,
     network: Network,
     /// Wakes the courier.
-    mail: Arc<Notify>,
+    courier_work: Arc<Notify>,
 }
 
 impl MailboxClient {
@@ -113,7 +116,7 @@ impl MailboxClient {
             rosters: rosters.clone(),
             rooms: wiring.rooms.clone(),
             network: wiring.shared.network.clone(),
-            mail: wiring.shared.mail.clone(),
+            courier_work: wiring.shared.mail.clone(),
         }
     }
 
@@ -138,6 +141,7 @@ pub(super) struct RemoteMailbox {
     pub(super) tag: Tag,
     pub(super) place: String,
     relay: PeerId,
+    /// The id that the relay gives its mailbox. Positions hold only under the same id.
     pub(super) id: u64,
     /// The tag's [version](LinkStatus::mail). If it differs from that of the last fetch, there may be new mail.
     version: Option<u64>,
@@ -146,15 +150,16 @@ pub(super) struct RemoteMailbox {
 impl RemoteMailbox {
     /// Fetches a page and deposits an item. `always_fetch` fetches also if the relay has told of nothing new.
     pub(super) async fn exchange(&self, before: &MailProgress, always_fetch: bool) -> MailProgress {
-        let entries = self.roster().map(|roster| roster.entries().len());
+        let roster_len = self.roster().map(|roster| roster.entries().len());
         // Once the roster has grown, the skipped items are fetched again.
-        let mut skipped = before.skipped.filter(|skipped| Some(skipped.entries) == entries);
+        let mut skipped = before.skipped.filter(|skipped| Some(skipped.roster_len) == roster_len);
         let may_open_skipped = before.skipped.is_some() && skipped.is_none();
         let has_news = self.version != before.fetched;
         let cursor = self.cursor(always_fetch || may_open_skipped || has_news).await;
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
             let Some(cursor) = cursor? else { return Ok(false) };
+            // Mail is new if the room had reached the end of this mailbox before.
             let was_read_before = cursor > 0;
             let is_new_mail = was_read_before && !before.has_more;
             self.fetch(cursor, is_new_mail, &mut skipped).await
@@ -166,6 +171,7 @@ impl RemoteMailbox {
             }
         };
         let (more_to_fetch, more_to_deposit) = tokio::join!(fetching, depositing);
+        // The mailbox is full.
         if let Err(MailError::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = more_to_deposit {
             refused.get_or_insert((Instant::now(), refusal));
         }
@@ -239,11 +245,11 @@ impl RemoteMailbox {
         }
         let has_skipped = skipped.is_some() || unopened > 0;
         if has_skipped && let Some(roster) = roster {
-            let entries = match *skipped {
-                Some(skipped) => skipped.entries,
+            let roster_len = match *skipped {
+                Some(skipped) => skipped.roster_len,
                 None => roster.entries().len(),
             };
-            *skipped = Some(Skipped { entries, position: last });
+            *skipped = Some(Skipped { roster_len, position: last });
         } else if last != after {
             self.slot.store.advance_cursor(self.slot.number, last).await?;
         }
@@ -262,6 +268,7 @@ impl RemoteMailbox {
         let topic = self.slot.id.topic();
         let account = self.client.account.read();
         let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, BATCH).await?;
+        // The store takes keys, and returns messages, in descending order.
         let mut keys: Vec<Key> = waiting.iter().rev().map(|letter| letter.key).collect();
         if keys.is_empty() {
             let is_move_undeposited =
@@ -288,7 +295,7 @@ impl RemoteMailbox {
         }
         store.mark_deposited(room, &keys).await?;
         // An envelope may have been among them.
-        self.client.mail.notify_one();
+        self.client.courier_work.notify_one();
         let may_have_more = keys.len() < waiting.len() || waiting.len() == BATCH;
         // An earlier room needs a round with an empty outbox, to note that its move is deposited.
         Ok(may_have_more || self.slot.access.is_replaced)
@@ -336,7 +343,10 @@ impl RemoteMailbox {
 
     /// Returns the time until a message expires, if this is a period.
     fn seconds_left(&self, message: Key) -> Option<u32> {
-        self.slot.access.period?;
+        let is_period = self.slot.access.period.is_some();
+        if !is_period {
+            return None;
+        }
         let lifetime = self.slot.access.lineage.lifetime?;
         let age_ms = now_ms().saturating_sub(message.time.millis());
         let left_ms = lifetime.millis().saturating_sub(age_ms);

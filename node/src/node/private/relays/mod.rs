@@ -178,8 +178,9 @@ impl Relays {
         }
     }
 
-    /// Waits until the host that a relay has moved from has the proposal. The new one is not dialled until then.
-    async fn leave_former_host(&self) {
+    /// After a relay has moved to another host: waits until the old host has the message that proposes the new address
+    /// to the members. The new host is not dialled until then.
+    async fn await_former_host(&self) {
         if self.network.links().is_none() {
             return;
         }

@@ -44,6 +44,7 @@ const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 struct RosterProgress {
     /// The mailbox and the tag's version, if it was fetched to the end.
     fetched: Option<(u64, Option<u64>)>,
+    /// When this node steps in to deposit another member's change.
     deposit_at: Option<Instant>,
     failure: Option<MailError>,
 }
@@ -236,6 +237,7 @@ impl RosterMailbox<'_> {
         Ok(more && last > after)
     }
 
+    /// Deposits all parcels, and then gives the account `done`.
     async fn deposit(&self, parcels: Vec<Parcel>, done: MailInput) -> Result<(), MailError> {
         let team = self.team;
         for parcel in parcels {

@@ -1,4 +1,7 @@
 //! The task that asks the network for links to the relays of the plan, and exchanges mail with them.
+//!
+//! A room that changes its relay leaves a *proposal* at the *former* one: a message with the new address, for the
+//! members who still look there.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -299,6 +302,7 @@ impl MailRounds {
             self.events.warn("host-changed", message);
         } else {
             let has_failed = !matches!(link.state, RelayState::Connecting | RelayState::Offline);
+            // A relay has only one link, so a silent old host must make way for the new one.
             if former.has_moved() && has_failed {
                 let is_new = self.silent_hosts.send_if_modified(|silent_hosts| silent_hosts.insert(address.clone()));
                 if is_new {
