@@ -14,7 +14,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// How many bytes a conversation takes in before the user accepts it. One more page may be on its way by then.
+/// How many bytes a conversation takes in before the user accepts it. One more page of messages may be on its way by then.
 pub(super) const REQUEST_LIMIT: u64 = 256 * 1024;
 
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub(crate) struct Access {
     /// The name that the other author of a conversation has in other rooms. It stands in until they write one here.
     pub(crate) partner_nick: Option<String>,
     /// Whether anything but decisions and names was posted here. In the own room, [`super::Room::delivered`] waits for
-    /// another device only then.
+    /// another device only if there are such notes.
     pub(super) has_notes: AtomicBool,
 }
 
@@ -88,7 +88,7 @@ impl Access {
         if self.is_replaced { None } else { self.lineage.team }
     }
 
-    /// The place up to which no line is shown.
+    /// The key up to which all lines have expired, and so are not shown.
     pub(crate) fn expired_through(&self) -> Key {
         match self.period {
             Some(period) => period.expired_through(now_ms()),

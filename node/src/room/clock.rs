@@ -41,7 +41,7 @@ enum PeerWarning {
 
 impl ClockWarnings {
     /// Takes a room's judgement: how far the clock is off, if it is. Returns whether to tell the user.
-    pub(super) fn is_news(&mut self, now: Now, off_ms: Option<i64>) -> bool {
+    pub(super) fn note_offset(&mut self, now: Now, off_ms: Option<i64>) -> bool {
         let wall_ahead_ms = millis(now.wall_ms.into()) - millis(now.mono.as_millis());
         let was_clock_set = !is_same(self.wall_ahead_ms, wall_ahead_ms);
         if was_clock_set || now.mono >= self.since + DAY {
@@ -56,7 +56,12 @@ impl ClockWarnings {
     }
 
     /// Takes a peer whose clock is ignored. Returns the name by which to tell the user of it, if that is due.
-    pub(super) fn peer_news(&mut self, now: Now, author: AuthorId, nick: impl FnOnce() -> String) -> Option<String> {
+    pub(super) fn note_ignored_peer(
+        &mut self,
+        now: Now,
+        author: AuthorId,
+        nick: impl FnOnce() -> String,
+    ) -> Option<String> {
         if self.peers.len() < MAX_REPORTED {
             self.peers.entry(author).or_insert(PeerWarning::Pending(now.mono));
         }
@@ -64,6 +69,7 @@ impl ClockWarnings {
         let PeerWarning::Pending(noticed_at) = *warning else { return None };
         let nick = nick();
         let key = author.short();
+        // An author without a name is shown by the digits of their key.
         let has_name = nick != key;
         if !has_name && now.mono < noticed_at + NAME_WAIT {
             return None;
@@ -120,7 +126,7 @@ mod tests {
                 let now = self.now();
                 for room in &self.rooms {
                     let off_ms = room.read(now).off_ms;
-                    if self.told.is_news(now, off_ms) {
+                    if self.told.note_offset(now, off_ms) {
                         told.extend(off_ms.map(|off_ms| off_ms / MINUTE));
                     }
                 }

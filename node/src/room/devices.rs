@@ -35,7 +35,7 @@ pub(crate) enum Readiness {
 #[derive(Debug, Default)]
 pub(crate) struct OwnPeers {
     pub(crate) readiness: watch::Sender<Readiness>,
-    /// Held by the first of the posts that wait for the other devices, so that these posts keep their order.
+    /// Posts take this lock while they wait for the other devices, and so keep their order.
     pub(super) posting: tokio::sync::Mutex<()>,
     peers: Mutex<BTreeMap<PeerId, OwnPeer>>,
     are_several: AtomicBool,
@@ -95,7 +95,7 @@ impl OwnPeers {
         self.are_several.load(Ordering::Relaxed)
     }
 
-    /// Whether the user may have moved on from a room without this profile.
+    /// Whether the user may have made a move that this profile has not heard of: on another device, or after the backup.
     pub(crate) fn may_have_moved(&self) -> bool {
         self.are_several() || self.is_fresh_copy.load(Ordering::Relaxed)
     }

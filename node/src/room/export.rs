@@ -45,8 +45,8 @@ pub struct ExportPage {
 }
 
 impl ExportPage {
-    /// How many messages of the room it has. The export of a team's room may begin with one more, which names the team's
-    /// removals. [`Room::import`] needs that, and neither stores nor counts it.
+    /// How many messages of the room the page has. The export of a team's room may begin with one more, which names the
+    /// team's removals. [`Room::import`] needs that, and neither stores nor counts it.
     pub fn count(&self) -> usize {
         match self.messages.as_slice() {
             [first, rest @ ..] if as_revocations(first).is_some() => rest.len(),
@@ -55,6 +55,7 @@ impl ExportPage {
     }
 }
 
+/// Decodes a message if it is the note that names a team's revocations.
 fn as_revocations(bytes: &[u8]) -> Option<Message> {
     Message::decode(bytes).ok().filter(|message| message.kind() == REVOCATIONS && message.time() == REVOCATIONS_TIME)
 }
@@ -109,7 +110,7 @@ impl Room {
         let space = max_bytes.min(MAX_CARRY_PAGE).saturating_sub(space_for_note);
         let mut page = self.export_slot(before, space).await?;
         if is_of_team {
-            // A member may have posted a message that looks like the note, to stop whoever imports it.
+            // A member may have posted a message that looks like the note. Importers would take their roster for outdated.
             page.messages.retain(|bytes| as_revocations(bytes).is_none());
         }
         // The note is made after the page was read, so that it is at least as new as the page.
@@ -168,7 +169,7 @@ impl Room {
         Ok(ExportPage { messages, next })
     }
 
-    /// Imports messages, each given by its complete bytes, in any order. Returns how many were of which kind.
+    /// Imports messages, each given by its complete bytes, in any order. Returns how many were new, known or refused.
     ///
     /// Messages are accepted by the same rules as those from peers, and users and peers hear of them in the same way.
     /// When this returns, the new and the known ones are on this node's disk.

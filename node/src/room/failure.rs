@@ -6,27 +6,27 @@ use crate::store::StoreError;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RoomFailure {
     #[error("the history could not be read or written: {0}")]
-    Store(#[from] StoreError),
+    WhileRunning(#[from] StoreError),
     #[error("the room could not be loaded: {0}")]
-    Loading(StoreError),
+    WhileLoading(StoreError),
 }
 
 impl RoomFailure {
     pub(super) fn while_loading(self) -> Self {
         match self {
-            Self::Store(error) | Self::Loading(error) => Self::Loading(error),
+            Self::WhileRunning(error) | Self::WhileLoading(error) => Self::WhileLoading(error),
         }
     }
 
     /// Whether the disk has failed. This does not count as a crash.
     pub(crate) fn is_of_disk(&self) -> bool {
-        let (Self::Store(error) | Self::Loading(error)) = self;
+        let (Self::WhileRunning(error) | Self::WhileLoading(error)) = self;
         error.is_of_disk()
     }
 
     /// Whether the next task would fail in the same way.
     pub(crate) fn is_permanent(&self) -> bool {
-        let (Self::Store(error) | Self::Loading(error)) = self;
+        let (Self::WhileRunning(error) | Self::WhileLoading(error)) = self;
         matches!(error, StoreError::Damaged { .. })
     }
 }

@@ -1,7 +1,7 @@
 //! Writing as a guest, under a key that this node derives and keeps.
 //!
-//! The invariant: each message of a guest continues the one before. So a guest writes one at a time, and after a call with
-//! an unknown outcome the last one is read from the store.
+//! The invariant: each message of a guest has the guest's previous one as its `prev`. So a guest writes one at a time. After
+//! a call with an unknown outcome, the guest's last message is read from the store.
 
 use std::{
     collections::BTreeMap,
@@ -80,7 +80,7 @@ impl Room {
         token: Option<PostToken>,
     ) -> Result<Message, RoomError> {
         if self.slot.name.is_alias() {
-            return Err(self.slot.paused("guests can write only in public rooms".to_owned()));
+            return Err(self.slot.refusal_error("guests can write only in public rooms".to_owned()));
         }
         self.check_length(&body)?;
         let signer = Arc::new(self.shared.guest_key(guest));
@@ -90,7 +90,7 @@ impl Room {
         let prev = match std::mem::replace(&mut *known, GuestTip::Unknown) {
             GuestTip::Known(last) => last,
             GuestTip::Unknown => {
-                // This waits until all earlier messages are on disk.
+                // Only the wait is needed: the answer comes once all earlier messages are on disk.
                 self.fingerprint().await?;
                 self.slot.store.tip(self.slot.number, signer.author()).await?
             }

@@ -21,7 +21,7 @@ use crate::{
 
 /// How far before and after a given time a message is looked for.
 const NEAR_MS: u64 = 1000;
-/// As a time of joining: no message is from before it.
+/// The time of joining for a user who has always been there, so that no message counts as older.
 const SINCE_EVER_MS: u64 = 0;
 
 #[derive(Debug)]
@@ -43,7 +43,7 @@ pub(crate) struct RoomPart {
     pub(crate) period: Option<Period>,
     /// Set if this is an earlier room, or a period of one.
     pub(crate) earlier: Option<Earlier>,
-    /// Without a cut, an earlier room counts as far as it was held at the move.
+    /// The cut of an earlier room, if one was posted. Otherwise the time of the move decides which lines are shown.
     pub(crate) cut: Option<Arc<Cut>>,
 }
 
@@ -59,7 +59,7 @@ impl RoomPart {
         horizon.min(self.end(margin_ms))
     }
 
-    /// No line behind this place is shown. One that was held at the move may be dated a little ahead.
+    /// No line with a greater key is shown. The margin is for lines that were here at the move, but dated a little ahead.
     pub(crate) fn last_place(&self) -> Key {
         Key::last_of(self.end(FUTURE_LIMIT_MS))
     }
@@ -73,7 +73,8 @@ impl RoomPart {
         }
     }
 
-    /// Whether a line that is not shown now may be once the cut has come, or its author has entered the successor.
+    /// Whether a hidden line may yet be shown: when the cut arrives, or when its author follows to the successor.
+    /// Following counts only if the earlier room is private.
     pub(crate) fn may_show_later(&self, author: AuthorId, key: Key) -> bool {
         self.earlier.as_ref().is_some_and(|earlier| match &self.cut {
             Some(cut) => earlier.name.is_private() && !cut.followed.contains_key(&author),
@@ -204,7 +205,7 @@ impl super::Room {
         Ok(None)
     }
 
-    /// Returns when this device joined the room, an earlier one, or its team. What was written before is history.
+    /// Returns when this device joined the room, an earlier one, or its team. Older lines are not news to the user.
     pub(crate) async fn joined_ms(&self) -> Result<u64, StoreError> {
         // All of a conversation is addressed to the user, however late this device has opened it.
         if self.name().is_conversation() {

@@ -63,7 +63,8 @@ pub(crate) use sleep::Wakes;
 pub(crate) use slot::{GreetPartner, RoomCommand, Slot};
 pub(crate) use task::run;
 
-/// How often [`Room::on_disks`] asks for receipts again. Each time, the room asks its peers for longer than this.
+/// How often [`Room::on_disks`] asks for receipts again. Each request makes the room ask its peers for
+/// longer than this interval, so there is no gap.
 const RECEIPT_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How often a command is tried if the room's task crashes before the command has any effect.
 const MAX_ATTEMPTS: usize = 3;
@@ -303,7 +304,7 @@ impl Room {
         *self.slot.statistics.borrow()
     }
 
-    /// Waits until the room's task has handled all commands given before.
+    /// Waits until the room's task has handled all commands given before. This is no catch-up with peers.
     pub(crate) async fn catch_up(&self) -> Result<(), RoomError> {
         self.call(|reply| RoomCommand::CatchUp { reply }).await
     }
@@ -336,8 +337,8 @@ impl Room {
             };
             let mut state = self.slot.state.subscribe();
             let unusable = state.wait_for(|state| matches!(state, RoomState::Failed | RoomState::Left));
-            // Commands are ordered by their first poll, which `tokio::select!` skips once the caller's cooperative budget
-            // is used up.
+            // A command gets its place in the mailbox when it is first polled. `select` always polls it at once.
+            // `tokio::select!` would not if the caller's cooperative budget is used up, and so could reorder commands.
             if let Either::Left((answer, _)) = select(pin!(answered), pin!(unusable)).await
                 && let Some(answer) = answer?
             {

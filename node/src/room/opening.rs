@@ -36,6 +36,7 @@ pub(crate) async fn read_summary(slot: &Slot, shared: &RoomContext) -> Result<As
         status.missing = room.missing();
         status.own_nick = shared.own_nick(slot, &view);
     });
+    // Without a task there are no receipts, so own posts count as undelivered.
     let is_delivered = !slot.has_own_posts();
     Ok(Asleep::of(&room, is_delivered, Resumed::default()))
 }
@@ -47,8 +48,7 @@ pub(super) async fn open(
     shared: Arc<RoomContext>,
     mailbox: &mut RoomMailbox,
 ) -> Result<(RoomTask, VecDeque<RoomCommand>), RoomFailure> {
-    // After this, all commits that were on their way are done. So it is known which of them are on disk. A caller that
-    // was told that its message is on disk will read it here, with its author's name.
+    // Waits for the commits of the previous task, so that the reads below see every message that was acknowledged.
     slot.store.reload(slot.number).await?;
     if slot.take_message_check_request() {
         quarantine::withhold_crashing(&slot, &shared).await?;
@@ -63,25 +63,25 @@ pub(super) async fn open(
     let own_nick = shared.own_nick(&slot, &view);
     slot.status.send_modify(|status| status.own_nick = own_nick);
 
-    let mut aside = VecDeque::new();
+    let mut early_commands = VecDeque::new();
     let load = slot.store.load(slot.number, own);
     tokio::pin!(load);
     let loaded = loop {
         tokio::select! {
             loaded = &mut load => break loaded?,
-            Some(command) = mailbox.commands.recv(), if aside.len() < MAX_EARLY_COMMANDS => match *command {
+            Some(command) = mailbox.commands.recv(), if early_commands.len() < MAX_EARLY_COMMANDS => match *command {
                 RoomCommand::Lines { page, detail, reply } => {
                     let horizon = Clocks::default().read(shared.now()).horizon;
                     let lines = Box::pin(LineReader::new(&slot, &shared, horizon).page(&view, page, detail)).await;
                     // The caller may have stopped waiting.
                     reply.send(lines.map_err(Into::into)).ok();
                 }
-                command => aside.push_back(command),
+                command => early_commands.push_back(command),
             },
         }
     };
     warn_of_repair(&slot.name, loaded.mended.as_ref(), &shared);
-    Ok((RoomTask::new(slot.clone(), shared.clone(), loaded, view), aside))
+    Ok((RoomTask::new(slot.clone(), shared.clone(), loaded, view), early_commands))
 }
 
 async fn read_view(slot: &Slot, own: AuthorId) -> Result<View, StoreError> {

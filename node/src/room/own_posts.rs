@@ -24,7 +24,7 @@ impl OwnPosts {
 
     /// Adds messages that are on disk now.
     pub(super) fn add(&mut self, messages: &[Message]) {
-        // The list may pass the limit once, which shows that not all messages have receipts.
+        // `<=` lets the list grow beyond the limit. From that, the next replica sees that the list is incomplete.
         if self.messages.len() <= MAX_RECEIPTS {
             self.messages.extend(messages.iter().map(Message::key));
         }

@@ -34,8 +34,8 @@ impl Slot {
 
     /// Ends the pause of a sleeping room that has waited for the disk. The room is not woken, because thousands may have
     /// paused.
-    pub(crate) fn disk_works(&self, events: &EventHub) {
-        let slept_paused = self.sleep_state().disk_works();
+    pub(crate) fn note_disk_recovered(&self, events: &EventHub) {
+        let slept_paused = self.sleep_state().note_disk_recovered();
         if !slept_paused {
             return;
         }
@@ -49,17 +49,17 @@ impl Slot {
     /// room is paused.
     pub(crate) fn refused(&self, error: StoreError) -> RoomError {
         if error.is_displaced() {
-            self.paused(error.to_string())
+            self.refusal_error(error.to_string())
         } else if error.is_of_disk() {
-            self.paused(format!("{error}; the room then resumes by itself"))
+            self.refusal_error(format!("{error}; the room then resumes by itself"))
         } else {
             error.into()
         }
     }
 
-    /// The error for any post that the room refuses for a reason that users can read, whether or not its state is
-    /// paused.
-    pub(super) fn paused(&self, why: String) -> RoomError {
+    /// The error for anything that the room refuses for a reason that users can read. [`RoomError::Paused`] is the
+    /// variant that carries such a reason, so it is used even if the room is not paused.
+    pub(super) fn refusal_error(&self, why: String) -> RoomError {
         RoomError::Paused { room: self.name.clone(), why }
     }
 }

@@ -37,8 +37,9 @@ pub(super) struct Series {
     pub(super) periods: watch::Sender<BTreeMap<Period, Arc<Slot>>>,
     /// Held while a post is routed, so that posts keep their order.
     pub(super) routing: tokio::sync::Mutex<Routing>,
-    /// When the monotonic clock began, by the system clock as of the last post. This changes when the clock is set.
+    /// System time minus monotonic time, as of the last post. If it changes, somebody has set the clock.
     pub(super) boot_ms: AtomicU64,
+    /// Whether the room begins no further periods.
     is_ending: AtomicBool,
 }
 
@@ -77,8 +78,9 @@ impl Slot {
     pub(super) fn with_periods(&self, mut whole: RoomInfo) -> RoomInfo {
         let periods = self.periods();
         let current = self.access.lineage.lifetime.map(|lifetime| lifetime.period_at(now_ms()));
-        let is_opening = !self.is_ending() && periods.iter().all(|slot| slot.access.period != current);
-        if whole.sync == SyncState::InSync && is_opening {
+        // Until the current period is open, nobody knows whether it is in sync.
+        let lacks_current_period = !self.is_ending() && periods.iter().all(|slot| slot.access.period != current);
+        if whole.sync == SyncState::InSync && lacks_current_period {
             whole.sync = SyncState::Comparing;
         }
 
@@ -88,7 +90,7 @@ impl Slot {
             whole.messages += part.messages;
             whole.missing += part.missing;
             whole.sync = combine_sync(whole.sync, part.sync);
-            // Nodes may differ in which empty periods they have open.
+            // Empty periods are left out, because nodes with the same messages may have different ones open.
             if part.messages > 0 {
                 fingerprints.push(part.fingerprint);
             }

@@ -142,7 +142,7 @@ impl Room {
     }
 
     /// Posts in the part of the room where the post belongs, without waiting for the user's other devices. The account's
-    /// intents must post this way, because that wait ends only once they are done.
+    /// intents must post this way: the wait for devices ends only once the intents are done, so they would wait for ever.
     pub(crate) async fn post_in_part(
         &self,
         kind: u32,
@@ -155,8 +155,8 @@ impl Room {
         }
     }
 
-    /// Like [`Self::post_in_part`]. In a private room, first waits to hear whether the user has moved on another
-    /// device.
+    /// Like [`Self::post_in_part`]. In a private room, first waits to hear whether the user has made a move on
+    /// another device.
     async fn post_for_user(
         &self,
         kind: u32,
@@ -166,6 +166,7 @@ impl Room {
         let mut posting = pin!(self.post_in_part(kind, bodies, token));
         let own_peers = &self.shared.own_peers;
         if self.name().is_private() && own_peers.may_have_moved() {
+            // Without `unconstrained`, tokio's cooperative budget could put off a first poll, and so reorder posts.
             let _turn = unconstrained(own_peers.posting.lock()).await;
             if !is_name_or_retraction(kind) {
                 Box::pin(self.await_writable()).await?;
@@ -191,7 +192,7 @@ impl Room {
                 self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && plan_has_successor();
             if has_just_moved {
                 let why = "it has just become a new room; send this again to reach the new one";
-                return Err(self.slot.paused(why.to_owned()));
+                return Err(self.slot.refusal_error(why.to_owned()));
             }
         }
         self.check_writable()
@@ -203,7 +204,7 @@ impl Room {
         self.shared.check_unfrozen(self.name(), self.slot.access.lineage.topic)?;
         if let Some(why) = crate::account::teams::rooms::refusal(&self.shared.account(), self.slot.access.lineage.topic)
         {
-            return Err(self.slot.paused(why));
+            return Err(self.slot.refusal_error(why));
         }
         let retired = &self.shared.retirements;
         let refusal = match self.slot.access.partner() {
@@ -213,7 +214,7 @@ impl Room {
             _ => self.slot.access.refusal(),
         };
         match refusal {
-            Some(why) => Err(self.slot.paused(why.to_owned())),
+            Some(why) => Err(self.slot.refusal_error(why.to_owned())),
             None => Ok(()),
         }
     }
@@ -269,8 +270,8 @@ impl Room {
         };
         let messages = self.call(post).await?;
         if matches!(KindRole::of(kind), KindRole::Name) {
-            // After this, the room's status has the new name, which the next line is returned with. If this fails, the
-            // name was changed all the same.
+            // Waits until the room's status has the new name, where `own_line` reads it. If this fails, the name was
+            // changed all the same.
             let _ = self.catch_up().await;
         }
         Ok(messages)

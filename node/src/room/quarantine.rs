@@ -1,7 +1,7 @@
 //! Finding the message that makes a room crash.
 //!
 //! If a room's task panics twice in a row, it may panic over one message, each time it processes it. So before the next
-//! task opens the room, each message is processed alone as if it were shown, and a panic ends nothing but that.
+//! task opens the room, each message is processed alone as if it were shown, and a panic is caught.
 //!
 //! A message that panics is withheld from then on: users do not see it. It stays in the set, with all that follows from
 //! it, and peers get it. A replica that left out what others hold would request it for ever.

@@ -89,7 +89,7 @@ impl Vouched {
         Ok(vouched)
     }
 
-    /// Like [`Self::load`], for a room that has no task.
+    /// Like [`Self::load`], for a room that has no task. It neither records retirements nor warns of them.
     pub(super) async fn read(store: &Store, room: RoomNo, shared: &RoomContext) -> Result<Self, StoreError> {
         let mut vouched = Self::default();
         for message in store.retirements(Some(room)).await? {
@@ -126,7 +126,7 @@ impl Vouched {
             }
             has_claim |= self.add(&slot.store, slot.number, message, tips).await?;
         }
-        // A history arrives newest first, so the ancestors come after the claim.
+        // A history arrives newest first. So when a message that is vouched for arrives, its own ancestors are added.
         for (author, claims) in &mut self.0 {
             for vouched_keys in claims.values_mut() {
                 let arrived = messages
@@ -152,20 +152,22 @@ impl Vouched {
     }
 }
 
-/// Warns of a retired key. Outside a conversation, another person's first claim needs no warning: a line comes with it.
+/// Warns of a retired key. Outside a conversation, another person's first claim needs no warning: they also
+/// post a line that says so.
 fn warn(slot: &Slot, shared: &RoomContext, Retirement { author, offered, .. }: &Retirement) {
     let keys = offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
     let key = author.short();
-    let message = match offered.len() {
-        _ if *author == shared.signer.author() => {
-            format!("your key was replaced by {keys}: you can read in this profile, but no longer write")
-        }
-        1 if slot.access.partner().is_none() => return,
-        1 => format!(
+    let message = if *author == shared.signer.author() {
+        format!("your key was replaced by {keys}: you can read in this profile, but no longer write")
+    } else if offered.len() > 1 {
+        format!("{keys} each claim to replace the key {key}, and one may be a thief's: ask its owner")
+    } else if slot.access.partner().is_some() {
+        format!(
             "{} has replaced the key {key} with {keys}: ask them in person whether the new key is theirs",
             slot.name
-        ),
-        _ => format!("{keys} each claim to replace the key {key}, and one may be a thief's: ask its owner"),
+        )
+    } else {
+        return;
     };
     shared.events.emit(Event::Warning { code: "key-retired".into(), message });
 }

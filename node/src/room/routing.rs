@@ -1,7 +1,7 @@
 //! Which part of a room gets a post.
 //!
-//! What is about a line of a period goes to that period, and is erased with it. Nothing goes to an earlier room, which those
-//! who were left out still read.
+//! An edit, a reaction or a pin goes to the period of its line, and is erased with it. Nothing goes to an earlier room,
+//! which those who were left out still read.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -38,11 +38,13 @@ const CLOCK_SET_MS: u64 = 1000;
 pub(super) struct Routing {
     /// Whether the anchor is known to have the user's name.
     is_named: bool,
-    /// The tokens of all parts, read again in each new period. The task of a part recognises those used there since.
+    /// The tokens of all parts, read again in each new period. A token that was used since is missing here, but the
+    /// task of the part that got its post recognises it.
     tokens: Option<TokenIndex>,
 }
 
 struct TokenIndex {
+    /// The period in which the tokens were read. `None` if the room does not forget.
     read_in: Option<Period>,
     /// The part in which each token was used.
     parts: HashMap<PostToken, Topic>,
@@ -58,7 +60,8 @@ impl Room {
     ) -> Result<Vec<Message>, RoomError> {
         let mut routing = unconstrained(series.routing.lock()).await;
         if kind == kind::NICK && self.slot.access.is_anchor() && self.check_writable().is_err() {
-            // A room in which the user must not write may have no period for the present time.
+            // A room in which the user must not write may have no period for the present time, so only the anchor
+            // gets the name.
             return self.post_bodies(kind, bodies, token).await;
         }
         if let Some(token) = token
@@ -94,7 +97,7 @@ impl Room {
         if self.is_clock_off(series, lifetime).await {
             let why = "this computer's clock differs too much from those of the others for disappearing messages: set the \
                  wrong one";
-            return Err(self.slot.paused(why.to_owned()));
+            return Err(self.slot.refusal_error(why.to_owned()));
         }
         let current = |periods: &BTreeMap<Period, Arc<Slot>>| periods.get(&lifetime.period_at(now_ms())).cloned();
         if let Some(slot) = current(&series.periods.borrow()) {
@@ -110,14 +113,14 @@ impl Room {
         };
         let Some(slot) = slot else {
             let why = "its history for the present time cannot be opened; check that the disk has space";
-            return Err(self.slot.paused(why.to_owned()));
+            return Err(self.slot.refusal_error(why.to_owned()));
         };
         Ok(self.part(slot))
     }
 
     /// Whether this node's clock differs from its peers' by more than a quarter of a period.
     async fn is_clock_off(&self, series: &Series, lifetime: Lifetime) -> bool {
-        // A period that was just opened has heard the peers' clocks last, so it overrules the anchor.
+        // A period that finds the clock right overrules the anchor: if it was just opened, its readings are newer.
         let is_off = || {
             judge_clock(&self.slot, lifetime) == ClockVerdict::Off
                 && self.slot.periods().iter().all(|period| judge_clock(period, lifetime) != ClockVerdict::Right)
@@ -128,7 +131,8 @@ impl Room {
         let previous_boot_ms = series.boot_ms.swap(boot_ms, Ordering::Relaxed);
         let was_clock_set = previous_boot_ms.abs_diff(boot_ms) > CLOCK_SET_MS;
         if was_clock_set {
-            // The tasks may have judged the clock before it was set. Errors are ignored here: the post itself will get them.
+            // Opens the period for the new time, and makes each task judge the clock again. Errors are ignored here: the post
+            // itself will get them.
             self.shared.periods.due.notify_one();
             let _ = tokio::join!(self.catch_up(), self.ask_periods(async |period| period.catch_up().await));
             let until = Instant::now() + PEER_CLOCKS_TIMEOUT;
@@ -151,6 +155,7 @@ impl Room {
                 self.period_if_open(*period).ok_or_else(expired)
             }
             None if self.slot.access.is_anchor() => Err(expired()),
+            // This includes reactions and pins for the lines of earlier rooms.
             _ => self.current_part().await,
         }
     }
@@ -167,7 +172,7 @@ impl Room {
             let mut tokens = HashMap::new();
             for part in self.slot.parts(&self.shared).await? {
                 let found = match part.store.tokens(part.number).await {
-                    // It has just expired.
+                    // The period has just expired, and was erased.
                     Err(_) if part.period.is_some() => continue,
                     found => found?,
                 };

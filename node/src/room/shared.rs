@@ -48,6 +48,7 @@ pub(crate) struct RoomContext {
     pub(crate) default_nick: Option<String>,
     /// How many bytes of messages a room may hold.
     pub(crate) room_limit: u64,
+    /// Knows which peers belong to an author. This has nothing to do with pinned lines.
     pub(crate) pins: Arc<Pins>,
     pub(crate) own_peers: Arc<OwnPeers>,
     pub(crate) retirements: Arc<Retirements>,
@@ -74,7 +75,8 @@ impl RoomContext {
         self.account.borrow().clone()
     }
 
-    /// A team's room calls this before it takes anything in: see [`crate::net::teams::clearance`].
+    /// In a team's room, waits until no peer is stale. The room calls this before it takes anything in: see
+    /// [`crate::net::teams::clearance`].
     pub(super) async fn await_clearance(&self, slot: &Slot) {
         if let Some(team) = slot.access.team() {
             self.network.settle(Some(team)).await;
@@ -85,7 +87,7 @@ impl RoomContext {
         self.plan.borrow().clone()
     }
 
-    /// Fails if somebody whom the user has removed elsewhere is still in this room.
+    /// Fails if the room is *frozen*: somebody whom the user has removed elsewhere is still in it.
     pub(crate) fn check_unfrozen(&self, room: &RoomName, topic: distchat_crdt::Topic) -> Result<(), RoomError> {
         let plan = self.plan.borrow();
         let Some(successor) = plan.frozen.get(&topic) else { return Ok(()) };
@@ -151,7 +153,8 @@ impl RoomContext {
         let posted = view.own_nick();
         let is_chosen_since_post = posted.is_none_or(|(key, _)| key.time.millis() < stored.named_ms);
         let chosen = match &stored.configured_nick {
-            // The first post since the start writes this name into the room. From then on, the room's last name holds.
+            // The node was started with this name. The first post writes it into the room, and from then on the last
+            // posted name holds.
             Some(configured) if !has_own_posts => Some(configured.as_str()),
             None if is_chosen_since_post => stored.state.nick.as_deref(),
             _ => None,

@@ -8,8 +8,9 @@
 //! mailbox under the lock that `ring` takes. So either the room sees the new entry and stays awake, or `ring` wakes it.
 //!
 //! Peers do not miss a sleeping room either. It falls asleep only when every peer in it was found to hold the same
-//! messages. A peer that later holds something else says hello until both agree. A hello from a peer that still holds
-//! the same is answered from what was known when the room fell asleep, which cannot have changed.
+//! messages. A peer that later holds something else sends its fingerprint, in a *hello*, until both agree. A hello from
+//! a peer that still holds the same is answered from what was known when the room fell asleep, which cannot have
+//! changed.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -36,8 +37,8 @@ use crate::{net::RoomWaker, store::Frontier, util::time::now_ms};
 /// How many rooms may be awake before any sleeps. With fewer, sleeping does not pay.
 const KEPT_AWAKE: usize = 64;
 /// How many rooms may be awake before those in which nothing was written fall asleep almost at once. A peer that
-/// connects and is in thousands of rooms wakes them all, one after the other. The process would not give back the
-/// memory that they took together.
+/// connects and is in thousands of rooms wakes them all, one after the other. If they were all awake together, the
+/// process would keep that much memory for good.
 const TOO_MANY_AWAKE: usize = 512;
 /// Rooms that are in sync compare fingerprints at the same moments, so that their hellos travel together. The hellos of
 /// more rooms than this could overflow the network task's queue.
@@ -139,7 +140,7 @@ impl SleepState {
 
     /// Notes that the disk works again. Returns whether the room is asleep and was paused until then. A room that is
     /// awake watches the disk itself.
-    pub(super) fn disk_works(&self) -> bool {
+    pub(super) fn note_disk_recovered(&self) -> bool {
         match &mut *self.phase() {
             SleepPhase::Asleep(asleep) => std::mem::take(&mut asleep.awaits_disk),
             SleepPhase::Opening | SleepPhase::Awake(_) | SleepPhase::Closed => false,
@@ -182,11 +183,13 @@ impl RoomWaker for SleepState {
         match request {
             Request::Hello(hello) => {
                 let [room] = &*hello.rooms else { return None };
+                // The hello covers the messages up to the time `upper`, which must include all of this room's.
                 let holds_same = room.count == asleep.count && room.root == asleep.root && room.upper >= asleep.newest;
                 if !holds_same {
                     return None;
                 }
-                let rooms = List::cut(vec![RoomGreeting::Equal(0)]);
+                let messages_after_upper = 0;
+                let rooms = List::cut(vec![RoomGreeting::Equal(messages_after_upper)]);
                 Some(Response::Hello(Greeting { clock: now_ms(), rooms }))
             }
             // Topics are no secret. A peer that knows the topic, but cannot prove that it knows the room, is refused

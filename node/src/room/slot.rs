@@ -62,7 +62,7 @@ pub(crate) struct Slot {
     /// The history that holds the room, and its number there.
     pub(crate) store: Store,
     pub(crate) number: RoomNo,
-    /// Only the slot that users know of a room with several parts has this: a successor, or an anchor.
+    /// Set only in a successor or an anchor, which stands for all parts of its room.
     pub(super) series: Option<Box<Series>>,
     commands: mpsc::Sender<Box<RoomCommand>>,
     /// Held while a command is given: see [`Slot::give`].
@@ -221,7 +221,7 @@ impl Slot {
             sleep_state: Arc::new(SleepState::new(me, id, slot.clone(), wakes)),
             name: access.name.clone(),
             series: has_several_parts.then(Box::default),
-            // Users hear of a period's room, and not of the period.
+            // Users are never told that a period is open, so it counts as reported already.
             opened: AtomicBool::new(access.period.is_some()),
             access,
             store,
@@ -251,9 +251,9 @@ impl Slot {
     /// # Errors
     /// If the mailbox is closed, so that no task will take the command.
     pub(crate) async fn give(&self, command: RoomCommand) -> Result<(), RoomError> {
-        // The channel alone would give a free place to a caller that comes just then, before those that wait for one
-        // and are about to be woken. And tokio's cooperative budget could turn away a first poll, so it is disabled
-        // here.
+        // Two things could reorder commands. In a full channel, a new caller can overtake a waiting one that has yet to
+        // be woken: the lock `turn` prevents that. And tokio's cooperative budget can put off a first poll:
+        // `unconstrained` prevents that.
         tokio::task::unconstrained(async {
             let _turn = self.turn.lock().await;
             self.commands.send(Box::new(command)).await.map_err(|_| RoomError::Closed)?;
@@ -265,7 +265,7 @@ impl Slot {
 
     /// Asks the task to report a line as changed, when the cause is not a new message.
     pub(crate) fn line_changed(&self, key: Key) {
-        // If the mailbox is full, front ends still see the change, because they poll lines that are not settled.
+        // If the mailbox is full, front ends still see the change, because they poll lines whose state may change.
         if self.commands.try_send(Box::new(RoomCommand::Changed(key))).is_ok() {
             self.sleep_state.ring();
         }
@@ -386,7 +386,7 @@ impl Slot {
             fingerprint: status.fingerprint,
             nick: status.own_nick.clone(),
             sync: status.sync,
-            // The user has deleted these messages on purpose.
+            // In a thinned room, the user has deleted the missing messages on purpose.
             missing: if self.access.is_thinned { 0 } else { status.missing },
             horizon: Timestamp::from_millis(now_ms().saturating_add_signed(status.horizon_ms)),
         }

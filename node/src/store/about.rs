@@ -1,4 +1,5 @@
-//! Reading the messages of a kind that are about other messages, such as reactions and edits. Their body begins with a key.
+//! Reading the messages of a kind that are about other messages, such as reactions and edits. Their body begins with
+//! the other message's key: their *target*.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -43,6 +44,7 @@ impl Store {
                 if keys.contains(&to) {
                     found.insert(to, read(reader, kind, to, horizon)?);
                 }
+                // `to` is above `at_most` only in a damaged index. The loop must end even then.
                 next = keys.range(..to.min(*at_most)).next_back();
             }
             Ok(found)
@@ -51,7 +53,7 @@ impl Store {
     }
 
     /// Returns the greatest key that any message is about.
-    pub(crate) async fn last_target(&self, room: RoomNo) -> Result<Option<Key>, StoreError> {
+    pub(crate) async fn newest_referred_key(&self, room: RoomNo) -> Result<Option<Key>, StoreError> {
         self.on_reader(move |conn| {
             let mut greatest = None;
             for (kind, role) in KINDS.iter() {
@@ -83,14 +85,15 @@ pub(super) fn last_target(conn: &Connection, room: RoomNo, kind: u32, at_most: K
     Ok(found.optional()?.flatten())
 }
 
-/// Reads a whole key from the first column. Returns `None` for a body that is too short to have one.
+/// Reads a whole key from the first column. Returns `None` if the column has anything else.
 pub(super) fn key_in(row: &rusqlite::Row<'_>) -> Option<Key> {
     row.get(0).ok().map(|bytes| Key::from_bytes(&bytes))
 }
 
 /// The one query for messages of a kind about a range of keys: by key, and then newest first.
 ///
-/// A message is also read whole, to check its hash, unless it is much longer than the text that is needed: `?1` bytes.
+/// `?1` is how many bytes of each text are needed. The fifth column has the whole message, so that its hash can be checked,
+/// or NULL if the message is much longer than that.
 pub(super) fn query(kind: u32) -> String {
     let target_and_text = body_start(format!("{KEY_LEN} + ?1"));
     format!(

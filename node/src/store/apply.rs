@@ -5,7 +5,7 @@ use std::{
     sync::LazyLock,
 };
 
-use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, Timestamp, kind};
+use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, kind};
 use rusqlite::{Connection, ErrorCode, Statement, params};
 
 use super::{
@@ -29,10 +29,9 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     }
     // A stable sort: if a message came twice, the first arrival counts.
     merged.rows.sort_by_key(|row| (row.room, row.message.key()));
-    let recent = mail::relay::recent();
     let inserted = insert(conn, &merged.rows)?;
     arrivals::append(conn, &inserted)?;
-    enqueue_mail(conn, &inserted, recent)?;
+    enqueue_mail(conn, &inserted)?;
 
     let mut changes = ChecksumChanges::new();
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
@@ -69,7 +68,7 @@ impl Row<'_> {
         Ok(statement.raw_execute()? > 0)
     }
 
-    /// Binds the row as the statement's `nth`.
+    /// Binds the row as the `nth` of the rows that the statement inserts.
     fn bind(&self, statement: &mut Statement<'_>, nth: usize) -> rusqlite::Result<()> {
         let Self { room, message, own, arrived_ms, late, .. } = *self;
         let (room, time, id) = at(room, &message.key());
@@ -178,13 +177,15 @@ impl<'a> MergedCommits<'a> {
 }
 
 /// Queues the new messages that have yet to be delivered, and the envelopes that have yet to be opened.
-fn enqueue_mail(conn: &Connection, inserted: &[&Row<'_>], recent: Timestamp) -> Result<(), StoreError> {
+fn enqueue_mail(conn: &Connection, inserted: &[&Row<'_>]) -> Result<(), StoreError> {
+    let recent_since = mail::relay::recent();
+    // Whether each room has a mailbox at a relay. It is looked up for the room's first own message.
     let mut has_mailbox = BTreeMap::new();
     for &Row { room, message, own, is_outgoing, .. } in inserted.iter().copied() {
         if own && let Entry::Vacant(vacant) = has_mailbox.entry(room) {
             vacant.insert(mail::relay::has_mailbox(conn, room)?);
         }
-        let is_for_mailbox = own && has_mailbox.get(&room) == Some(&true) && message.key().time >= recent;
+        let is_for_mailbox = own && has_mailbox.get(&room) == Some(&true) && message.key().time >= recent_since;
         if is_outgoing || is_for_mailbox {
             mail::enqueue(conn, "outbox", (room, message.key()))?;
         } else if message.kind() == kind::ENVELOPE && !own {
@@ -208,9 +209,9 @@ fn write_key_pages(conn: &Connection, merged: &MergedCommits<'_>) -> Result<(), 
 
 fn write_frontiers(conn: &Connection, merged: &MergedCommits<'_>) -> Result<(), StoreError> {
     let mut update = conn.prepare_cached("UPDATE room SET frontier = ?1 WHERE no = ?2 AND frontier IS NOT ?1")?;
-    for (room, Frontier { key, unfinished }) in &merged.frontiers {
+    for (room, Frontier { key, is_catching_up }) in &merged.frontiers {
         // Outside a catch-up the column is null, because the frontier is then the newest message.
-        update.execute(params![unfinished.then(|| key.to_bytes()), room.0])?;
+        update.execute(params![is_catching_up.then(|| key.to_bytes()), room.0])?;
     }
 
     Ok(())
@@ -242,6 +243,7 @@ fn write_claims(
     for (room, key) in &merged.filled {
         let mut rows = delete.query(at(*room, key))?;
         while let Some(row) = rows.next()? {
+            // `NO_VOUCHED_SEQ` is negative, and so becomes `None`.
             let vouched_seq = u64::try_from(row.get::<_, i64>(1)?).ok();
             let claim = Claim { key: *key, author: AuthorId(row.get(0)?), vouched_seq };
             changes.entry(*room).or_default().claim(RowChange::Removed, &claim);

@@ -2,7 +2,7 @@
 //!
 //! A full or failing disk is no bug, and the same write may succeed a minute later. So the first failed write marks the
 //! disk as failing for all rooms. The mark stays until a test write succeeds, which has nothing to do with any message.
-//! The test is larger than a message, because a disk with space for just the next message is still full.
+//! The test write is larger than a message, because a disk with space for just the next message is still full.
 //!
 //! A failed write may leave pages of its transaction in the write-ahead log. The next start could take them for an
 //! unfinished change, and messages in them that were refused could come back if the history is damaged. So the log is

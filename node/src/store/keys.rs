@@ -1,8 +1,9 @@
 //! A room's keys, stored a second time in pages, so that a room can be opened without reading its messages.
 //!
-//! A page is a row with up to [`MAX_KEYS`] keys of a room in ascending order: those from its own begin up to the begin
-//! of the next page. A room's first page begins at the least possible key. Pages are written in the same transaction as
-//! the messages, and can be rebuilt from them. If a user deletes messages by hand, a trigger discards the room's pages.
+//! A page is a row with up to [`MAX_KEYS`] keys of a room in ascending order. The row's own key is the page's *begin*,
+//! and the page has the keys from there up to the begin of the next page. A room's first page begins at the least
+//! possible key. Pages are written in the same transaction as the messages, and can be rebuilt from them. If a user
+//! deletes messages by hand, a trigger discards the room's pages.
 
 use distchat_crdt::{KEY_LEN, Key, Timestamp, index::Index};
 use rusqlite::{Connection, OptionalExtension, params};
@@ -176,6 +177,7 @@ const FROM: &str = "SELECT time, id, keys FROM key_page
 /// Returns some of the room's keys, ascending, from a page's begin on, and the begin of the next page, if there is one.
 pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Key>, Option<Key>), StoreError> {
     let mut statement = conn.prepare_cached(FROM)?;
+    // One more page is read, only for its begin.
     let limit = PAGES_PER_READ as i64 + 1;
     let mut rows = statement.query(params![room.0, from.time.0.cast_signed(), from.id.0, limit])?;
     let mut keys = Vec::new();

@@ -7,7 +7,8 @@
 //! | --- | --- |
 //! | head | a message to which no other message refers |
 //! | tip | a message to which no other message of its author refers; only an author who has forked has several |
-//! | claim | the record that an author refers to a message that is not held |
+//! | claim | the record that an author refers to a message that is not held; that message is a *hole* |
+//! | log | SQLite's write-ahead log, unless it is called the arrival log, or an author's log of sequence numbers |
 //! | horizon | the present time plus a margin; edits, reactions, pins and topics with a later time do not count yet |
 //! | to judge | to validate a room's stored messages by merging them into an empty room, as if a peer had sent them |
 //! | to scrub | to look for damage in the background; a room with damage is *suspect* until it has been judged |
@@ -117,8 +118,17 @@ pub(crate) struct CommitJob {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Frontier {
     pub(crate) key: Key,
-    /// Whether a catch-up is in progress.
-    pub(crate) unfinished: bool,
+    pub(crate) is_catching_up: bool,
+}
+
+impl Frontier {
+    /// The frontier of a room that was just loaded: that of an interrupted catch-up, or else its newest message.
+    pub(crate) fn restore(interrupted: Option<Key>, newest: Key) -> Self {
+        match interrupted {
+            Some(key) => Self { key, is_catching_up: true },
+            None => Self { key: newest, is_catching_up: false },
+        }
+    }
 }
 
 /// The state that a room starts from.
@@ -126,10 +136,10 @@ pub(crate) struct Frontier {
 pub(crate) struct LoadedRoom {
     /// The keys of all messages.
     pub(crate) index: Index,
-    /// Everything else. Its list of keys is empty.
+    /// Everything else. The snapshot's own list of keys is empty, because `index` has them.
     pub(crate) snapshot: Snapshot,
     /// The frontier of a catch-up that was interrupted.
-    pub(crate) frontier: Option<Key>,
+    pub(crate) interrupted_frontier: Option<Key>,
     /// The damage that was found and repaired, if any.
     pub(crate) mended: Option<Mended>,
 }
@@ -178,7 +188,7 @@ struct SharedStore {
     scrubbed: tokio::sync::Mutex<BTreeSet<RoomNo>>,
     /// The writer's thread first, then the others.
     threads: tokio::sync::Mutex<Vec<JoinHandle<()>>>,
-    /// Whether the reports on how the history was found have yet to be delivered.
+    /// Whether reports of damage that was found at the start may have yet to be delivered to the user.
     has_reports: AtomicBool,
     path: Option<PathBuf>,
 }
@@ -243,7 +253,7 @@ impl Store {
         Ok(Self { shared })
     }
 
-    /// Marks the reports on how the history was found as delivered, so that no later start repeats them. Does not
+    /// Marks the reports of damage that was found at the start as delivered, so that no later start repeats them. Does not
     /// block.
     pub(crate) fn clear_reports(&self) {
         let Some(path) = self.shared.path.clone() else { return };
@@ -297,12 +307,13 @@ impl Store {
         let judged = self.on_reader(move |conn| repair::mend::judge(conn, room, own)).await?;
         let lacking = self.on_reader(move |conn| repair::indexes::lacking(conn, room, None)).await?;
         for index in lacking {
-            // Rebuilding reads the messages of all rooms, so the others can commit in between.
+            // Rebuilding reads the messages of all rooms. Each index is a job of its own, so that other rooms can commit in
+            // between.
             self.on_writer(move |conn| repair::indexes::rebuild(conn, index)).await?;
         }
         let mended = self.on_writer(move |conn| repair::mend::rewrite(conn, room, own, &judged)).await?;
-        // Only now: if the disk fails before the rewrite is done, the room has yet to be judged. Damage that was
-        // noticed in the meantime has been judged as well.
+        // The room stays suspect until here, so that it is judged again if the disk fails before the rewrite is done. The
+        // repair also covers damage that was noticed in the meantime.
         self.shared.suspects.remove(room);
         let loaded = self.try_load(room, own).await?;
         let mut loaded = loaded.ok_or_else(|| StoreError::damaged("what was just written is missing"))?;
@@ -390,7 +401,7 @@ impl Store {
             size::Size::Known(bytes) => return Ok(bytes),
             size::Size::Counted(counted) => counted,
         };
-        // If the count cannot be saved now, it is repeated next time.
+        // The writer counts again, because commits may have come since. If the disk fails, saving waits for the next call.
         match self.on_writer(move |conn| size::count_and_save(conn, room)).await {
             Err(error) if !error.is_of_disk() => Err(error),
             _ => Ok(counted.into_values().sum()),
@@ -563,7 +574,7 @@ impl Store {
 
     fn cause_of(&self, error: StoreError) -> StoreError {
         match &*self.shared.disk.borrow() {
-            // SQLite only says that the history is read-only.
+            // If the history's files were moved or replaced, SQLite only says that it is read-only. Report the real cause.
             Some(cause) if cause.is_displaced() && error.is_of_disk() => cause.clone(),
             _ => error,
         }

@@ -162,7 +162,7 @@ impl Store {
         self.read_room(room, move |reader| page(reader, &IS_LINE, &which, horizon)).await
     }
 
-    /// Returns the newest keys that are pinned in this room, also those of lines in other rooms.
+    /// Returns the newest keys that are pinned in this room, also those of lines in other parts of its lineage.
     pub(crate) async fn pinned(
         &self,
         room: RoomNo,
@@ -227,6 +227,7 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
             let has_leftovers = conn.prepare_cached("SELECT 1 FROM message WHERE room = ?")?.exists([no])?;
             if !has_leftovers {
                 checksums::write(conn, RoomNo(no), Checksums::default())?;
+                // Writes the first, empty page of keys.
                 keys::rebuild(conn, RoomNo(no))?;
             }
             super::arrivals::begin(conn, RoomNo(no))?;
@@ -272,7 +273,8 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
     }
     let frontier: Option<[u8; KEY_LEN]> =
         tx.prepare_cached("SELECT frontier FROM room WHERE no = ?")?.query_row([room.0], |row| row.get(0))?;
-    Ok(Some(LoadedRoom { index, snapshot, frontier: frontier.map(|key| Key::from_bytes(&key)), mended: None }))
+    let interrupted_frontier = frontier.map(|key| Key::from_bytes(&key));
+    Ok(Some(LoadedRoom { index, snapshot, interrupted_frontier, mended: None }))
 }
 
 /// Returns the bytes of one message.
@@ -289,6 +291,7 @@ pub(super) fn heads(conn: &Connection, room: RoomNo) -> Result<Vec<Key>, StoreEr
 /// Returns the claims: who refers to messages that are not held.
 pub(super) fn claims(conn: &Connection, room: RoomNo) -> Result<Vec<Claim>, StoreError> {
     collect(conn, "SELECT time, id, author, vouched_seq FROM claim WHERE room = ?", [room.0], |row| {
+        // `NO_VOUCHED_SEQ` is negative, and so becomes `None`.
         let vouched_seq = u64::try_from(row.get::<_, i64>(3)?).ok();
         Ok(Claim { key: read_key(row)?, author: AuthorId(row.get(2)?), vouched_seq })
     })

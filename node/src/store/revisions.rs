@@ -68,10 +68,13 @@ fn read_within(
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
         scan.run(reader, |revision @ Annotation { key, author, to, text, .. }| {
             // Rows come newest first. So a retraction replaces the one found before, and an edit replaces nothing.
-            let text = match kind {
-                kind::RETRACTION => Some(""),
-                _ if !counts(&revision) || found.contains_key(&to) => None,
-                _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty()),
+            let deleted = kind == kind::RETRACTION;
+            let text = if deleted {
+                Some("")
+            } else if !counts(&revision) || found.contains_key(&to) {
+                None
+            } else {
+                std::str::from_utf8(text).ok().filter(|text| !text.is_empty())
             };
             let Some(text) = text else { return Ok(()) };
             if !line_keys.contains(&to) {
@@ -80,7 +83,6 @@ fn read_within(
             let written_by = author_of.query_row(at(reader.room, &to), |row| Ok(row.get(0).ok())).optional()?;
             if written_by.flatten() == Some(author.0) {
                 let text = text.to_owned();
-                let deleted = kind == kind::RETRACTION;
                 found.insert(to, Revision { key, to, author, text, deleted });
             }
             Ok(())

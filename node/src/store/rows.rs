@@ -69,7 +69,8 @@ impl RoomReader<'_> {
         }
     }
 
-    /// Whether the bytes in this column match the row's key. Long messages are not read whole (null), and count as sound.
+    /// Whether the bytes in this column match the row's key. A query that needs only the start of a body, such as
+    /// [`NICKS`](super::query::NICKS), selects NULL in place of a long message's bytes. That message counts as sound.
     pub(super) fn is_sound(&self, row: &Row<'_>, column: usize) -> Result<bool, StoreError> {
         Ok(row.get_ref(column)? == ValueRef::Null || self.message(row, column).is_some())
     }

@@ -16,17 +16,33 @@ use crate::util::private;
 /// Marks the file as a history of this program ("DCht"), for `file` and for our own check.
 const APPLICATION: i64 = 0x4443_6874;
 
-/// One script for each version, in order. A script that was released is never edited; changes go into a new one. Each
-/// version has tables of its own, by which it is known if its number was damaged.
+/// One script for each version, in order. A script that was released is never edited; changes go into a new one. No two
+/// versions have the same tables, so [`version_of`] can recognise one whose number was damaged.
+///
+/// The numbers in the scripts:
+///
+/// | SQL | Means |
+/// | --- | --- |
+/// | `substr(bytes, 39, 32)` | the author's key |
+/// | `length(bytes) - 66` | the end of the body, which the signature and its CBOR header follow |
+/// | `substr(bytes, body_at + 1, 40)` | the key of the message that a reply, a reaction or an edit refers to |
+/// | `40 * (kind = 3)` | skips that key in a reply, to get to its text |
+/// | `time >> 16` | milliseconds since 1970, without the clock's counter |
+/// | `kind` | 0 text, 1 nick, 2 action, 3 reply, 4 reaction, 5 topic, 8 envelope: see [`distchat_crdt::kind`] |
 pub(super) const VERSIONS: [&str; 13] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12, V13];
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
 ///
-/// Messages are in a table WITHOUT ROWID, which reads ranges three times as fast as a rowid and an index.
-///
-/// [`layout`](super::layout) explains the offsets into a message's bytes, and [`distchat_crdt::kind`] the numbers of kinds.
-/// An author's ranges are encoded as in `authors/ranges.rs`. `vouched_seq` is -1 if there is none.
+/// - `room` gives each room its number, `no`, which the column `room` of the other tables has.
+/// - `message` has each message's `bytes` under its key, `time` and `id`. `body_at` is the offset of the body, `own` says
+///   whether the profile's author wrote it, and `arrived` is in milliseconds since 1970. WITHOUT ROWID reads ranges three
+///   times as fast as a rowid and an index.
+/// - `head` lists the messages to which no other refers.
+/// - `claim` lists who refers to a message that is not held. `vouched_seq` is the sequence number that the message must
+///   have if the reference is a `prev`, and otherwise -1.
+/// - `author` has the `ranges` of sequence numbers that are held of each author, encoded as in `authors/ranges.rs`.
+/// - `chat` is for users' own queries.
 const V1: &str = "
 CREATE TABLE room (
     no INTEGER PRIMARY KEY,
@@ -216,6 +232,11 @@ UPDATE sums SET bytes = (
 
 /// Adds one index for all later kinds, and the queues of direct messages, see `mail/`. It also keeps release 0.4 from
 /// opening a conversation as an ordinary room.
+///
+/// - `outbox` lists own messages that have yet to be delivered, each with its [`Stage`](super::Stage). Once one is sealed,
+///   `carrier` is the room with its envelope, and `envelope` that one's key.
+/// - `unopened` lists the envelopes that have yet to be tried, at first all. `kind > 5` looks redundant beside `kind = 8`,
+///   but SQLite uses a partial index only if the query repeats its condition.
 const V8: &str = "
 CREATE INDEX message_kind ON message (room, kind, substr(bytes, body_at + 1, 40), time, id) WHERE kind > 5;
 CREATE TABLE outbox (
@@ -249,6 +270,8 @@ CREATE TABLE IF NOT EXISTS post_token (
 ";
 
 /// Adds each room's place in a relay's mailbox, see `mail/relay.rs`. This, too, must be harmless if it runs again.
+///
+/// `id` identifies the mailbox, `position` is how far it was fetched, and `nick_ms` when the user's name was last deposited.
 const V10: &str = "
 CREATE TABLE IF NOT EXISTS mailbox (
     room INTEGER PRIMARY KEY, id INTEGER NOT NULL, position INTEGER NOT NULL, nick_ms INTEGER NOT NULL
@@ -266,6 +289,13 @@ CREATE TABLE IF NOT EXISTS roster (no INTEGER PRIMARY KEY, team BLOB NOT NULL, b
 ";
 
 /// The [arrival log](super::arrivals), and the inbox that is made from it.
+///
+/// - A row of `arrival` has several entries in `keys`, the number of the last one in `no`, and their time in `arrived`.
+///   Row 0 has no entries, and says when the room was added. For the existing rooms that is unknown, and so 0.
+/// - `inbox` lists the lines that may concern the user. `at` is the time by which they are sorted, and `mark` says whether
+///   they are read.
+/// - `inbox_scan` says up to which entry, `no`, the log was searched for such lines. `stamp` identifies that entry, so that
+///   a rewritten log is noticed.
 const V13: &str = "
 CREATE TABLE IF NOT EXISTS arrival (
     room INTEGER NOT NULL,
@@ -321,7 +351,7 @@ pub(super) fn open_writer(path: Option<&Path>) -> Result<Connection, StoreError>
         tx.pragma_update(None, "user_version", reached as i64)?;
         tx.commit()?;
     }
-    // The number may have been damaged.
+    // Corrects a version number that was damaged.
     if stored_version(&conn)? != NEWEST {
         conn.pragma_update(None, "user_version", NEWEST)?;
     }
@@ -348,6 +378,7 @@ fn configure(conn: &Connection, path: Option<&Path>) -> Result<(), StoreError> {
     if number("page_count")? == 0 {
         conn.pragma_update(None, "page_size", PAGE as u32)?;
     }
+    // A negative cache size is in KiB.
     conn.execute_batch(
         "PRAGMA cache_size = -16384;
          PRAGMA temp_store = MEMORY;
@@ -367,7 +398,8 @@ fn configure(conn: &Connection, path: Option<&Path>) -> Result<(), StoreError> {
         // Checkpoint every 16 MiB, and truncate a log that has grown beyond 64 MiB.
         conn.execute_batch("PRAGMA checkpoint_fullfsync = ON; PRAGMA journal_size_limit = 67108864;")?;
         conn.pragma_update(None, "wal_autocheckpoint", (16 << 20) / number("page_size")?)?;
-        // Each period of a room that forgets has a log. At the sizes above, these would take far more than the lines.
+        // Each period is a database of its own. A write-ahead log of 16 MiB for each would take far more disk than its
+        // messages, so it gets 1 MiB.
         if path.is_some_and(|path| path.ends_with(super::periods::HISTORY)) {
             conn.execute_batch("PRAGMA wal_autocheckpoint = 256; PRAGMA journal_size_limit = 1048576;")?;
         }

@@ -39,7 +39,7 @@ pub(super) enum WriterTask {
     Settle(oneshot::Sender<()>),
     /// Runs a query, once everything before it is committed.
     Run(Job),
-    /// Likewise, for a job that may write.
+    /// Likewise, for a job that may write. Only a period tells the two apart: it creates its file, and clears its cache.
     Change(Job),
     /// Closes the queue. The thread ends when everything queued is done.
     Close,
@@ -92,7 +92,7 @@ impl StoreWriter {
         while let Some(first) = queue.blocking_recv() {
             if let WriterTask::Commit(Queued { job, .. }) = &first
                 && BURST.contains(&job.commit.messages.len())
-                && !job.frontier.unfinished
+                && !job.frontier.is_catching_up
             {
                 std::thread::sleep(GATHER);
             }
@@ -134,6 +134,7 @@ impl StoreWriter {
             }
             WriterTask::Run(job) | WriterTask::Change(job) => self.run_job(job),
             WriterTask::Close => queue.close(),
+            // `run` gathers these itself.
             WriterTask::Commit(_) => {}
         }
     }
@@ -217,7 +218,7 @@ impl StoreWriter {
         self.file_watch.check(&self.conn)?;
         guarded(&self.conn, write).map_err(|error| error.at(self.path.as_deref()))?;
         match self.file_watch.check(&self.conn) {
-            // The copy was made after the transaction, and has it.
+            // The files were moved during the transaction. The rescue copy was made afterwards, so the commits are safe.
             Err(StoreError::Displaced { copy: Ok(_), .. }) => {}
             checked => checked?,
         }

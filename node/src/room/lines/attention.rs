@@ -19,7 +19,7 @@ use crate::{
     store::{StoreError, threads::Forest},
 };
 
-/// The lines must have their quotes already. Replies are looked for only to the `targets` among them.
+/// The lines must have their quotes already. `targets` has the keys of those that may have replies.
 ///
 /// `view` has the names in the reader's slot. Without it, they are read from the store.
 pub(super) async fn fold(
@@ -46,6 +46,7 @@ pub(super) async fn fold(
 
     let author = shared.signer.author();
     let level = shared.state.read().state.notify_level(&slot.name);
+    // A bare first name counts only if it stands for the user among the room's names.
     let first_name = used_first_name.filter(|name| names.reaches(name, author));
     let user = Recipient { author, nick: &nick, first_name, in_conversation: slot.name.is_conversation(), level };
     let first_own_lines = forest.first_lines(author);

@@ -19,6 +19,9 @@ use crate::{
     store::{RoomNo, Store, StoreError},
 };
 
+/// How many messages of cuts are read in a successor. It may have the cuts of more than one earlier room.
+const MAX_CUT_MESSAGES: usize = 2 * MAX_MESSAGES;
+
 /// A cache of what precedes an author's *tips*, their last messages in a cut, by part and author. Only authors who have
 /// forked need this, and finding it reads all their messages.
 #[derive(Debug, Default)]
@@ -36,7 +39,7 @@ struct Ancestry {
 #[derive(Default)]
 pub(in crate::room) struct Cuts {
     messages: BTreeMap<Topic, Vec<Message>>,
-    /// When each author first wrote their name there, or in a later room.
+    /// When each author *followed* the move: first wrote their name in the successor, or else in a later room.
     followed: BTreeMap<Topic, BTreeMap<AuthorId, Timestamp>>,
 }
 
@@ -45,13 +48,14 @@ impl Cuts {
     pub(in crate::room) async fn read(store: &Store, earlier: &[Earlier]) -> Result<Self, StoreError> {
         let mut cuts = Self::default();
         for Earlier { successor, .. } in earlier {
-            let next = earlier.iter().find(|room| room.full_name == *successor);
-            let followed_later = next.and_then(|room| cuts.followed.get(&room.successor.topic));
+            // If the members have moved on from the successor too, it is in the list, and has been read already.
+            let successor_as_earlier = earlier.iter().find(|room| room.full_name == *successor);
+            let followed_later = successor_as_earlier.and_then(|room| cuts.followed.get(&room.successor.topic));
             let mut followed = followed_later.cloned().unwrap_or_default();
             let named = store.named(Some(successor.expose().clone())).await?;
             followed.extend(named.into_iter().map(|row| (row.author, *row.times.start())));
             cuts.followed.insert(successor.topic, followed);
-            cuts.messages.insert(successor.topic, store.cuts(successor.expose(), 2 * MAX_MESSAGES).await?);
+            cuts.messages.insert(successor.topic, store.cuts(successor.expose(), MAX_CUT_MESSAGES).await?);
         }
         Ok(cuts)
     }
@@ -62,8 +66,9 @@ impl Cuts {
         Earlier { name, full_name, successor, .. }: &Earlier,
         period: Option<Period>,
         (store, number): (&Store, RoomNo),
-        Ancestries(known): &Ancestries,
+        Ancestries(cache): &Ancestries,
     ) -> Result<Option<Cut>, StoreError> {
+        // A cut names its part by a *mark*, which does not reveal the part's secret.
         let part = match period {
             Some(period) => Invitation::mark(&period.name(full_name.expose())),
             None => full_name.mark,
@@ -77,7 +82,7 @@ impl Cuts {
             _ => BTreeMap::new(),
         };
 
-        let known = || known.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock_cache = || cache.lock().unwrap_or_else(PoisonError::into_inner);
         for (author, count) in store.forked(number).await? {
             // All that a follower wrote before the move counts, on any branch.
             if cut.followed.contains_key(&author) {
@@ -85,7 +90,7 @@ impl Cuts {
             }
             let Some(tips) = cut.tips.get(&author) else { continue };
             let tips: Vec<Key> = tips.iter().map(|tip| tip.key).collect();
-            let cached = match known().get(&(part, author)) {
+            let cached = match lock_cache().get(&(part, author)) {
                 Some(ancestry) if ancestry.tips == tips && ancestry.count == count => Some(ancestry.keys.clone()),
                 _ => None,
             };
@@ -93,7 +98,7 @@ impl Cuts {
                 Some(keys) => keys,
                 None => store.ancestry(number, author, tips.clone(), Arc::default()).await?.into(),
             };
-            known().insert((part, author), Ancestry { tips, count, keys: keys.clone() });
+            lock_cache().insert((part, author), Ancestry { tips, count, keys: keys.clone() });
             cut.ancestors.insert(author, keys);
         }
         Ok(Some(cut))

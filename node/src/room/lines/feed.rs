@@ -25,8 +25,9 @@ const MAX_CHANGED: usize = 200;
 /// What must be known of the commits so far.
 pub(in crate::room) struct Feed {
     pub(in crate::room) view: View,
-    /// The greatest key that any message is about. Newer lines, and so nearly all that arrive, need no lookup.
-    pub(in crate::room) last_target: Option<Key>,
+    /// The greatest key that any edit, reaction, reply or the like refers to. Newer lines, and so nearly all that arrive,
+    /// have none of these, and need no lookup.
+    pub(in crate::room) newest_referred_key: Option<Key>,
 }
 
 /// The updates for the new messages of a commit.
@@ -63,7 +64,7 @@ impl Feed {
         let LineReader { slot, shared, .. } = *reader;
         let messages = self.shown_messages(slot, commit);
         let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
-        self.last_target = self.last_target.max(targets(&messages, KindRole::has_target).pop_last());
+        self.newest_referred_key = self.newest_referred_key.max(targets(&messages, KindRole::has_target).pop_last());
         let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
         let membership = RosterView::of(slot, shared);
         let has_non_member = messages.iter().any(|message| !membership.has(message.author()));
@@ -73,6 +74,7 @@ impl Feed {
             || renames_lines(commit, self.view.newest_shown);
 
         // A non-member's message can be read, but is not reported, so that no bot acts on it and nobody is notified.
+        // Their names are reported, because their lines are shown under these.
         let is_reported =
             |message: &&Message| !has_non_member || membership.has(message.author()) || message.kind() == kind::NICK;
         let new = self.take_in(reader, commit, messages.iter().copied().filter(is_reported));
@@ -87,6 +89,7 @@ impl Feed {
         report.has_deletion = report.revisions.iter().any(|revision| revision.deleted);
         report.revisions.retain(|revision| membership.has(revision.author));
 
+        // Only those who follow lines need quotes, reactions, and the changes of older lines.
         if shared.events.has_subscribers() {
             reader.complete(&self.view, &mut report.new.lines, &possible_targets).await?;
             let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
@@ -94,7 +97,7 @@ impl Feed {
             changed.retain(|key| !is_new(key));
             report.changes = if needs_reload { vec![Change::Reload] } else { self.changes(reader, changed).await? };
 
-            // A long catch-up only says how its newest threads have grown.
+            // If very many threads have grown, as in a catch-up, only the newest ones are reported.
             let grown: BTreeSet<Key> =
                 report.new.lines.iter().filter_map(|line| line.thread).filter(|root| !is_new(root)).collect();
             let newest_grown = grown.into_iter().rev().take(MAX_CHANGED).collect();
@@ -134,7 +137,7 @@ impl Feed {
 
     /// Whether a stored message may be about this one.
     fn may_be_target(&self, key: Key) -> bool {
-        self.last_target.is_some_and(|last| key <= last)
+        self.newest_referred_key.is_some_and(|last| key <= last)
     }
 
     /// Returns the messages of a commit that users may see, in the transcript's order.
@@ -147,7 +150,7 @@ impl Feed {
             let expired = slot.access.expired_through();
             messages.retain(|message| !has_expired(message, expired));
         }
-        // In the order of acceptance, a voucher comes before what it vouches for. Users read the transcript's order.
+        // A commit lists its messages as they were accepted, which may be newest first.
         messages.sort_unstable_by_key(|message| message.key());
         messages
     }
@@ -215,7 +218,7 @@ impl CommitReport {
         }
     }
 
-    /// Tells the room's successors, the inbox, and the list of typists. They know a period only by its anchor's id.
+    /// Tells the room's successors, the inbox, and the list of typists. These know a period only by its anchor's id.
     fn tell_whole_room(&self, reader: &LineReader<'_>, messages: &[&Message]) {
         let LineReader { slot, shared, .. } = *reader;
         let id = match slot.anchor() {
@@ -233,6 +236,7 @@ impl CommitReport {
         }
 
         let is_by_bot = |message: &Message| BotName::is_in(message.kind(), message.body());
+        // The user's own bots post under the user's key, but their lines are news like anybody else's.
         if messages.iter().any(|message| message.author() != shared.signer.author() || is_by_bot(message)) {
             shared.arrived.mark(id.topic(), ());
         }
@@ -309,7 +313,7 @@ fn moves_cut(slot: &Slot, messages: &[&Message]) -> bool {
     has_earlier_rooms && messages.iter().any(|message| message.kind() == kinds::CUT || is_first_name(message))
 }
 
-/// Whether a commit has a name that arrives after messages that were posted under it.
+/// Whether a commit has a name that arrives after messages that were posted under it. Their lines show a wrong name.
 fn renames_lines(Unannounced { commit, .. }: &Unannounced, newest_shown: Key) -> bool {
     let is_old_name =
         |message: &&Message| message.key() < newest_shown && matches!(KindRole::of(message.kind()), KindRole::Name);
@@ -319,6 +323,7 @@ fn renames_lines(Unannounced { commit, .. }: &Unannounced, newest_shown: Key) ->
         let Some(name_seq) = seq_of_name.get(author) else { continue };
         // Of the author's messages after the name, those that are not in this commit have been shown already.
         let new = commit.messages.iter().filter(|message| message.author() == *author && message.seq() > *name_seq);
+        // How many sequence numbers of an inclusive range are greater than that of the name.
         let count_after_name = |(first, last): (u64, u64)| {
             let last_uncounted = first.saturating_sub(1).max(*name_seq);
             last.saturating_sub(last_uncounted)

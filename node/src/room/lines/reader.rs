@@ -76,7 +76,8 @@ impl<'a> LineReader<'a> {
         Ok(revisions.into_values().collect())
     }
 
-    /// Adds quotes, annotations and what the node knows. Only the `targets` can have annotations or replies.
+    /// Adds quotes, *annotations* (reactions and pins), threads, mentions and the node's [`Overlay`](super::Overlay).
+    /// `targets` has the keys of the lines that may have annotations or replies.
     pub(super) async fn complete(
         &self,
         view: &View,
@@ -91,6 +92,7 @@ impl<'a> LineReader<'a> {
         let mut keys = quoted_keys(lines);
         let mut quoted =
             if keys.is_empty() { Vec::new() } else { self.bare_lines(view, Page::These(keys.clone())).await? };
+        // The quoted lines that this slot lacks may be in other parts of the room.
         keys.retain(|key| quoted.binary_search_by_key(key, |line| line.key).is_err());
         if !keys.is_empty()
             && let Some(span) = self.span().await?
@@ -153,7 +155,7 @@ pub(super) fn quoted_keys(lines: &[Line]) -> Vec<Key> {
     lines.iter().filter_map(|line| Some(line.quote.as_ref()?.key)).collect()
 }
 
-/// Adds the quoted lines, which are in order, and what the node knows.
+/// Adds the quoted lines, which must be sorted by key, and the node's [`Overlay`](super::Overlay).
 pub(super) fn fold_quotes(slot: &Slot, shared: &RoomContext, lines: &mut [Line], mut quoted: Vec<Line>) {
     if let Some(overlay) = shared.overlay() {
         for line in lines.iter_mut().chain(&mut quoted) {

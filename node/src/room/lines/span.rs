@@ -1,5 +1,5 @@
-//! Reads lines across the parts of a [lineage](crate::room::lineage), from their stores. No room's task takes part, so earlier
-//! rooms need not be open, and a task can read its other parts.
+//! Reads lines across the parts of a [lineage](crate::room::lineage), from their stores. No room's task is involved, so
+//! earlier rooms need not be open, and a task can read its other parts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ pub(crate) struct Span<'a> {
     horizon: Timestamp,
     now_ms: u64,
     parts: Vec<RoomPart>,
-    /// The number of the room itself in the profile's history. It tells who is a member.
+    /// The number of the successor or anchor in the profile's history. Whoever has written there is a member.
     number: Option<RoomNo>,
 }
 
@@ -168,6 +168,7 @@ impl<'a> Span<'a> {
     async fn select(&self, part: &RoomPart, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
         let expired = part.expired_through(self.now_ms);
         let last = part.last_place();
+        // Some stored lines may be hidden, so further pages are read until `count` lines are shown.
         let (mut next, count) = match *page {
             Page::Newest(count) => (Some(Page::Before(last, count)), count),
             Page::Before(key, count) => (Some(Page::Before(key.min(last), count)), count),
@@ -220,7 +221,7 @@ impl<'a> Span<'a> {
             return Ok(false);
         }
         let Some(number) = self.number else { return Ok(false) };
-        // If the user has moved on another device, this one has had longer to get the line.
+        // If the user has moved on another device, lines that arrived here until `held_ms` count as here at the move.
         if line.arrived_ms <= earlier.held_ms {
             return Ok(true);
         }
@@ -254,7 +255,7 @@ impl<'a> Span<'a> {
         let mut lines: Vec<Line> = stored.iter().map(line).collect();
         super::team::RosterView::of(self.slot, self.shared).in_part(part.topic).mark_outsiders(&mut lines);
         let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
-        // Taking a line back counts after the move, too.
+        // The horizon and the cut limit only edits. A retraction counts after the move, too.
         let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), cut_filter(part)).await?;
         fold_revisions(self.shared, &view, &mut lines, &revisions);
         Ok(lines)

@@ -31,6 +31,7 @@ pub(super) fn edge(line: &Line) -> (Key, Key) {
     }
 }
 
+#[derive(Clone, Copy)]
 enum Direction {
     ToRoots,
     ToReplies,
@@ -50,20 +51,11 @@ pub(super) async fn walk(
     let pair = slot.access.partner().map(|partner| [partner, shared.signer.author()]);
     for direction in [Direction::ToRoots, Direction::ToReplies] {
         // A thread may run through all parts. A round that finds anything follows it into at least one more.
-        for _ in &parts {
+        for _round in 0..parts.len() {
             let before = forest.clone();
             for part in &parts {
                 let shown = shown_in(part.clone(), pair, horizon);
-                let grown = match direction {
-                    Direction::ToRoots => part.store.find_roots(part.number, shown, forest.clone()).await,
-                    Direction::ToReplies => part.store.find_replies(part.number, shown, forest.clone()).await,
-                };
-                match grown {
-                    Ok(grown) => forest = grown,
-                    // The period may have been erased meanwhile.
-                    Err(_) if part.period.is_some() => {}
-                    Err(error) => return Err(error),
-                }
+                grow(&mut forest, part, shown, direction).await?;
             }
             if forest == before {
                 break;
@@ -71,6 +63,21 @@ pub(super) async fn walk(
         }
     }
     Ok(forest)
+}
+
+/// Follows the threads of a forest as far as one part leads.
+async fn grow(forest: &mut Forest, part: &RoomPart, shown: Shown, direction: Direction) -> Result<(), StoreError> {
+    let grown = match direction {
+        Direction::ToRoots => part.store.find_roots(part.number, shown, forest.clone()).await,
+        Direction::ToReplies => part.store.find_replies(part.number, shown, forest.clone()).await,
+    };
+    match grown {
+        Ok(grown) => *forest = grown,
+        // The period may have been erased meanwhile.
+        Err(_) if part.period.is_some() => {}
+        Err(error) => return Err(error),
+    }
+    Ok(())
 }
 
 /// Returns a test for whether a part shows a message. `pair` has the two authors of a conversation.
@@ -97,14 +104,15 @@ impl Room {
         // One more reply tells whether the thread is truncated.
         let forest = Forest::new([start], MAX_SHOWN + 1);
         let forest = Box::pin(walk(&self.slot, &self.shared, self.info().horizon, forest)).await?;
-        let key = forest.root(of);
+        let root_key = forest.root(of);
+        let truncated = forest.replies(root_key).count() > MAX_SHOWN;
 
-        let keys: Vec<Key> =
-            forest.replies(key).take_while(|reply| before.is_none_or(|before| *reply < before)).collect();
-        let earlier = keys.len().saturating_sub(newest);
-        // The root is read together with the replies.
-        let mut replies = self.lines_at(keys.into_iter().skip(earlier).chain([key]).collect()).await?;
-        let root = replies.extract_if(.., |line| line.key == key).next();
-        Ok(Thread { key, root, replies, earlier, truncated: forest.replies(key).count() > MAX_SHOWN })
+        let reply_keys: Vec<Key> =
+            forest.replies(root_key).take_while(|reply| before.is_none_or(|before| *reply < before)).collect();
+        let skipped_count = reply_keys.len().saturating_sub(newest);
+        let wanted_keys: Vec<Key> = reply_keys.into_iter().skip(skipped_count).chain([root_key]).collect();
+        let mut lines = self.lines_at(wanted_keys).await?;
+        let root = lines.extract_if(.., |line| line.key == root_key).next();
+        Ok(Thread { key: root_key, root, replies: lines, earlier: skipped_count, truncated })
     }
 }

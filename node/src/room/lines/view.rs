@@ -72,6 +72,7 @@ pub(in crate::room) struct View {
     bound: Option<(AuthorId, String)>,
     /// The newest message shown that was not future-dated.
     pub(in crate::room) newest_shown: Key,
+    /// Which messages of retired keys are known to be from before the retirement.
     pub(in crate::room) vouched: Vouched,
 }
 
@@ -150,8 +151,8 @@ impl View {
         self.display_name(author, self.names.get(author).and_then(BTreeMap::last_key_value))
     }
 
-    /// Returns the names of authors who have announced one but written none, and whether each may be mistaken for another
-    /// author's.
+    /// Returns the names of authors who have announced one to their peers but posted none, and whether each may be
+    /// mistaken for another author's.
     pub(in crate::room) fn announced(&self, nicks: &BTreeMap<AuthorId, &[u8]>) -> BTreeMap<AuthorId, (String, bool)> {
         let unwritten = nicks.iter().filter(|(author, _)| !self.names.contains_key(author));
         let names: Vec<(AuthorId, Name)> = unwritten.map(|(author, nick)| (*author, Name::new(nick, author))).collect();
@@ -214,6 +215,7 @@ impl View {
         horizon: Timestamp,
     ) -> Line {
         let key = message.key();
+        // `delay` goes by the frontier, so a catch-up sets none. `late` says only that the line is reported out of order.
         let delay = (key < commit.frontier.key).then(|| delay(key, commit.arrived_ms));
         let raw = RawLine {
             key,

@@ -79,7 +79,7 @@ impl Board {
         guest: impl FnOnce() -> Option<Guest>,
     ) -> bool {
         if self.own.len() >= MAX_SIGNS && !self.own.contains_key(&author) {
-            // An author who stops needs no place.
+            // The board is full. That is no failure for a report that only ends something.
             return matches!(report, Report::Typing(false) | Report::Online(false));
         }
         let new = || LocalAuthor { guest: guest(), lease: Lease::default(), told: Activity::Away, is_renewed: false };
@@ -103,6 +103,7 @@ impl Board {
     /// Takes a sign of a peer that speaks for this author. Returns `false` if the peer speaks for too many authors.
     pub(super) fn hear(&mut self, now: Instant, peer: PeerId, author: AuthorId, (activity, guest): &Sign) -> bool {
         let authors = self.heard.entry(peer).or_default();
+        // Only a guest needs a lease to be online. A peer's own author is online while the peer is connected.
         let online = (guest.is_some() && *activity != Activity::Away).then(|| now + HEARD_ONLINE_LEASE);
         let typing = (*activity == Activity::Typing).then(|| now + HEARD_TYPING_LEASE);
         let fits = authors.len() < MAX_SIGNS || authors.contains_key(&author);
@@ -149,9 +150,9 @@ impl Board {
         self.own.retain(|_, own| own.told != Activity::Away);
 
         // A peer that has had all signs needs only the changes.
-        let (old, new) = peers.iter().partition(|peer| self.told.contains(*peer));
+        let (told_peers, untold_peers) = peers.iter().partition(|peer| self.told.contains(*peer));
         self.told = peers;
-        [(old, changed), (new, all)]
+        [(told_peers, changed), (untold_peers, all)]
     }
 
     fn leases(&self) -> impl Iterator<Item = (&AuthorId, &Lease)> {

@@ -147,6 +147,7 @@ fn hear(shared: &RoomContext, slot: &Arc<Slot>, ReceivedSigns { peer, signs, .. 
         };
         let is_known = shared.presence.edit(slot, |board| board.knows(peer, &author));
         if !is_known {
+            // A guest's signature names the peer that hosts them. It is checked only for the guest's first sign.
             let is_hosted = |guest: &Guest| slot.name.is_public() && guest.is_of(&*shared.verifier, &slot.id, peer);
             let may_add = heard_authors < MAX_HEARD && guest.as_ref().is_none_or(is_hosted);
             if !may_add {
@@ -183,6 +184,7 @@ impl ActiveRoom {
         let is_hidden = |author| is_typing_off || author == own || shared.state.read().state.is_muted(room, author);
         let typing = self.board.typing(now).into_iter().take(MAX_TYPISTS);
         let typing: Vec<_> = typing.map(|author| Typist { author, hidden: is_hidden(author) }).collect();
+        // Users are told again while anybody types, even if nothing has changed.
         let is_due = !typing.is_empty() && now >= self.shown_at + Typist::RENEWAL;
         let guests = self.board.guests(now);
         let has_changed = typing != self.shown_typists || guests != self.shown_guests;
@@ -225,7 +227,7 @@ impl Room {
 
     fn report_guest(&self, guest: GuestId, report: Report) -> Result<(), RoomError> {
         if !self.slot.name.is_public() {
-            return Err(self.slot.paused("guests can be only in public rooms".to_owned()));
+            return Err(self.slot.refusal_error("guests can be only in public rooms".to_owned()));
         }
         let key = self.shared.guest_key(guest);
         self.report(key.author(), report, || Some(Guest::sign(&key, &self.slot.id, &self.shared.network.peer_id())))
@@ -235,6 +237,10 @@ impl Room {
     fn report(&self, author: AuthorId, report: Report, guest: impl FnOnce() -> Option<Guest>) -> Result<(), RoomError> {
         self.usable()?;
         let fits = self.shared.presence.edit(&self.slot, |board| board.report(Instant::now(), author, report, guest));
-        if fits { Ok(()) } else { Err(self.slot.paused("too many guests are online to list one more".to_owned())) }
+        if fits {
+            Ok(())
+        } else {
+            Err(self.slot.refusal_error("too many guests are online to list one more".to_owned()))
+        }
     }
 }

@@ -13,7 +13,9 @@ const SLEEP_AFTER_READ: Duration = if cfg!(test) { Duration::from_millis(2) } el
 const TOO_MANY_AWAKE_DIVISOR: u32 = 16;
 
 pub(super) struct Activity {
+    /// When messages were last handed to the store.
     stored: Option<Instant>,
+    /// When the last command or input of a peer came.
     heard: Instant,
     /// When a caller last asked whether the messages written here were delivered.
     watched: Option<Instant>,

@@ -11,10 +11,10 @@ use crate::{
 impl RoomTask {
     /// Reports the messages of the oldest commit, which is on disk, to users.
     pub(super) async fn announce(&mut self) -> Result<(), RoomFailure> {
-        let Some(commit) = self.slot.to_announce() else { return Ok(()) };
-        self.report(&commit).await?;
-        for message in &commit.commit.messages {
-            // The replica gossips only what it has signed itself.
+        let Some(unannounced) = self.slot.to_announce() else { return Ok(()) };
+        self.report(&unannounced).await?;
+        for message in &unannounced.commit.messages {
+            // The replica gossips only what it has signed itself, so a guest's message is published here.
             let is_by_guest = self.posts.note_stored(message.key());
             if is_by_guest {
                 self.publish(message.bytes());
@@ -22,7 +22,7 @@ impl RoomTask {
         }
         // A catch-up brings the newest messages first. The frontier waits for its end, or the older ones would count as
         // late.
-        if !self.frontier.unfinished {
+        if !self.frontier.is_catching_up {
             self.frontier.key = self.feed.view.newest_shown;
         }
         Ok(())
@@ -33,10 +33,10 @@ impl RoomTask {
         self.slot.forget_failed();
         self.feed.view.newest_shown = self.slot.newest_shown(self.feed.view.newest_shown);
         let own = self.shared.signer.author();
-        while let Some(commit) = self.slot.to_announce() {
-            self.report(&commit).await?;
+        while let Some(unannounced) = self.slot.to_announce() {
+            self.report(&unannounced).await?;
             // Anti-entropy would bring these messages to peers, but gossip is faster.
-            for message in commit.commit.messages.iter().filter(|message| message.author() == own) {
+            for message in unannounced.commit.messages.iter().filter(|message| message.author() == own) {
                 self.publish(message.bytes());
             }
         }

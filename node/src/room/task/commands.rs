@@ -29,6 +29,7 @@ impl RoomTask {
             && let Some(token) = poster.token
             && let Some(messages) = self.posted_with(token, poster.count).await?
         {
+            // Matched again, this time by value, because answering consumes the poster.
             if let RoomCommand::Post { poster, .. } | RoomCommand::PostAs { poster, .. } = command {
                 poster.reply.send(Ok(messages)).ok();
             }
@@ -96,7 +97,7 @@ impl RoomTask {
             }
             RoomCommand::Delivered { reply } => {
                 self.activity.watched();
-                // The messages written here since the start are watched without being listed.
+                // Makes the replica ask for receipts. It always includes the messages written here since the start.
                 self.give_to_replica(Input::WatchReceipts { of: Vec::new() }).await?;
                 reply.send(Ok(self.is_delivered())).ok();
             }
@@ -143,7 +144,7 @@ impl RoomTask {
         is_new_mail: bool,
         reply: Reply<Imported>,
     ) -> Result<(), RoomFailure> {
-        // What its caller has posted before counts as shown.
+        // Reports earlier commits first, so that the frontier includes them.
         self.handle_written().await?;
         // A catch-up usually ends when a peer is found equal. Members who meet only through a relay's mailbox never
         // compare, so there the next mail ends it.
@@ -152,14 +153,14 @@ impl RoomTask {
         }
         // An import counts as catching up, like an offer from a peer. This ends when the room is found equal to a
         // peer's.
-        let frontier = self.frontier;
+        let frontier_before = self.frontier;
         let last_commit = self.commits.last();
-        self.frontier.unfinished = true;
+        self.frontier.is_catching_up = true;
         let ticket = self.tickets.issue(Waiter::Import(reply));
         self.give_to_replica(Input::Import { ticket, messages: messages.to_vec() }).await?;
         if self.commits.last() == last_commit {
-            // Nothing was new.
-            self.frontier = frontier;
+            // Nothing was new, so there is no catch-up after all.
+            self.frontier = frontier_before;
         }
         Ok(())
     }

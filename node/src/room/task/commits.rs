@@ -13,27 +13,26 @@ use distchat_crdt::{
 };
 use tokio::sync::watch;
 
-use super::{RoomTask, tickets::Waiter};
+use super::{RoomTask, posters::Posters, tickets::Waiter};
 use crate::{
     model::{error::RoomError, kinds::KindRole},
-    room::{
-        RoomFailure,
-        slot::{Poster, Reply},
-    },
+    room::{RoomFailure, slot::Reply},
     store::{CommitJob, StoreError},
 };
 
 impl RoomTask {
     /// Hands a commit to the store, which answers the waiting callers itself. So a message on disk is acknowledged even
     /// if this task crashes meanwhile. If a caller gets no answer, its message was never handed over.
+    ///
+    /// `posters` is given if the messages were posted here. The commit takes out those who wait for it.
     pub(super) async fn commit(
         &mut self,
         number: u64,
         commit: Commit,
-        posters: &mut Vec<Option<Poster>>,
-        is_posted_here: bool,
+        posters: Option<&mut Posters>,
     ) -> Result<(), RoomFailure> {
         let own = self.shared.signer.author();
+        let is_posted_here = posters.is_some();
         // A guest's message is posted here under another key, and another device's has this key but is not posted here.
         let is_own = is_posted_here && commit.messages.first().is_some_and(|first| first.author() == own);
         let arrived_ms = self.shared.now().wall_ms;
@@ -41,14 +40,11 @@ impl RoomTask {
         let commit = Arc::new(commit);
         self.pause.add_size(&commit.messages, own);
 
-        let posted_count = commit.messages.len().min(posters.len());
-        let posters: Vec<Option<Poster>> = posters.drain(..posted_count).collect();
-        let mut tokens = Vec::new();
-        for (poster, message) in posters.iter().zip(&commit.messages) {
-            if let Some(Poster { token: Some(token), .. }) = poster {
-                tokens.push((*token, message.key()));
-            }
-        }
+        let posters = match posters {
+            Some(posters) => posters.take_first(commit.messages.len()),
+            None => Posters::default(),
+        };
+        let tokens = posters.tokens(&commit.messages);
         let callers = Callers { posters, importer: self.commits.importer.take() };
 
         let frontier = self.frontier;
@@ -70,12 +66,12 @@ impl RoomTask {
         };
 
         let room = self.slot.number;
-        // A new name alone is not worth an envelope.
+        // Own messages of a conversation go into the outbox. A new name alone is not worth an envelope.
         let is_outgoing = is_own
             && self.slot.access.partner().is_some_and(|partner| partner != own)
             && commit.messages.iter().any(|message| !matches!(KindRole::of(message.kind()), KindRole::Name));
         let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, tokens, done: Box::new(done) };
-        self.slot.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
+        self.slot.store.submit(job).await.map_err(|closed| RoomFailure::WhileRunning(closed.into()))
     }
 
     /// Arranges that the caller of an import is answered once its messages are on disk.
@@ -97,9 +93,7 @@ impl RoomTask {
 
 /// Those who wait for one commit.
 struct Callers {
-    /// One entry for each posted message, in the commit's order. A caller with several messages is in the entry of the
-    /// last one, and the entries before it are `None`.
-    posters: Vec<Option<Poster>>,
+    posters: Posters,
     importer: Option<Importer>,
 }
 
@@ -114,18 +108,14 @@ impl Callers {
         if let Some(Importer { imported, reply }) = self.importer {
             reply.send(result.clone().map(|()| imported)).ok();
         }
-        for (index, poster) in self.posters.into_iter().enumerate() {
-            let Some(Poster { count, reply, .. }) = poster else { continue };
-            let end = index + 1;
-            let posted = messages.get(end.saturating_sub(count)..end).unwrap_or_default();
-            reply.send(result.clone().map(|()| posted.to_vec())).ok();
-        }
+        self.posters.answer(result, messages);
     }
 }
 
 /// How far the store has come.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Written {
+    /// The number of the last commit that is on disk.
     pub(super) through: u64,
     pub(super) failed: Option<StoreError>,
 }

@@ -14,7 +14,8 @@ use crate::{
     room::{GreetPartner, RoomFailure},
 };
 
-/// The id of an offer that replaces gossip. The replica numbers its own requests from 1, so it ignores the answer.
+/// A conversation has no gossip, and offers each new message in a request with this id. The replica numbers its own
+/// requests from 1, so it ignores the answer.
 const UNTRACKED_REQUEST_ID: u64 = 0;
 
 impl RoomTask {
@@ -56,7 +57,8 @@ impl RoomTask {
         Ok(())
     }
 
-    /// Returns why a request to enter is refused. Knowing the room is not enough, because an export reveals that.
+    /// Returns why a request to enter is refused. In a conversation, knowing the full name is not enough, because an
+    /// export reveals that name.
     pub(super) fn refusal(&self, peer: &PeerId, request: &Request) -> Option<Response> {
         let Request::Enter(enter) = request else { return None };
         let access = &self.slot.access;
@@ -86,6 +88,7 @@ impl RoomTask {
         !is_awaited || self.replica.delivered()
     }
 
+    /// Tells the network, and the services that depend on it, that a peer has entered the room.
     pub(super) fn note_entered(&self, peer: PeerId, author: AuthorId) {
         let network = &self.shared.network;
         let handle = self.slot.handle();

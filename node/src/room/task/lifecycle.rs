@@ -36,7 +36,7 @@ use crate::{
 impl RoomTask {
     /// Creates a task from what the store holds. `view` has the authors' names.
     pub(in crate::room) fn new(slot: Arc<Slot>, shared: Arc<RoomContext>, loaded: LoadedRoom, mut view: View) -> Self {
-        let LoadedRoom { index, snapshot, frontier: interrupted_at, .. } = loaded;
+        let LoadedRoom { index, snapshot, interrupted_frontier, .. } = loaded;
         let pause = Pause::new(slot.store.disk_error());
         let author = shared.signer.author();
         let room = Room::restore_indexed(slot.id, author, shared.verifier.clone(), index, snapshot);
@@ -52,21 +52,19 @@ impl RoomTask {
 
         let horizon = Key::last_of(replica.clock(shared.now()).horizon);
         view.newest_shown = replica.room().index().last_to(&horizon).unwrap_or(Key::MIN);
-        let stored_frontier = match interrupted_at {
-            Some(key) => Frontier { key, unfinished: true },
-            None => Frontier { key: view.newest_shown, unfinished: false },
-        };
+        // A room that has slept goes on with the frontier that it had then.
+        let frontier = resumed.frontier.unwrap_or_else(|| Frontier::restore(interrupted_frontier, view.newest_shown));
         Self {
             slot,
             shared,
             posts: PostQueue::default(),
             replica,
             commits,
-            feed: Feed { view, last_target: None },
+            feed: Feed { view, newest_referred_key: None },
             tickets: Tickets::default(),
             reads: FuturesUnordered::new(),
             synced: resumed.synced,
-            frontier: resumed.frontier.unwrap_or(stored_frontier),
+            frontier,
             introduction: Introduction::default(),
             pause,
             activity: Activity::new(),
@@ -75,9 +73,10 @@ impl RoomTask {
 
     /// Takes over from the previous task, meets the connected peers, and handles the commands that came during loading.
     pub(super) async fn start(&mut self, early_commands: VecDeque<RoomCommand>) -> Result<(), RoomFailure> {
-        let bytes = self.slot.store.size(self.slot.number).await.map_err(RoomFailure::Loading)?;
+        let bytes = self.slot.store.size(self.slot.number).await.map_err(RoomFailure::WhileLoading)?;
         self.pause.set_size(bytes);
-        self.feed.last_target = self.slot.store.last_target(self.slot.number).await.map_err(RoomFailure::Loading)?;
+        self.feed.newest_referred_key =
+            self.slot.store.newest_referred_key(self.slot.number).await.map_err(RoomFailure::WhileLoading)?;
         self.announce_left_over().await?;
 
         for (peer, _) in self.shared.network.peers() {
@@ -99,6 +98,8 @@ impl RoomTask {
     }
 
     /// When the room falls asleep, unless something happens before.
+    ///
+    /// While few rooms are awake, none sleeps. With *many*, idle ones do. With *too many*, they do so sooner.
     pub(super) fn sleeps_at(&self) -> Option<Instant> {
         let nobody_waits = self.tickets.nobody_waits()
             && self.commits.nobody_waits()
@@ -120,7 +121,7 @@ impl RoomTask {
         let sleeps = self.slot.sleep_state().fall_asleep(mailbox, asleep);
         if sleeps && self.pause.disk_works() {
             // The disk may have recovered after this task last looked, but before the room fell asleep.
-            self.slot.disk_works(&self.shared.events);
+            self.slot.note_disk_recovered(&self.shared.events);
         }
         sleeps
     }

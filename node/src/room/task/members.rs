@@ -19,9 +19,10 @@ impl RoomTask {
     pub(super) fn members(&self, at_most: usize) -> Vec<Member> {
         let room = self.replica.room();
         let own = self.shared.signer.author();
+        // The members who have announced to the network that they are online, each with a name.
         let present = self.shared.network.present(self.slot.handle());
         let relayed_authors = present.iter().filter(|member| member.relayed).map(|member| member.author);
-        // A guest's first post is their name. Without it, there is nobody to list.
+        // A guest is listed only after their first post, which is their name.
         let guests = self.shared.presence.guests(&self.slot.id).into_iter();
         let guests = guests.filter(|guest| room.authors().contains_key(guest));
         let here: BTreeSet<AuthorId> =
@@ -35,11 +36,12 @@ impl RoomTask {
         if let (Some(partner), Some(nick)) = (self.slot.access.partner(), &self.slot.access.partner_nick) {
             announced.entry(partner).or_insert(nick.as_bytes());
         }
-        let mut announced = self.feed.view.announced(&announced);
+        let mut unposted_names = self.feed.view.announced(&announced);
 
         let mut members = Vec::new();
         for MemberCandidate { author, messages, forked } in self.rank_authors(&here, at_most) {
-            let (mut nick, nick_shared) = announced.remove(&author).unwrap_or_else(|| self.feed.view.nick_now(&author));
+            let (mut nick, nick_shared) =
+                unposted_names.remove(&author).unwrap_or_else(|| self.feed.view.nick_now(&author));
             if author == own
                 && let Some(known) = &own_nick
             {

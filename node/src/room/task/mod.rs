@@ -3,8 +3,8 @@
 //! Users and the network reach the task through its mailbox. Every new message takes the same four steps:
 //!
 //! 1. **Take.** [`run`] takes a user's command, or a peer's input, from the mailbox.
-//! 2. **Merge.** The [`Replica`] adds the message to the room's set. It does no I/O: it returns [`Output`]s, which
-//!    [`RoomTask::perform`] carries out.
+//! 2. **Merge.** The [`Replica`] adds the message to the room's set: a user's in [`RoomTask::post_queued`], and a peer's in
+//!    [`RoomTask::give_to_replica`]. The replica does no I/O: it returns [`Output`]s, which [`RoomTask::perform`] carries out.
 //! 3. **Store.** One of these outputs is a commit. The task hands it to the store, and goes on while the store writes.
 //! 4. **Tell.** When the commit is on disk, [`RoomTask::on_written`] passes that to the replica. Only then do subscribers see
 //!    the message, and only then is a message that was written here gossiped to peers.
@@ -21,6 +21,7 @@ mod lifecycle;
 mod members;
 mod pausing;
 mod peers;
+mod posters;
 mod posts;
 mod status;
 mod tickets;
@@ -39,6 +40,7 @@ use self::{
     activity::Activity,
     commits::{Commits, Written},
     pausing::Pause,
+    posters::Posters,
     posts::PostQueue,
     status::{InputOrigin, Introduction},
     tickets::Tickets,
@@ -47,9 +49,9 @@ use super::{
     RoomContext, RoomFailure,
     lines::feed::Feed,
     opening,
-    slot::{GreetPartner, Poster, RoomMailbox, Slot},
+    slot::{GreetPartner, RoomMailbox, Slot},
 };
-use crate::{model::error::RoomError, store::Frontier};
+use crate::store::Frontier;
 
 /// How many waiting inputs or posts are handled in one go, before users and peers hear of the results.
 const BATCH: usize = 256;
@@ -79,7 +81,7 @@ pub(super) struct RoomTask {
     synced: BTreeMap<Peer, Fingerprint>,
 
     // Housekeeping, which a first reading can skip.
-    /// Decides which messages are marked as late.
+    /// The newest message that users have been shown. One that arrives now and sorts before it is marked as late.
     frontier: Frontier,
     /// Decides when the user's display name is sent.
     introduction: Introduction,
@@ -109,7 +111,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
         let next_tick = task.replica.next_deadline().map(|deadline| task.shared.instant(deadline));
         let sleeps_at = task.sleeps_at();
         tokio::select! {
-            // A user posts or reads.
+            // A user posts or reads. A post is only queued here, and merged by `post_queued`, below.
             Some(command) = mailbox.commands.recv() => task.handle_command(*command).await?,
             // A peer sends something. Peers have to wait while too much is on its way to the disk.
             Some(input) = mailbox.inputs.recv(), if !task.has_disk_backlog() => task.handle_peer_input(input).await?,
@@ -140,6 +142,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
         }
         task.update_pause().await?;
         task.drain(mailbox).await?;
+        task.post_queued().await?;
         task.show_status();
     }
     // Boxed, because this future is large and would otherwise be part of every running task.
@@ -155,10 +158,11 @@ impl RoomTask {
         }
         // In a team's room, posts wait until the peers have confirmed who the members are.
         self.shared.await_clearance(&self.slot).await;
-        let (said, posters) = self.posts.take();
+        let (said, mut posters) = self.posts.take();
         let ticket = self.tickets.next();
         let outputs = self.replica.handle(self.shared.now(), Input::Say { ticket, said });
-        self.perform(outputs, posters).await?;
+        self.perform(outputs, Some(&mut posters)).await?;
+        posters.fail_uncommitted();
 
         // A conversation contacts the other person only once it has a message.
         self.greet(GreetPartner::IfNotEmpty).await
@@ -172,18 +176,17 @@ impl RoomTask {
         let held_before = self.replica.room().index().len();
         let outputs = self.replica.handle(self.shared.now(), input);
         self.count_arrivals(origin, held_before);
-        self.perform(outputs, Vec::new()).await
+        self.perform(outputs, None).await
     }
 
-    /// Carries out the replica's outputs. `posters` has an entry for each message that was just written here: the
-    /// caller that waits for it, if there is one.
-    async fn perform(&mut self, outputs: Vec<Output>, mut posters: Vec<Option<Poster>>) -> Result<(), RoomFailure> {
-        let is_posted_here = !posters.is_empty();
+    /// Carries out the replica's outputs. If these result from posts, `posters` has the callers that wait. A commit takes
+    /// its callers out of `posters`, and answers them once it is on disk.
+    async fn perform(&mut self, outputs: Vec<Output>, mut posters: Option<&mut Posters>) -> Result<(), RoomFailure> {
         self.note_entered_peers(&outputs);
         for output in outputs {
             match output {
                 // Store new messages. Once they are on disk, tell subscribers and peers.
-                Output::Commit { number, commit } => self.commit(number, commit, &mut posters, is_posted_here).await?,
+                Output::Commit { number, commit } => self.commit(number, commit, posters.as_deref_mut()).await?,
                 Output::Stored { .. } => self.announce().await?,
                 Output::Publish { frame } => self.publish(&frame),
 
@@ -207,14 +210,9 @@ impl RoomTask {
                 Output::Receipt { author, through } => self.report_receipt(author, through),
                 Output::Holds { .. } => self.slot.note_receipt(),
                 Output::Imported { ticket, imported, .. } => self.answer_import(ticket, imported),
-                // The store answers those who have posted, even if this task crashes: see `RoomTask::commit`.
+                // Those who have posted get their answer through `posters` instead.
                 Output::Said { .. } => {}
             }
-        }
-        // No commit has taken these posts: the replica could not sign them. Their length was checked before they were
-        // queued, so the remaining cause is a clock that is out of range.
-        for poster in posters.into_iter().flatten() {
-            poster.reply.send(Err(RoomError::Clock)).ok();
         }
         Ok(())
     }
@@ -223,7 +221,7 @@ impl RoomTask {
     async fn on_written(&mut self, written: &Written) -> Result<(), RoomFailure> {
         // Commits before a failed one are on disk, so they are announced in any case.
         let outputs = self.replica.handle(self.shared.now(), Input::Committed { through: written.through });
-        self.perform(outputs, Vec::new()).await?;
+        self.perform(outputs, None).await?;
         self.commits.release(written.through);
         match &written.failed {
             None => Ok(()),
@@ -252,7 +250,7 @@ impl RoomTask {
             let Ok(input) = mailbox.inputs.try_recv() else { break };
             self.handle_peer_input(input).await?;
         }
-        self.post_queued().await
+        Ok(())
     }
 }
 

@@ -63,8 +63,9 @@ impl RoomTask {
         if paused != self.pause.is_paused {
             self.pause.is_paused = paused;
             let outputs = self.replica.handle(self.shared.now(), Input::Pause(paused));
-            self.perform(outputs, Vec::new()).await?;
-            // The node warns of a failing disk once for all rooms, and the user has thinned a room themselves.
+            self.perform(outputs, None).await?;
+            // Only a size limit needs a warning here. The node warns of a failing disk once for all rooms, and a user who
+            // has thinned a room knows that.
             let has_reached_limit = self.is_full() && !self.slot.access.is_thinned;
             if has_reached_limit && let Some(why) = self.why_paused() {
                 self.shared.events.emit(Event::Warning { code: "room-limit".into(), message: why.to_string() });
@@ -93,7 +94,8 @@ impl RoomTask {
         self.pause.bytes >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
     }
 
-    /// Returns why the user must not add these bodies, if they would take the last tenth of a room from its other authors.
+    /// Returns an error if these bodies would crowd out other authors: the last tenth of a room is closed to a user who
+    /// has written more than half of it.
     pub(super) async fn why_crowding(&mut self, bodies: &[Vec<u8>]) -> Result<Option<RoomError>, RoomFailure> {
         let weight = |body: &Vec<u8>| (body.len() + MESSAGE_OVERHEAD) as u64;
         let queued: u64 = self.posts.bodies().map(weight).sum();
@@ -128,7 +130,7 @@ impl RoomTask {
              continues in a new room, and a room made with `private --keep` does not fill up",
             in_units(limit)
         );
-        Ok(Some(self.slot.paused(why)))
+        Ok(Some(self.slot.refusal_error(why)))
     }
 
     /// Why the room is paused, if it is.
@@ -139,11 +141,11 @@ impl RoomTask {
         if self.slot.access.is_thinned {
             let why = "you deleted somebody's messages from it, so it stays offline; write in the new room, or `forget` all \
                  of it first";
-            return Some(self.slot.paused(why.into()));
+            return Some(self.slot.refusal_error(why.into()));
         }
         if self.is_full_request() {
             let why = "it is waiting for your approval, and has reached the limit for a request; `accept` lets more in";
-            return Some(self.slot.paused(why.into()));
+            return Some(self.slot.refusal_error(why.into()));
         }
         if self.is_full() {
             let limit = in_units(self.shared.room_limit);
@@ -152,7 +154,7 @@ impl RoomTask {
                  --room-limit lets it accept new ones; `usage` shows who has filled it, and `move` continues in a new \
                  room"
             );
-            return Some(self.slot.paused(why));
+            return Some(self.slot.refusal_error(why));
         }
         let failing = self.pause.disk_error.borrow().clone();
         failing.map(|error| self.slot.refused(error))

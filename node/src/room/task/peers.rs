@@ -22,7 +22,7 @@ impl RoomTask {
         let input = match input {
             NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
             NetInput::PeerAdmitted { peer } => {
-                // The replica asks only a new peer to let it enter, so it must forget this one first.
+                // The replica sends `enter` only to a peer that is new to it, so it must forget this peer first.
                 self.give_to_replica(Input::PeerDown(peer_of(&peer))).await?;
                 return self.peer_up(&peer).await;
             }
@@ -43,7 +43,7 @@ impl RoomTask {
                 }
                 self.replica.limit_answers(&peer_of(&peer), max_bytes);
                 if self.begins_catch_up(&peer, &request) {
-                    self.frontier.unfinished = true;
+                    self.frontier.is_catching_up = true;
                 }
                 let ticket = self.tickets.issue(Waiter::Request(reply));
                 Input::Asked { peer: peer_of(&peer), ticket, request }
@@ -57,9 +57,9 @@ impl RoomTask {
                 self.forget_peer(&peer)
             }
             NetInput::Response { peer, id, response } => {
-                // The peer has had these messages for a while, so this room is catching up.
+                // Messages in a response were missed by gossip, so this room is catching up.
                 if brings_messages && !self.pause.is_paused() {
-                    self.frontier.unfinished = true;
+                    self.frontier.is_catching_up = true;
                 }
                 Input::Answered { peer: peer_of(&peer), id, response: response.ok() }
             }
@@ -115,7 +115,7 @@ impl RoomTask {
                 other => others.push(other),
             }
         }
-        self.perform(others, Vec::new()).await
+        self.perform(others, None).await
     }
 
     /// Tells the network which peers have entered the room. This must happen before they get their answers. Otherwise

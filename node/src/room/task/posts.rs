@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use distchat_crdt::{Key, Message, sync::Input};
 
-use super::RoomTask;
+use super::{RoomTask, posters::Posters};
 use crate::{
     model::{
         kinds::{self, KindRole},
@@ -53,9 +53,14 @@ impl PostQueue {
     }
 
     /// Empties the queue. Returns the posts, and who waits for each.
-    pub(super) fn take(&mut self) -> (Vec<KindAndBody>, Vec<Option<Poster>>) {
-        let queued = std::mem::take(&mut self.queued);
-        queued.into_iter().map(|post| ((post.kind, post.body), post.poster)).unzip()
+    pub(super) fn take(&mut self) -> (Vec<KindAndBody>, Posters) {
+        let mut posts = Vec::with_capacity(self.queued.len());
+        let mut posters = Posters::default();
+        for QueuedPost { kind, body, poster } in std::mem::take(&mut self.queued) {
+            posts.push((kind, body));
+            posters.push(poster);
+        }
+        (posts, posters)
     }
 
     /// Notes that a message is on disk. Returns whether a guest of this node wrote it.
@@ -96,6 +101,7 @@ impl RoomTask {
         // The store keeps only the newest tokens, so reading them again bounds the set.
         let must_read = self.posts.tokens.as_ref().is_none_or(|tokens| tokens.len() > 2 * MAX_TOKENS);
         if must_read {
+            // The tokens of queued posts must reach the store first, or the new set would lack them.
             self.post_queued().await?;
             self.posts.tokens = Some(self.slot.store.tokens(self.slot.number).await?);
         }
@@ -104,7 +110,7 @@ impl RoomTask {
             return Ok(None);
         }
 
-        // The first attempt may still be on its way to the disk, or was refused.
+        // The first attempt may still be queued. If it was refused, the store finds nothing, and the post is made anew.
         self.post_queued().await?;
         let messages = self.slot.store.posted_with(self.slot.number, token, count).await?;
         if messages.is_empty() { Ok(None) } else { Ok(Some(messages)) }
@@ -115,6 +121,10 @@ impl RoomTask {
         self.posts.of_guests.insert(message.key());
         let import = Input::Import { ticket: self.tickets.next(), messages: vec![message.bytes().to_vec()] };
         let outputs = self.replica.handle(self.shared.now(), import);
-        self.perform(outputs, vec![Some(poster)]).await
+        let mut posters = Posters::default();
+        posters.push(Some(poster));
+        self.perform(outputs, Some(&mut posters)).await?;
+        posters.fail_uncommitted();
+        Ok(())
     }
 }

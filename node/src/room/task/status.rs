@@ -131,15 +131,15 @@ impl RoomTask {
     /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the
     /// frontier that they arrived with.
     pub(super) fn caught_up(&mut self) {
-        self.frontier = Frontier { key: self.feed.view.newest_shown, unfinished: false };
+        self.frontier = Frontier { key: self.feed.view.newest_shown, is_catching_up: false };
     }
 
     /// Reports that another author has on disk what was written here, up to and including one message.
     pub(super) fn report_receipt(&self, author: AuthorId, through: Key) {
         self.slot.confirmed(author, through);
         if author == self.shared.signer.author() && !self.slot.access.is_own_room() {
-            // The peer's author is this node's own, at another place or in an earlier process. That does not mean that
-            // anybody else has the messages.
+            // The receipt is from the user's own key, for example on another device. It is not reported, because it does
+            // not mean that anybody else has the messages.
             return;
         }
         self.slot.note_receipt();
@@ -161,7 +161,7 @@ impl RoomTask {
     fn warn_of_clocks(&self, now: Now) {
         let off_ms = self.replica.clock(now).off_ms;
         let mut warnings = self.shared.clock_warnings.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_news = warnings.is_news(now, off_ms);
+        let is_news = warnings.note_offset(now, off_ms);
         if let Some(offset_ms) = off_ms {
             if is_news {
                 self.shared.events.emit(Event::ClockOff { offset_ms });
@@ -172,7 +172,7 @@ impl RoomTask {
 
         for peer in self.replica.clocks().left_out(now) {
             let Some((_, author)) = self.replica.peers().find(|(other, _)| *other == peer) else { continue };
-            if let Some(name) = warnings.peer_news(now, author, || self.nick_of_online(author)) {
+            if let Some(name) = warnings.note_ignored_peer(now, author, || self.nick_of_online(author)) {
                 let is_behind = self.replica.clock_offset_ms(now, peer).is_some_and(i64::is_negative);
                 let how = if is_behind { "behind" } else { "ahead" };
                 let message =

@@ -1,4 +1,4 @@
-//! The keys of the lines that may concern the user, and how far the log was searched for them.
+//! The keys of the lines that may concern the user, and how far the arrival log was searched for them.
 
 use std::collections::BTreeSet;
 
@@ -16,6 +16,7 @@ pub(crate) const MAX_ENTRIES: usize = 1000;
 /// How many pending entries a room keeps in addition.
 pub(crate) const MAX_PENDING: usize = 128;
 
+/// Whether an entry is read. The column `mark` has these numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mark {
     /// The room's reading position decides.
@@ -94,6 +95,7 @@ impl Store {
                     new.insert(*key);
                 }
             }
+            // Keeps the newest `MAX_ENTRIES`, and all that are pending. To SQLite, a limit of -1 means none.
             let prune = "DELETE FROM inbox WHERE room = ?1 AND (time, id) IN
                 (SELECT time, id FROM inbox WHERE room = ?1 AND mark <> ?3 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";
             tx.execute(prune, [room.0, MAX_ENTRIES as i64, pending])?;

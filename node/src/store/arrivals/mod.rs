@@ -1,7 +1,7 @@
 //! The arrival log: the order in which each room's messages reached this history.
 //!
 //! A commit appends its new keys in its own transaction. A row packs several entries, and has the number of its last one. The
-//! row with the number 0 has none, and says when the room was added.
+//! row with the number 0 has no entries, and says when the room was added.
 //!
 //! The invariant: a [`Position`] is accepted only by a log that has the same entry, with the same time of arrival, at that number.
 //! So a position is known to be stale after a repair has rewritten the log, or an older backup was restored.
@@ -27,20 +27,20 @@ type KeyPrefix = [u8; KEY_PREFIX_LEN];
 const KEY_PREFIX_LEN: usize = 16;
 /// A row with more entries would need an overflow page.
 const ENTRIES_PER_ROW: usize = 60;
-/// How many other messages are stepped over before the next entry is looked up.
+/// How many unwanted rows [`look_up`] steps over before it starts a new query for the next entry.
 const MAX_STEPS: usize = 8;
 /// The columns of a [`Logged`].
 const COLUMNS: &str = "time, id, kind, own, arrived, body_at, bytes";
 
 impl Position {
-    /// The position after an entry. Its stamp tells the entry from any that another log has at this number.
+    /// The position after an entry. The stamp differs if another log has another entry at this number.
     fn after(number: i64, arrived_ms: i64, entry: &KeyPrefix) -> Self {
         let id_prefix = entry.last_chunk().copied().map_or(0, i64::from_be_bytes);
         Self { number, stamp: arrived_ms ^ id_prefix }
     }
 }
 
-/// A message as its row has it. It is unchecked, so it serves only to choose what is read.
+/// A message as its row has it. Its hash is not checked, so it serves only to choose which messages to read properly.
 pub(crate) struct Logged<'a> {
     pub(crate) key: Key,
     pub(crate) author: AuthorId,
@@ -122,6 +122,7 @@ impl Store {
         count: usize,
         choose: impl Fn(&Logged<'_>) -> Option<T> + Send + 'static,
     ) -> Result<Option<Stretch<T>>, StoreError> {
+        // `last_arrival` is cached, so a closed period in which nothing is new need not be opened.
         if self.is_period() && self.last_arrival(room).await? == after {
             return Ok(Some(Stretch { chosen: Vec::new(), end: after, has_more: false }));
         }
@@ -207,6 +208,7 @@ fn entries(
         conn.prepare_cached("SELECT no, arrived, keys FROM arrival WHERE room = ? AND no >= ? ORDER BY no")?;
     let mut rows = statement.query([room.0, after.number])?;
     let mut found = Vec::new();
+    // The default position is the start of any log.
     let mut is_known = after == Position::default();
     while found.len() < count
         && let Some(row) = rows.next()?
@@ -226,7 +228,9 @@ fn entries(
     Ok((found, is_known))
 }
 
-/// Walks up the table alongside the entries. Those of deleted messages are left out.
+/// Returns what `choose` makes of the entries' messages, in the order of arrival. Deleted messages are left out.
+///
+/// The entries are sorted like the table of messages, so one query mostly finds several of them.
 fn look_up<T>(
     conn: &Connection,
     room: RoomNo,

@@ -31,8 +31,8 @@ pub(super) const AT: &str =
 pub(super) const NEXT_PAGE: &str =
     "SELECT first FROM author_page WHERE room = ? AND author = ? AND first > ? ORDER BY first LIMIT 1";
 
-/// Writes an author's log, and updates the room's checksums. `new` has the numbers that were added since it was last
-/// written; they are needed if the ranges are in pages.
+/// Writes which sequence numbers are held of an author, and updates the room's checksums. `new` has the numbers that
+/// were added since it was last written; they are needed if the ranges are in pages.
 pub(super) fn write(
     conn: &Connection,
     room: RoomNo,
@@ -66,6 +66,7 @@ pub(super) fn write(
     } else if was_in_pages {
         add(conn, room, author, new, sums)
     } else {
+        // The ranges move from the row into pages. Left-over pages are not in the checksums.
         let mut delete = conn.prepare_cached("DELETE FROM author_page WHERE room = ? AND author = ?")?;
         delete.execute(params![room.0, author.0])?;
         let all: Vec<(u64, u64)> = log.ranges().collect();
@@ -121,7 +122,8 @@ fn add(
         held.sort_unstable();
         join(&mut held);
         let page_count = held.len().div_ceil(MAX_RANGES_IN_PAGE);
-        // Pages that will not grow any more are left full.
+        // If the numbers grow at the end, only the last page will get more, so the others are filled. Otherwise all get
+        // equal shares.
         let size = if grows_up { MAX_RANGES_IN_PAGE } else { held.len().div_ceil(page_count) };
         write_pages(conn, room, author, begin, held.chunks(size), sums)?;
         // Only damaged pages lead here. The loop would never end.

@@ -18,7 +18,7 @@ const MAX_RETIREMENTS: i64 = 4096;
 impl Store {
     /// Returns how many decisions a room has up to a key.
     pub(crate) async fn count_decisions(&self, room: RoomNo, up_to: Key) -> Result<u64, StoreError> {
-        // A `+` keeps SQLite from using that column to search an index.
+        // The `+` keeps SQLite from searching by time and id, so that it searches the index by kind.
         let query = format!(
             "SELECT count(*) FROM message INDEXED BY message_kind
             WHERE room = ? AND {IN_KIND_INDEX} AND kind = {} AND (+time, +id) <= (?, ?)",

@@ -84,6 +84,7 @@ impl Store {
         stages: RangeInclusive<Stage>,
         at_most: usize,
     ) -> Result<Vec<Letter>, StoreError> {
+        // `mail_state` is cached, so a closed period with an empty outbox need not be opened.
         if self.is_period() && !self.mail_state(room).await?.has_outbox {
             return Ok(Vec::new());
         }

@@ -20,7 +20,8 @@ use crate::{
     },
 };
 
-/// How many of a room's newest invitations, moves or vias are read. The user's own are counted apart from those of others.
+/// How many of a room's newest invitations, moves or vias are read. The user's own have this limit to themselves, so
+/// that others cannot push them out.
 const MAX_NEWEST: usize = 64;
 /// How many envelopes of a room are deposited again: the first ones after the move.
 const MAX_RENEWED: usize = 2048;
@@ -67,13 +68,14 @@ impl Store {
         .await
     }
 
-    /// Returns when each author has first and last written their name in a private room, or in each.
+    /// Returns when each author has first and last written their name in this room, or with `None` in each private room.
     pub(crate) async fn named(&self, room: Option<RoomName>) -> Result<Vec<NickTimes>, StoreError> {
         let rooms = match room {
             Some(_) => "name = ?".to_owned(),
             // `? IS NULL` is true, and uses up the parameter.
             None => format!("? IS NULL AND {ROOMS_WITH_SECRET} AND NOT {CONVERSATIONS}"),
         };
+        // Grouped by room and author, which is the second column.
         let query = format!(
             "SELECT name, {AUTHOR}, min(time), max(time) FROM room CROSS JOIN message INDEXED BY message_nick
             WHERE {rooms} AND message.room = no AND kind = {NICK} GROUP BY no, 2"
@@ -141,8 +143,8 @@ impl Store {
         .await
     }
 
-    /// Queues a move for the relay again: puts into the outbox the room's moves, and the wanted ones of the own envelopes
-    /// since a time.
+    /// Queues a move for the relay again. Puts into the outbox the room's moves, and each own envelope since a time whose
+    /// body passes `is_wanted`.
     pub(crate) async fn renew_move(
         &self,
         room: RoomNo,

@@ -24,7 +24,7 @@ pub(in crate::store) fn has_mailbox(conn: &Connection, room: RoomNo) -> Result<b
     Ok(conn.prepare_cached("SELECT 1 FROM mailbox WHERE room = ?")?.exists([room.0])?)
 }
 
-/// What each round with a relay asks of each room.
+/// A room's mailbox, and whether anything waits for it. Every exchange with a relay needs this, so periods cache it.
 #[derive(Clone, Copy)]
 pub(super) struct MailState {
     mailbox: Option<MailboxRow>,
@@ -98,8 +98,8 @@ impl Store {
         .await
     }
 
-    /// Puts the newest own nick into the outbox once a day, so that it does not expire before the lines that it names. Returns
-    /// whether that was due.
+    /// Puts the newest own nick into the outbox once a day, so that the relay does not drop it before the lines under
+    /// that name. Returns whether that was due.
     pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<bool, StoreError> {
         let now = now_ms().cast_signed();
         let mailbox = self.mail_state(room).await?.mailbox;

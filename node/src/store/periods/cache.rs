@@ -15,7 +15,8 @@ use crate::store::{
     rows::{at, read_key},
 };
 
-/// Only the period's driver writes here, so no answer is older than a change.
+/// Answers are added and cleared only by jobs of the period's driver, which run one at a time. So no answer outlives a
+/// change.
 #[derive(Default)]
 pub(in crate::store) struct Cache(Mutex<CachedAnswers>);
 
@@ -23,7 +24,7 @@ pub(in crate::store) struct Cache(Mutex<CachedAnswers>);
 pub(in crate::store) struct CachedAnswers {
     /// Each closure in the source has a type of its own, so that type identifies the query.
     pub(super) answers: BTreeMap<TypeId, Box<dyn Any + Send>>,
-    /// Why the last job was dropped.
+    /// Why the history could not be opened for the last job, which was therefore dropped.
     pub(in crate::store) failure: Option<StoreError>,
 }
 

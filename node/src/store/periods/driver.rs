@@ -2,7 +2,8 @@
 //!
 //! An open history takes one of the [`Pool`]'s *places*.
 //!
-//! The invariant: a history that has changed while it was closed is examined as at a start, and its room is loaded again before it commits.
+//! The invariant: a history that has changed while it was closed is checked for damage as at the node's start, and its
+//! room is loaded again before it commits.
 
 use std::{
     fs,
@@ -71,6 +72,7 @@ impl Driver {
         // The permit to keep the history open, and when it was granted.
         let mut place: Option<(_, Instant)> = None;
         let mut idle_timeout = IDLE_AFTER_LOAD;
+        // A task that was taken from the queue, and has not been run yet.
         let mut next = None;
         loop {
             let must_yield =
@@ -90,6 +92,7 @@ impl Driver {
                 // The period is idle, or another one needs its place.
                 self = self.blocking(Self::close).await?;
                 place = None;
+                // This holds when the history is next opened, unless a commit raises it.
                 idle_timeout = IDLE_AFTER_QUERY;
                 continue;
             };
@@ -150,11 +153,12 @@ impl Driver {
             WriterTask::Change(job) => {
                 self.cache.lock().answers.clear();
                 if self.is_displaced() {
-                    // Opening it again puts the rescued copy in its place.
+                    // The files were moved or replaced, and a copy was saved. Opening the history again restores that copy.
                     self.close();
                 }
                 job
             }
+            // `run` handles all other tasks.
             _ => return,
         };
         let failure = self.open().err();
@@ -193,7 +197,7 @@ impl Driver {
             (HistoryState::Closed(Some(at_close)), Some(path)) if stamp(path) == Some(*at_close) => {
                 schema::reopen(path)
             }
-            // The file may come back. Otherwise the next start fetches its messages again.
+            // No new file is created, because the old one may come back. If not, the next start fetches its messages again.
             (HistoryState::Closed(_), Some(path)) if !path.exists() => {
                 Err(StoreError::io(path, &std::io::Error::other("it was moved or deleted; put it back, or restart")))
             }
@@ -278,6 +282,7 @@ fn create_folder(folder: &Path) -> std::io::Result<()> {
     fs::metadata(profile)?;
 
     private::create_dir(folder)?;
+    // `periods`, and the profile.
     for parent in folder.ancestors().skip(1).take(2) {
         durable::sync_dir(parent)?;
     }

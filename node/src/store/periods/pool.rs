@@ -51,13 +51,14 @@ impl Pool {
         tokio::task::spawn_blocking(work).await.map_err(|_| Closed)
     }
 
-    /// Waits until one more period may be open.
+    /// Waits for a *place*: the permit to keep one more period open.
     pub(super) async fn place(&self) -> Result<OwnedSemaphorePermit, Closed> {
         let _turn = self.turn.lock().await;
         loop {
             if self.places.available_permits() == 0 {
                 self.evict.notify_one();
             }
+            // No period may have been idle just now, so the eviction is repeated.
             if let Ok(place) = timeout(GRACE, self.places.clone().acquire_owned()).await {
                 return place.map_err(|_| Closed);
             }

@@ -33,6 +33,7 @@ fn quick_check(path: &Path, time_limit: Duration) -> Result<bool, StoreError> {
     let conn = open_reader(path)?;
     version_of(&conn, Some(path))?;
     let interrupt = conn.get_interrupt_handle();
+    // Nothing is sent. Dropping `done` ends the other thread's wait.
     let (done, waiting) = sync_channel::<()>(0);
     thread::scope(|scope| {
         scope.spawn(move || {

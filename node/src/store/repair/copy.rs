@@ -52,6 +52,7 @@ pub(crate) fn copy(
         error => io::Error::other(error),
     })?;
     let interrupt = conn.get_interrupt_handle();
+    // Nothing is sent. Dropping `done` ends the other thread's loop.
     let (done, waiting) = sync_channel::<()>(0);
     thread::scope(|scope| {
         scope.spawn(move || {

@@ -6,8 +6,8 @@
 //! still lead to the open files, or a [rescue copy](super::salvage::rescue) has it. While a file is out of place, nothing
 //! is written, so the copy stays complete.
 //!
-//! If the history's file shrinks other than by [`FileWatch::shrinking`], somebody has written an older one into it. New pages would then hang on a tree
-//! that no longer leads to them, so this is treated in the same way.
+//! If the history's file shrinks other than by [`FileWatch::shrinking`], somebody has written an older one into it.
+//! SQLite could not find new pages from the older ones, so the file then counts as out of place, too.
 
 use std::{
     fs,
@@ -93,7 +93,7 @@ impl FileWatch {
         })
     }
 
-    /// Whether the history's path still leads into its directory. Another one may be a new author's.
+    /// Whether the history's path still leads into the same directory. A new directory of that name may be another author's.
     fn is_in_own_directory(&self, history: &Path) -> bool {
         let own = self.directory.as_ref().and_then(|directory| directory.metadata().ok());
         let found = fs::metadata(history.with_file_name("."));

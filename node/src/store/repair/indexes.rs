@@ -22,7 +22,8 @@ const SAME_TARGET: &str = "substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, 
 /// A partial index of the message table.
 struct MessageIndex {
     name: &'static str,
-    /// The condition for the rows that the index covers, exactly as the schema has it.
+    /// The condition for the rows that the index covers, exactly as the schema has it. The numbers are those of
+    /// [`distchat_crdt::kind`].
     covers: &'static str,
     /// What an entry `i` shares with its row `m`, besides the room and the key.
     shared: &'static [&'static str],

@@ -117,6 +117,7 @@ pub(crate) fn rewrite(
 
     let sums = derive(&tx, room, walk)?;
     mended.differed |= stored_sums.as_ref().is_some_and(|stored_sums| *stored_sums != sums);
+    // A frontier that is no key is damaged, and is discarded.
     tx.execute(
         "UPDATE room SET frontier = NULL WHERE no = ? AND frontier IS NOT NULL
             AND NOT (typeof(frontier) = 'blob' AND length(frontier) = ?)",

@@ -54,6 +54,7 @@ pub(crate) fn step(conn: &Connection, room: RoomNo, own: AuthorId, from: Key) ->
     for ((stored, is_own), message) in held.iter().zip(Message::decode_each(&bytes)) {
         let is_sound = |message: Message| {
             let is_own_column_sound = match is_own {
+                // The author may be a key that the profile has had before.
                 Some(1) => true,
                 Some(0) => message.author() != own,
                 _ => false,

@@ -17,7 +17,7 @@ use crate::store::RoomNo;
 
 /// How many entries are looked up in the history at once.
 const ENTRIES_PER_ROUND: usize = if cfg!(test) { 3 } else { 256 };
-/// Reading lines goes on while at least one in this many matches.
+/// Scanning goes on while at least one line in this many matches.
 const MAX_LINES_PER_HIT: usize = if cfg!(test) { 2 } else { 40 };
 /// After this many messages of a damaged room that could not be read, a search leaves the rest of the room out. There may
 /// be hundreds of thousands.

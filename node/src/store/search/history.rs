@@ -87,7 +87,7 @@ pub(in crate::store) struct History {
 pub(in crate::store) enum HistoryConnection {
     /// A read-only connection.
     Own(Connection),
-    /// The writer's connection, which is the only one if the history is in memory. The handle is weak, because the
+    /// The writer's connection, which is the only one in memory and in a period. The handle is weak, because the
     /// writer runs as long as there is a strong one.
     Writer(mpsc::WeakSender<writer::WriterTask>),
 }
@@ -196,6 +196,7 @@ impl History {
                 let revises = if KindRole::of(kind).is_revision() { kinds::target(&message) } else { None };
                 Some(Text { key: *key, document, revises, is_file: kind == kind::FILE })
             })?;
+            // An edit of a file replaces only its caption. The file must still be found by its name.
             let add_file_name = |(_, mut text): (Key, Text)| {
                 if let Some(line) = text.revises
                     && let Some(file) = files::as_shared(reader, line)?

@@ -1,4 +1,7 @@
 //! The indexer's thread. It does the tasks in its queue and, in between and at its own pace, takes in missing messages.
+//!
+//! A room is *marked* if it has commits that the indexer was not told of. A *walk* through its keys then finds what is
+//! missing, in short *steps*: see [`super::work`].
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,7 +30,7 @@ const BATCH: usize = 500;
 /// How many messages from the queue may wait to be taken in. If there are more, their rooms are walked instead.
 const MAX_WAITING: usize = 1000;
 /// How many steps a search waits for if the index is nearly complete. After a kill, each room that had waiting
-/// messages needs two. Unit tests take the steps themselves.
+/// messages needs two steps. Unit tests take the steps themselves.
 const QUICK_STEPS: usize = if cfg!(test) { 0 } else { 256 };
 /// How long to leave the index alone after a failure, or if it was damaged more than once.
 const PAUSE: Duration = Duration::from_secs(60);
@@ -119,7 +122,8 @@ impl Indexer {
                 }
                 #[cfg(test)]
                 Ok(Some(IndexerTask::Sql(script, done))) => {
-                    self.open().unwrap().sql(script);
+                    self.open().unwrap();
+                    self.builder.as_ref().unwrap().sql(script);
                     done.send(()).unwrap();
                 }
                 #[cfg(test)]
@@ -220,19 +224,20 @@ impl Indexer {
             }
         }
 
+        // A failed step has closed the index.
         self.open()?;
         let builder = self.builder.as_mut().ok_or(StoreError::Closed)?;
         builder.find(&self.history, question, limit)
     }
 
-    /// Opens the index, if it is not open.
-    fn open(&mut self) -> Result<&mut IndexBuilder, IndexError> {
+    /// Opens the index, if it is not open. After this, `builder` is always set.
+    fn open(&mut self) -> Result<(), IndexError> {
         if self.builder.is_none() {
             // Opening the index compares the tallies of all rooms, so the marks are not needed any more.
             self.marks.take_rooms();
             self.builder = Some(IndexBuilder::begin(Index::open(self.path.as_deref())?, &self.history)?);
         }
-        self.builder.as_mut().ok_or(IndexError::Misfit)
+        Ok(())
     }
 
     /// Takes in the waiting messages.
@@ -250,6 +255,7 @@ impl Indexer {
         Ok(())
     }
 
+    /// Makes the builder look for missing messages in the marked rooms.
     fn take_up_marks(&mut self) -> Result<(), IndexError> {
         self.open()?;
         let marked = self.marks.take_rooms();

@@ -4,6 +4,8 @@
 //! room; comparing that with the history shows what is missing. So the history is written as if there were no index.
 //! Once new messages are on disk, the indexer's thread is told of them through a bounded queue. Messages that it is not
 //! told of, it finds by itself.
+//!
+//! A period has an index of its own, in memory and without a thread. That index catches up when it is searched.
 
 mod find;
 mod history;
@@ -85,10 +87,16 @@ enum IndexerTask {
 /// A handle on the indexer. Its thread ends when it is closed or the last handle is dropped.
 #[derive(Clone)]
 pub(super) struct Search {
-    queue: mpsc::Sender<IndexerTask>,
+    mode: IndexerMode,
     marks: Arc<Marks>,
-    /// The indexer of a period, which has no thread.
-    on_demand: Option<Arc<Mutex<Indexer>>>,
+}
+
+#[derive(Clone)]
+enum IndexerMode {
+    /// The indexer has a thread, which takes tasks from this queue.
+    Thread(mpsc::Sender<IndexerTask>),
+    /// The indexer of a period, which works only during a search.
+    OnDemand(Arc<Mutex<Indexer>>),
 }
 
 /// What the indexer learns without using up space in its queue.
@@ -134,14 +142,14 @@ impl Search {
             }
         };
         let thread = thread::Builder::new().name("store-search".into()).spawn(work);
-        (Self { queue: sender, marks, on_demand: None }, thread)
+        (Self { mode: IndexerMode::Thread(sender), marks }, thread)
     }
 
-    /// Returns an index in memory that catches up only when it is searched. Its queue is closed, so each commit marks its room.
+    /// Returns an index in memory that catches up only when it is searched.
     pub(super) fn on_demand(history: History) -> Self {
         let marks = Arc::new(Marks::new());
         let indexer = Indexer::new(None, history, marks.clone(), Pace::default());
-        Self { queue: mpsc::channel(1).0, marks, on_demand: Some(Arc::new(indexer.into())) }
+        Self { mode: IndexerMode::OnDemand(Arc::new(Mutex::new(indexer))), marks }
     }
 
     /// Tells the indexer of a room's messages that are on disk. Does not block.
@@ -151,10 +159,14 @@ impl Search {
         if messages.is_empty() {
             return;
         }
+        let IndexerMode::Thread(queue) = &self.mode else {
+            self.marks.rooms().insert(room);
+            return;
+        };
         if messages.len() <= MAX_LIVE {
             let revises = messages.iter().any(|message| KindRole::of(message.kind()).is_revision());
             let keys = messages.iter().map(Message::key).collect();
-            let sent = self.queue.try_send(IndexerTask::Committed { room, keys, revises });
+            let sent = queue.try_send(IndexerTask::Committed { room, keys, revises });
             if sent.is_ok() {
                 return;
             }
@@ -164,34 +176,42 @@ impl Search {
         let is_newly_marked = self.marks.rooms().insert(room);
         if is_newly_marked {
             // If the queue is full, the indexer is awake anyway, and checks the marks when it has emptied the queue.
-            let _ = self.queue.try_send(IndexerTask::Marked);
+            let _ = queue.try_send(IndexerTask::Marked);
         }
     }
 
     /// Finds the newest lines with these words.
     pub(super) async fn find(&self, question: ParsedQuery, limit: usize) -> Result<StoredHits, SearchError> {
-        if let Some(indexer) = self.on_demand.clone() {
-            let find = move || indexer.lock().map_err(|_| SearchError::Stopped)?.catch_up_and_find(&question, limit);
-            return tokio::task::spawn_blocking(find).await.map_err(|_| SearchError::Stopped)?;
+        match &self.mode {
+            IndexerMode::Thread(queue) => {
+                let (reply, answer) = oneshot::channel();
+                queue.send(IndexerTask::Find { question, limit, reply }).await.map_err(|_| SearchError::Stopped)?;
+                answer.await.map_err(|_| SearchError::Stopped)?
+            }
+            IndexerMode::OnDemand(indexer) => {
+                let indexer = indexer.clone();
+                let find =
+                    move || indexer.lock().map_err(|_| SearchError::Stopped)?.catch_up_and_find(&question, limit);
+                tokio::task::spawn_blocking(find).await.map_err(|_| SearchError::Stopped)?
+            }
         }
-        let (reply, answer) = oneshot::channel();
-        self.queue.send(IndexerTask::Find { question, limit, reply }).await.map_err(|_| SearchError::Stopped)?;
-        answer.await.map_err(|_| SearchError::Stopped)?
     }
 
-    /// Deletes the index. It is built anew in the background.
+    /// Deletes the index, which is built anew in the background. That of a period has no file, and is left alone.
     pub(super) async fn reset(&self) {
+        let IndexerMode::Thread(queue) = &self.mode else { return };
         let (sender, done) = oneshot::channel();
         // If the thread has ended, the next start finds that the index does not match the history.
-        if self.queue.send(IndexerTask::Reset(sender)).await.is_ok() {
+        if queue.send(IndexerTask::Reset(sender)).await.is_ok() {
             done.await.ok();
         }
     }
 
-    /// Makes the indexer take in the waiting messages, and end.
+    /// Makes the indexer's thread, if there is one, take in the waiting messages and end.
     pub(super) async fn close(&self) {
+        let IndexerMode::Thread(queue) = &self.mode else { return };
         // Fails only if the thread has ended already.
-        let _ = self.queue.send(IndexerTask::Close).await;
+        let _ = queue.send(IndexerTask::Close).await;
     }
 }
 
@@ -200,22 +220,27 @@ mod tests {
     use super::*;
 
     impl Search {
+        fn queue(&self) -> &mpsc::Sender<IndexerTask> {
+            let IndexerMode::Thread(queue) = &self.mode else { panic!("the indexer has no thread") };
+            queue
+        }
+
         /// Makes the indexer do a number of steps now.
         pub(in crate::store) async fn steps(&self, steps: usize) {
             let (sender, done) = oneshot::channel();
-            self.queue.send(IndexerTask::Steps(steps, sender)).await.ok();
+            self.queue().send(IndexerTask::Steps(steps, sender)).await.ok();
             done.await.unwrap();
         }
 
         pub(in crate::store) async fn sql(&self, script: &'static str) {
             let (sender, done) = oneshot::channel();
-            self.queue.send(IndexerTask::Sql(script, sender)).await.ok();
+            self.queue().send(IndexerTask::Sql(script, sender)).await.ok();
             done.await.unwrap();
         }
 
         pub(in crate::store) async fn panic(&self) {
-            self.queue.send(IndexerTask::Panic).await.ok();
-            self.queue.closed().await;
+            self.queue().send(IndexerTask::Panic).await.ok();
+            self.queue().closed().await;
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Splits text into the tokens that the index stores.
 //!
-//! A word is one token, and so is each symbol or emoji. Punctuation only separates. Text without spaces has a token for each
-//! pair of adjacent letters, and one for its last letter: so every part of it is a phrase of tokens.
+//! A word is one token, and so is each symbol or emoji. Punctuation only separates. A script without spaces, such as
+//! Chinese, has a token for each pair of adjacent letters, and one for its last letter: so every part of it is a phrase
+//! of tokens.
 
 use distchat_crdt::AuthorId;
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
@@ -37,6 +38,7 @@ pub(super) fn tokens(text: &str) -> Vec<(Kind, String)> {
             (Some((_, flag)), Some(Kind::Symbol)) if is_half_flag(c) && flag.parse().is_ok_and(is_half_flag) => {
                 flag.push(c);
             }
+            // The previous letter was not the last after all: its token becomes a pair.
             (Some((last_kind, letters)), Some(Kind::LastLetter)) => {
                 *last_kind = Kind::Pair;
                 letters.push(c);

@@ -15,7 +15,7 @@ pub(crate) struct ParsedQuery {
     phrases: Vec<Phrase>,
     pub(super) rooms: Vec<RoomName>,
     pub(super) author: Option<String>,
-    /// The first and the last place in the index.
+    /// The first and the last [place](super::places) in the index that is searched.
     pub(super) places: (i64, i64),
     pub(super) before: Option<distchat_crdt::Key>,
 }
@@ -106,6 +106,7 @@ impl Phrase {
                 tokens.pop();
                 false
             }
+            // A single letter must also match the pairs that begin with it.
             [.., (Kind::LastLetter, _)] => true,
             [.., (Kind::Word, _)] => may_go_on,
             _ => false,

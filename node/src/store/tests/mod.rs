@@ -26,7 +26,7 @@ use super::*;
 use crate::model::line::Page;
 
 /// Nothing was shown before.
-const FRONTIER: Frontier = Frontier { key: Key::MIN, unfinished: false };
+const FRONTIER: Frontier = Frontier { key: Key::MIN, is_catching_up: false };
 
 /// The key pair of a numbered author.
 fn keypair(author: u8) -> Keypair {

@@ -136,8 +136,8 @@ async fn late_flag_is_stored() {
     let own = keypair(9).author();
     for (range, frontier) in [
         (2..3, FRONTIER),
-        (0..1, Frontier { key: messages[2].key(), unfinished: true }),
-        (1..2, Frontier { key: messages[1].key(), unfinished: true }),
+        (0..1, Frontier { key: messages[2].key(), is_catching_up: true }),
+        (1..2, Frontier { key: messages[1].key(), is_catching_up: true }),
     ] {
         let (sender, done) = oneshot::channel();
         let commit = Arc::new(commit_of(messages[range].to_vec()));
@@ -168,8 +168,8 @@ async fn late_flag_is_stored() {
         .map(|line| line.late)
         .collect();
     assert_eq!(late, [true, false, false]);
-    assert_eq!(store.load(room, own).await.unwrap().frontier, Some(messages[1].key()));
+    assert_eq!(store.load(room, own).await.unwrap().interrupted_frontier, Some(messages[1].key()));
     save(&store, room, vec![messages[3].clone()]).await.unwrap();
-    assert_eq!(store.load(room, own).await.unwrap().frontier, None);
+    assert_eq!(store.load(room, own).await.unwrap().interrupted_frontier, None);
     store.close().await;
 }

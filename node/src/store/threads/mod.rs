@@ -41,7 +41,7 @@ pub(crate) type Shown = Arc<dyn Fn(AuthorId, Key, u64) -> bool + Send + Sync>;
 /// The threads of some lines, as far as they are known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Forest {
-    /// How many steps a walk up takes, and how many replies of a thread are found.
+    /// How many steps a walk up takes at most, and how many replies of a thread are found at most.
     limit: usize,
     /// For each line that was asked about, the highest line above it so far.
     roots: BTreeMap<Key, Key>,
@@ -115,16 +115,17 @@ impl Store {
             let mut forest = known.clone();
             let tx = conn.unchecked_transaction()?;
             let mut statement = tx.prepare_cached(&REPLIES)?;
-            let mut last_target = Some(MAX_KEY);
+            // The greatest key with a reply, up to the current root. `None` once there is no more.
+            let mut next_answered = Some(MAX_KEY);
             let roots: BTreeSet<Key> = known.roots.values().copied().collect();
             for root in roots.into_iter().rev() {
                 // Few lines have replies, so one query finds the next line that has any, and the roots between need none.
-                if last_target.is_some_and(|target| target > root) {
-                    last_target = about::last_target(&tx, room, REPLY, root)?;
+                if next_answered.is_some_and(|target| target > root) {
+                    next_answered = about::last_target(&tx, room, REPLY, root)?;
                 }
                 let mut replies = forest.replies.remove(&root).unwrap_or_default();
                 let mut unvisited = replies.clone();
-                if last_target == Some(root) {
+                if next_answered == Some(root) {
                     unvisited.insert(root);
                 }
                 while replies.len() < known.limit

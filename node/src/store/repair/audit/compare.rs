@@ -76,7 +76,7 @@ impl Walk {
     }
 
     fn compare_heads(&mut self, stored: &[Key]) {
-        // If the judged room has forgotten claims, some of its heads may be wrong.
+        // A room forgets claims if there are too many. Some of its heads may then differ without any damage.
         if self.room.claims_forgotten() > 0 {
             return;
         }
@@ -91,7 +91,7 @@ impl Walk {
         let forgotten = self.room.claims_forgotten() > 0;
         let holes: BTreeSet<Claim> = self.room.holes().collect();
         for claim in holes.symmetric_difference(stored) {
-            // A room forgets only claims that vouch for nothing.
+            // A difference is no fault if the claim may have been forgotten. A claim that vouches for a message never is.
             if claim.vouched_seq.is_some() || !forgotten {
                 self.report(Some(claim.key), Fault::Claim);
             }

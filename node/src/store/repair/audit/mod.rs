@@ -30,8 +30,8 @@ enum AuditConnection {
     /// A connection of its own, in one transaction, so that all steps see the same state. It is taken out while a step
     /// runs.
     Own(Option<Connection>),
-    /// The writer's connection, if the history is in memory or has lost its name, so that no other can be opened. Each
-    /// room is judged without a break.
+    /// The writer's connection, if the history is in memory or its file was moved, so that no other can be opened.
+    /// Each room is judged in one job, so that no commit comes in between.
     Shared(Store),
 }
 

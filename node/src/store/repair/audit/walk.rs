@@ -168,19 +168,18 @@ impl Walk {
                 }
             }
         }
-        // If the row's key is not that of its message, either of them was changed. If it was the message, its signature is
-        // wrong, and nobody vouches for it.
+        // If the row's key is not that of its message, either of them was changed. The merge tells which: it refuses a
+        // changed message, whose signature is wrong, and for which nobody vouches.
         let all_authentic = self.room.merge(candidates).unauthentic == 0;
         for (row_key, key, wrong_column) in rows {
             let is_refused = !all_authentic && !self.room.index().contains(&key);
-            let fault = match wrong_column {
-                _ if is_refused && row_key == key => Fault::Unauthentic,
-                _ if is_refused => Fault::Changed,
-                Some(column) => {
-                    self.with_wrong_column += 1;
-                    Fault::Column(column)
-                }
-                None => continue,
+            let fault = if is_refused {
+                if row_key == key { Fault::Unauthentic } else { Fault::Changed }
+            } else if let Some(column) = wrong_column {
+                self.with_wrong_column += 1;
+                Fault::Column(column)
+            } else {
+                continue;
             };
             self.fault(row_key, fault);
         }
@@ -255,6 +254,7 @@ impl StoredRow {
             "seq" => value == message.seq().cast_signed(),
             "body_at" => usize::try_from(value) == Ok(message.body_at()),
             "late" => matches!(value, 0 | 1),
+            // Any number is a valid time of arrival.
             _ => true,
         };
         for (name, value) in self.columns {

@@ -8,6 +8,8 @@
 //! signature is right. Either alone is enough: the id may have been changed, and the row may be gone. The rooms' rules
 //! are applied later.
 //!
+//! A *cell* is a row's place in a page, and a *frame* is a copy of a page in the write-ahead log.
+//!
 //! Of the file format (sqlite.org/fileformat2.html) only cells and their overflow pages are needed, because messages of
 //! more than a quarter of a page are not stored in one piece. If a cell cannot be read, messages in one piece are still
 //! found.
@@ -208,18 +210,19 @@ impl Pages {
     /// Returns the `nth` copy of a page. Those in the log come first, beginning with the newest, then the one in the
     /// file.
     fn copy(&mut self, no: u32, nth: usize) -> Option<Vec<u8>> {
-        let before = u64::from(no.checked_sub(1)?);
-        let mut further = nth;
+        // SQLite numbers pages from 1.
+        let index_in_file = u64::from(no.checked_sub(1)?);
+        let mut copies_in_log = 0;
         if let Some(log) = &mut self.log {
             let frames = log.copies.get(&no).map_or(&[][..], Vec::as_slice);
             if let Some(frame) = frames.iter().rev().nth(nth).copied() {
                 let (_, page) = log.frame(frame);
                 return Some(page);
             }
-            further -= frames.len();
+            copies_in_log = frames.len();
         }
-        let is_in_file = further == 0 && before < self.count;
-        if is_in_file { Some(self.at(before)) } else { None }
+        let is_in_file = nth == copies_in_log && index_in_file < self.count;
+        if is_in_file { Some(self.at(index_in_file)) } else { None }
     }
 }
 
@@ -237,6 +240,7 @@ fn scan_log<E>(pages: &mut Pages, skipped: u64, take: &mut Take<'_, E>) -> Resul
 /// Searches a page. SQLite numbers them from 1.
 fn scan<E>(pages: &mut Pages, page: &[u8], page_no: u64, take: &mut Take<'_, E>) -> Result<(), E> {
     let header_at = if page_no == 1 { FILE_HEADER } else { 0 };
+    // Such a page may have rows of the table `room`. The rows of `message` are in index pages.
     if page.get(header_at) == Some(&TABLE_LEAF) {
         for cell in cells(page, header_at) {
             if let Some(name) = page.get(cell..).and_then(room) {

@@ -58,6 +58,7 @@ pub(in crate::store) fn state(path: &Path) -> io::Result<FileState> {
         (0 | 1, _) if log_len > 0 => lost("it is missing or empty, but its log exists"),
         (0 | 1, Some(1..)) => lost("it is missing or empty, but its journal exists"),
         (0, _) => Ok(FileState::Empty),
+        // The first transaction writes one page, and no log.
         (_, Some(0)) if file_len > OLD_PAGE as u64 || log_len > 0 => {
             lost("the journal beside it belongs to another file")
         }

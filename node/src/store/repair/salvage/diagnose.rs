@@ -46,7 +46,8 @@ pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Reason>, Store
 /// checks one of any size, and each room is judged.
 ///
 /// # Errors
-/// [`StoreError::Damaged`] if SQLite or the disk says so, and [`StoreError::Row`] if the files themselves show it.
+/// [`StoreError::Damaged`] if SQLite or the disk reports damage, which the caller checks a second time.
+/// [`StoreError::Row`] if the bytes of the files show it, which needs no second check.
 fn examine(path: &Path, own: AuthorId, check_all: bool) -> Result<Option<AuthorId>, StoreError> {
     let tell = |what: String| reports::add(path, &what).map_err(|error| StoreError::io(path, &error));
     // Checked first, because SQLite truncates a broken log, whatever the reason.
@@ -56,6 +57,7 @@ fn examine(path: &Path, own: AuthorId, check_all: bool) -> Result<Option<AuthorI
         return Err(StoreError::row(detail));
     }
     match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
+        // A search index shows that there has been a history.
         creation::FileState::Empty if path.with_file_name("search.sqlite3").exists() => tell(format!(
             "the history {} was missing or empty, although there had been one: its messages are fetched from \
              computers that have them",
@@ -71,6 +73,7 @@ fn examine(path: &Path, own: AuthorId, check_all: bool) -> Result<Option<AuthorI
              since: missing messages are recovered from it, or fetched from computers that have them",
             path.display()
         ))?;
+        // One wrong place suggests later damage to a change that was acknowledged, and not a power failure.
         if in_one_place {
             last_change::keep(path, &log, sound).map_err(|error| StoreError::io(path, &error))?;
         }

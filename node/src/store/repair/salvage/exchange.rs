@@ -201,7 +201,8 @@ fn timestamp(moment: SystemTime) -> String {
     let seconds = moment.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     let days = seconds / 86400;
     let second = seconds % 86400;
-    // Count years from March, in the Gregorian calendar's cycle of 400 years.
+    // Years are counted from March, so that a leap day is the last of its year. From 1 March of the year 0 to 1970 there
+    // are 719,468 days. The calendar repeats after 400 years, or 146,097 days. Five months from March have 153 days.
     let day = days + 719_468;
     let cycle = day / 146_097;
     let day_of_cycle = day % 146_097;

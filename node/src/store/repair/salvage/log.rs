@@ -62,7 +62,7 @@ pub(in crate::store) enum LogState {
 /// checksum of a third one is wrong as well.
 const MAX_PAGES_IN_ONE_PLACE: u64 = 3;
 
-/// How many logs ago a page may have been written that is found in the place of another one.
+/// A frame counts as left over from an earlier log if its first salt is smaller than this log's by at most this.
 const MAX_LOG_AGE: u32 = 1 << 20;
 
 /// The first transaction with a wrong checksum, as far as it has been read.
@@ -112,7 +112,7 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
         let computed = sums.after(previous_stored, &frame);
         let was_previous_changed = previous_stored != previous_computed;
         let continues = stored == computed || (was_previous_changed && stored == sums.after(previous_computed, &frame));
-        let earlier = previous_stored;
+        let sum_before = previous_stored;
         previous_stored = stored;
         previous_computed = computed;
 
@@ -128,7 +128,7 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
             }
             // The checksum does not cover the salts. A page that really is of an earlier log would not continue it.
             let has_changed_salts = continues && !is_of_this_log;
-            let has_lost_end_mark = is_of_this_log && !is_end && sums.was_end(earlier, &frame);
+            let has_lost_end_mark = is_of_this_log && !is_end && sums.was_end(sum_before, &frame);
             if has_changed_salts || has_lost_end_mark {
                 return changed(number);
             }
@@ -193,8 +193,8 @@ impl Checksums {
         self.add(self.add(before, &frame[..END_MARK.end]), &frame[FRAME_HEADER..])
     }
 
-    /// Whether the page ended a transaction until a bit was lost. The mark of an end is the number of pages in the database,
-    /// which may have only one bit set. Without it the log would look as if it was cut off.
+    /// Whether the frame's checksum would be right if one bit of its end mark were set. The mark is the number of pages in
+    /// the database. If that is a power of two, one lost bit makes it zero, and the log looks as if it was cut off.
     fn was_end(&self, before: [u32; 2], frame: &[u8]) -> bool {
         (0..32).any(|bit| {
             let head = [&frame[PAGE_NUMBER], &(1_u32 << bit).to_be_bytes()].concat();

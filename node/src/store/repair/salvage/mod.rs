@@ -222,7 +222,7 @@ fn recover(sources: &[&Path], new: &Path, own: AuthorId) -> Result<Recovered, St
         })?;
     }
     importer.flush()?;
-    // The user has not joined these rooms just now. The time 0 says that it is unknown when.
+    // Adding the rooms has recorded that they were joined just now. The time 0 says that it is unknown when.
     conn.execute("UPDATE arrival SET arrived = 0", [])?;
 
     for (room, has_name) in rooms(&conn)? {
@@ -307,6 +307,7 @@ impl<'a> Importer<'a> {
             let row = Row { room, message, own, arrived_ms: arrived.cast_unsigned(), late, is_outgoing: false };
             if row.insert(&mut insert)? {
                 new.entry(room).or_default().insert(message.key());
+                // It is not known which envelopes were opened, so all are tried again.
                 if message.kind() == distchat_crdt::kind::ENVELOPE {
                     mail::enqueue(&tx, "unopened", (room, message.key()))?;
                 }
@@ -315,7 +316,7 @@ impl<'a> Importer<'a> {
         drop(insert);
         for (room, new) in new {
             let new: Vec<Key> = new.into_iter().collect();
-            // Searches rely on the lists of keys, and may come first.
+            // A search relies on the lists of keys, and may come before the room is judged.
             keys::insert(&tx, room, &new)?;
             // A room without checksums is judged when it is next opened.
             tx.execute("DELETE FROM sums WHERE room = ?", [room.0])?;
