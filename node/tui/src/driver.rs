@@ -42,7 +42,8 @@ const ROOMS_INTERVAL: Duration = Duration::from_secs(1);
 const FRAME_INTERVAL: Duration = Duration::from_millis(33);
 /// How often the chat's memory is written to disk.
 const REMEMBER_INTERVAL: Duration = Duration::from_secs(20);
-/// How long keys wait while a private room is being entered. They are meant for it, but Ctrl-C must work if the node hangs.
+/// How long keys wait while a private room is being entered. The keys are meant for that room, but Ctrl-C must
+/// work if the node hangs.
 const TYPE_AHEAD_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the terminal may take to accept the last frame, and the node the last reading positions.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -77,8 +78,8 @@ pub(super) struct Chat {
     keys: Keyboard,
     signals: Signals,
     logs: Logs,
-    /// What was last written to disk.
-    memory: Memory,
+    /// The drafts and the input history, as last written to disk. See [`crate::remembered`].
+    saved_memory: Memory,
     memory_writer: MemoryWriter,
     options: TuiOptions,
     desktop: Desktop,
@@ -87,14 +88,17 @@ pub(super) struct Chat {
     pending: FuturesUnordered<BoxFuture<'static, Option<EffectResult>>>,
     /// After the user has asked to quit, the wait until another node has their messages.
     lingering: Option<BoxFuture<'static, ()>>,
-    /// The only thing that the screen shows until a key is pressed.
+    /// While this is set, the screen shows only these lines, without the layout. Any key ends that.
     lines_to_copy: Option<Vec<String>>,
     /// When the chat's memory is written to disk again.
     remember_due: Instant,
     /// When the last key came while no private room was being entered. [`TYPE_AHEAD_TIMEOUT`] counts from here.
     last_key_at: Instant,
+    /// When [`Self::look_for_others`] may ask the node again.
     nearby_due: Instant,
+    /// For how long the node has had no peer.
     solitude: nearby::Solitude,
+    /// When the next batch of events is handled. See [`GATHER_TIME`].
     events_due: Instant,
     /// `None` while the screen needs no new frame.
     frame_due: Option<Instant>,
@@ -123,7 +127,7 @@ impl Chat {
             events: node.events().await,
             view: View::new(node.clone()),
             memory_writer: MemoryWriter::new(app.remembered.memory().clone()),
-            memory: app.remembered.memory().clone(),
+            saved_memory: app.remembered.memory().clone(),
             outbox,
             node,
             app,
@@ -196,6 +200,7 @@ impl Chat {
         };
         let log = self.logs.lines.as_mut().map(mpsc::Receiver::recv);
         let takes_keys = !self.app.room_switch.is_pending() || self.last_key_at.elapsed() >= TYPE_AHEAD_TIMEOUT;
+        // Whatever happens is drawn with the next regular frame, unless its arm sets another time.
         let mut next_frame = Some(self.drawn_at + FRAME_INTERVAL);
         tokio::select! {
             biased;
@@ -211,10 +216,10 @@ impl Chat {
                 self.drawn_at = Instant::now();
                 next_frame = None;
             }
-            Some(finished) = self.outbox.next() => self.take_result(effect_result(finished)),
-            Some(done) = self.pending.next(), if !self.pending.is_empty() => self.take_result(done),
+            Some(finished) = self.outbox.next() => self.handle_result(effect_result(finished)),
+            Some(done) = self.pending.next(), if !self.pending.is_empty() => self.handle_result(done),
             event = event => match event {
-                Some(first) => self.take_events(first),
+                Some(first) => self.handle_events(first),
                 None => return Ok(Flow::Quit),
             },
             change = self.view.changed() => self.app.done(EffectResult::View(change)),
@@ -249,6 +254,7 @@ impl Chat {
 
     /// While the user is alone in the current room, finds out where the peers are and whether the relays work.
     fn look_for_others(&mut self) {
+        // This comes before any return, because `Solitude` must also see the times at which the node has peers.
         let is_alone_for_long = self.solitude.is_long(&self.node);
         let has_peers = self.app.node.peers > 0;
         let Some(room) = self.app.room_mut() else { return };
@@ -259,6 +265,7 @@ impl Chat {
         }
 
         let mut requests = Vec::new();
+        // Without peers, the answer is empty, and clears the rooms that were suggested before.
         if has_peers || !room.nearby.is_empty() {
             requests.push(IoRequest::Nearby(room.name.clone()));
         }
@@ -273,7 +280,7 @@ impl Chat {
         }
     }
 
-    fn take_events(&mut self, first: Notification) {
+    fn handle_events(&mut self, first: Notification) {
         let begun = Instant::now();
         self.app.node.capabilities = self.node.capabilities();
         self.on_notification(first);
@@ -327,10 +334,10 @@ impl Chat {
         self.app.update_rooms(current.into_iter().collect(), now);
     }
 
-    fn take_result(&mut self, done: Option<EffectResult>) {
+    fn handle_result(&mut self, done: Option<EffectResult>) {
         let Some(done) = done else { return };
         if let EffectResult::Ran { .. } | EffectResult::Erased(_) = done {
-            // The room may have changed, and another chat of the profile may be started soon.
+            // The current room or the input history may have changed. The next tick saves them, for a chat that starts soon.
             self.remember_due = Instant::now();
         }
         if let EffectResult::Ran { outcome, .. } = &done {
@@ -404,7 +411,7 @@ impl Chat {
                 Effect::Post { room, post } => self.outbox.post(UNNUMBERED, room, post),
                 Effect::Command(command) => self.outbox.command(self.app.rooms.current_name().cloned(), command),
                 Effect::WillNotify(key) => {
-                    // A bell does not replace another program's notification on the desktop.
+                    // If this chat only rings a bell, another program should still notify on the desktop.
                     if matches!(self.options.notify, Notify::Desktop) {
                         self.pending.push(self.answer(IoRequest::Notified(key)));
                     }
@@ -416,9 +423,10 @@ impl Chat {
                     self.lines_to_copy = Some(lines);
                     self.frame_due = Some(Instant::now());
                 }
-                Effect::LeaveNow => return Ok(Flow::Quit),
-                Effect::Leave if self.app.is_quitting => return Ok(Flow::Quit),
-                Effect::Leave => {
+                Effect::QuitNow => return Ok(Flow::Quit),
+                // A user who asks a second time does not want to wait.
+                Effect::Quit if self.app.is_quitting => return Ok(Flow::Quit),
+                Effect::Quit => {
                     self.app.is_quitting = true;
                     self.outbox.transfers.leave();
                     if !self.outbox.transfers.is_empty() {
@@ -488,8 +496,8 @@ impl Chat {
         self.outbox.transfers.abandon();
         while !self.outbox.is_empty() {
             tokio::select! {
-                Some(finished) = self.outbox.next() => self.take_result(effect_result(finished)),
-                Some(done) = self.pending.next() => self.take_result(done),
+                Some(finished) = self.outbox.next() => self.handle_result(effect_result(finished)),
+                Some(done) = self.pending.next() => self.handle_result(done),
                 () = self.signals.recv() => return,
             }
             // A queued command may have begun another transfer.
@@ -501,12 +509,13 @@ impl Chat {
     fn write_memory(&mut self) -> Option<BoxFuture<'static, Option<EffectResult>>> {
         let directory = self.node.directory()?.to_owned();
         let memory = self.app.updated_memory();
-        if *memory == self.memory && !self.memory_writer.is_behind() {
+        let last_write_failed = self.memory_writer.is_behind();
+        if *memory == self.saved_memory && !last_write_failed {
             return None;
         }
         self.remember_due = Instant::now() + REMEMBER_INTERVAL;
         let memory = memory.clone();
-        self.memory.clone_from(&memory);
+        self.saved_memory.clone_from(&memory);
         let writer = self.memory_writer.clone();
         let written = tokio::task::spawn_blocking(move || writer.write(&memory, &directory));
         Some(written.map(|written| written.ok()?.err().map(EffectResult::Failed)).boxed())
@@ -519,6 +528,7 @@ fn effect_result(finished: Finished) -> Option<EffectResult> {
         Finished::Post { room, post, result, .. } => {
             result.err().map(|why| EffectResult::NotPosted { room, post, why: why.message })
         }
+        // These notices warn of mentions that have not reached their person.
         Finished::Mentions(notices) if notices.is_empty() => None,
         Finished::Mentions(notices) => Some(EffectResult::Failed(notices.join("; "))),
         Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),

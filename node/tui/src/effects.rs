@@ -18,6 +18,8 @@ const MAX_MEMBERS: usize = 1_000;
 const MAX_FUTURE: usize = 200;
 
 /// Returns the answer, if there is anything to tell. `current` is the room on the screen.
+///
+/// What only adds to the screen, such as members or completions, fails without a notice: the screen keeps what it has.
 pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoRequest) -> Option<EffectResult> {
     let failed = |problem: Problem| EffectResult::Failed(problem.message);
     Some(match request {

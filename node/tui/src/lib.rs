@@ -5,7 +5,8 @@
 //! the loop that connects them with the [`terminal`] and the node.
 //!
 //! A *line* is a message as in the glossary, or what the user types; a *row* is a row of the screen. A room is *listed* when
-//! the chat has a [`room::RoomView`] of it, and *open* when the node runs it.
+//! the chat has a [`room::RoomView`] of it, and *open* when the node runs it. A *frame* is one picture of the screen,
+//! and a *tick* comes once a second. A text is *escaped* once `visible` has spelled out its control and invisible characters.
 #![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
 #![allow(rustdoc::private_intra_doc_links, reason = "only maintainers read this documentation, with its private items")]
 
@@ -74,6 +75,7 @@ pub async fn run(
     let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
     app.hints.login = distchat_client::profile::login_name();
     app.hints.second_window = options.session.second_window.take();
+    // `attached` says that another program runs the node. A second window has its own hint for that.
     let is_first_window = app.hints.second_window.is_none();
     if is_first_window && let Some(text) = &options.session.attached {
         app.notice(text);

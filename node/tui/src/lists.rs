@@ -25,7 +25,7 @@ pub(crate) enum ListSource {
     Rooms,
     /// The members of the current room.
     People,
-    /// What can be done about one of them.
+    /// The menu of actions on one member.
     Person(AuthorId),
 }
 
@@ -43,7 +43,7 @@ pub(crate) enum ListContent {
     Lines(Vec<Line>),
     Files(Box<FileReport>),
     People(BTreeMap<AuthorId, String>),
-    /// All rooms of the user's teams, and whether the node receives each.
+    /// All rooms of the user's teams, and whether each is open. Only an open room can bring mentions.
     TeamRooms(Vec<(RoomName, bool)>),
     /// The answer is still to come, or the list shows only what the chat knows anyway.
     Unfetched,

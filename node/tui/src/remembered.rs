@@ -13,7 +13,7 @@ use super::room_list::RoomList;
 
 #[derive(Default)]
 pub(super) struct Remembered {
-    /// It includes the rooms that are not listed.
+    /// This also has the drafts of rooms that are not listed now.
     memory: Memory,
     /// The rooms that have had a lifetime in this run. The profile's state loses a room's lifetime when the user deletes the room.
     rooms_that_forget: BTreeSet<RoomName>,
@@ -28,6 +28,7 @@ impl Remembered {
         &self.memory
     }
 
+    /// Notes which rooms forget, so that what is typed in them stays off the disk. Call it before the state changes.
     pub(super) fn note_lifetimes(&mut self, state: &ProfileState) {
         self.rooms_that_forget.extend(state.lifetimes().map(|(room, _)| room.clone()));
     }

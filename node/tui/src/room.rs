@@ -53,10 +53,11 @@ impl ThreadView {
     }
 }
 
-/// Why the reading position stays, although later lines are on the screen. It moves again when the user writes or returns.
+/// Why the reading position stays, although later lines are on the screen. The pause ends when the user posts, or comes
+/// back from another room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReadingPause {
-    /// The user has jumped to a line. This also ends when they see the first unread one.
+    /// The user has jumped to a line. This pause also ends when they see the first unread line.
     Jumped,
     MarkedUnread,
 }
@@ -91,7 +92,7 @@ pub(super) struct RoomView {
     pub(super) mentions: u64,
     /// Whether the user has seen lines that arrived late. To tell the node, the chat saves the same position again.
     pub(super) has_seen_late: bool,
-    /// The reading position for which the last count was asked. `None` if another is needed in any case.
+    /// The reading position from which the node was last asked to count the unread lines. `None` forces a new count.
     counted_from: Option<Key>,
     /// Whether a reading position is on its way to the node. Counts do not include it yet.
     pub(super) is_saving: bool,
@@ -172,7 +173,9 @@ impl RoomView {
     /// Marks all lines for reloading.
     pub(super) fn mark_stale(&mut self) {
         self.transcript.mark_stale();
-        self.active_transcript_mut().mark_stale();
+        if let Some(thread) = &mut self.thread {
+            thread.transcript.mark_stale();
+        }
     }
 
     /// Goes to the newest lines, as the user has asked. This ends the pause after a jump, so they count as read.
@@ -228,7 +231,7 @@ impl RoomView {
     }
 
     /// Takes an answer of the node. `now` is in milliseconds since 1970.
-    pub(super) fn take_fetched(&mut self, fetched: Fetched, now: u64) {
+    pub(super) fn apply_fetched(&mut self, fetched: Fetched, now: u64) {
         match fetched {
             Fetched::Members(members) => {
                 let before = std::mem::replace(&mut self.names, MemberNames::new(members));
@@ -281,7 +284,7 @@ impl RoomView {
             return;
         }
         self.read = self.read.max(self.transcript.newest());
-        // If the unread lines were all late, the position has not moved.
+        // If the unread lines were all late, the position has not moved, and only this flag gets it saved again.
         self.has_seen_late |= self.unread > 0;
         self.unread = 0;
         self.mentions = 0;
@@ -316,13 +319,14 @@ impl RoomView {
     }
 
     /// Takes from the profile's state how far the room is read, whether it is marked as unread, and whether it is silenced.
-    pub(super) fn take_state(&mut self, state: &ProfileState) {
+    pub(super) fn apply_state(&mut self, state: &ProfileState) {
         self.is_silenced = state.notify_level(&self.name) == NotifyLevel::None;
         let read = state.read(&self.name);
         let mark = state.unread_from(&self.name);
         // A mark moves forwards as the user reads, so only one that appears or moves back is new.
         let is_new_mark = mark.is_some_and(|mark| self.unread_from.is_none_or(|known| mark < known));
         self.unread_from = mark;
+        // Only a new mark moves the reading position back.
         if is_new_mark && read <= self.read {
             self.read = read;
             self.unread_divider = read;
@@ -332,6 +336,7 @@ impl RoomView {
         self.read = self.read.max(read);
     }
 
+    /// Returns the change that saves the reading position, if the node lacks it and it would not undo a mark as unread.
     pub(super) fn unsaved_position(&self, state: &ProfileState) -> Option<StateChange> {
         let up_to = self.read?;
         let is_unsaved = self.read > state.read(&self.name) || self.has_seen_late;
@@ -374,7 +379,7 @@ impl RoomView {
         self.transcript.arrived(line);
 
         if line.is_by_user() {
-            // A user who posts here has read what is there. A script of the same profile has not.
+            // A script of the same profile may have posted the line, so it must not mark unseen lines as read.
             if (is_looking || had_read_all) && line.delay.is_none() {
                 self.read = self.read.max(Some(line.key));
                 self.unread_divider.take_if(|divider| *divider < line.key);
@@ -402,7 +407,7 @@ impl RoomView {
         }
 
         let is_mention = line.is_for(&self.name, self.own_nick());
-        // Until the history is loaded, `read` tells what was read before the start.
+        // `read` must not move before the first load, after which `first_look` places the unread divider by it.
         if is_looking && self.transcript.is_up_to_date() {
             self.read = Some(line.key);
         } else {
@@ -419,14 +424,18 @@ impl RoomView {
         }
     }
 
+    /// Makes the next [`Self::report_position`] ask the node for a new count.
     pub(super) fn count_again(&mut self) {
         self.counted_from = None;
     }
 
+    fn needs_new_count(&self) -> bool {
+        self.counted_from != self.read || self.has_seen_late
+    }
+
     /// If the reading position has moved, returns the request to save it. If the node has it already, asks for a new count.
     pub(super) fn report_position(&mut self, state: &ProfileState) -> Option<Effect> {
-        let has_moved = self.counted_from != self.read || self.has_seen_late;
-        if self.read.is_none() || self.is_saving || !has_moved {
+        if self.read.is_none() || self.is_saving || !self.needs_new_count() {
             return None;
         }
         let unsaved = self.unsaved_position(state);
@@ -441,9 +450,8 @@ impl RoomView {
     }
 
     /// Takes the node's count, unless the reading position has moved since.
-    pub(super) fn take_count(&mut self, unread: Unread) {
-        let has_moved = self.is_saving || self.counted_from != self.read || self.has_seen_late;
-        if !has_moved {
+    pub(super) fn apply_count(&mut self, unread: Unread) {
+        if !self.is_saving && !self.needs_new_count() {
             self.unread = unread.lines;
             self.mentions = unread.mentions;
         }

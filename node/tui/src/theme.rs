@@ -77,7 +77,7 @@ impl Theme {
             ThemeChoice::None => return colourless,
             ThemeChoice::Dark => (&ON_DARK, plain.bg(Color::Indexed(237))),
             ThemeChoice::Light => (&ON_LIGHT, plain.bg(Color::Indexed(253))),
-            // No background suits a text whose colour is not known.
+            // The text's colour is not known, so no background is safe, and the selection is shown in reverse.
             ThemeChoice::Auto => (&ON_EITHER, colourless.selected),
         };
         Self {

@@ -9,6 +9,8 @@ use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthChar;
 
+const ELLIPSIS_COLUMNS: usize = 1;
+
 /// Text in one style. It may hold line feeds, which end a row, and no other control characters.
 pub(super) type Piece = (String, Style);
 
@@ -22,7 +24,7 @@ pub(super) fn span_columns(spans: &[Span<'_>]) -> usize {
     spans.iter().map(|span| columns(&span.content)).sum()
 }
 
-/// How many cells of a frame the text takes.
+/// How many cells the text takes in ratatui's buffer. That may be fewer than its [`columns`].
 pub(super) fn cells(text: &str) -> usize {
     text.graphemes(true).map(|grapheme| usize::from(grapheme.cell_width())).sum()
 }
@@ -36,6 +38,7 @@ fn grapheme_columns(grapheme: &str) -> usize {
     cells.max(grapheme.chars().map(code_point_width).sum())
 }
 
+/// A spacing mark, such as an Indic vowel sign, may get a column even if its nominal width is zero.
 fn code_point_width(character: char) -> usize {
     let width = character.width().unwrap_or(0);
     if character.general_category() == GeneralCategory::SpacingMark { width.max(1) } else { width }
@@ -106,7 +109,7 @@ pub(super) fn wrap(
 }
 
 impl Rows {
-    /// Completes the current row.
+    /// Completes the current row, or sets `cut` if that would be one row too many.
     fn end_row(&mut self) {
         if self.done.len() == self.max_rows {
             self.cut = true;
@@ -125,7 +128,7 @@ impl Rows {
         }
     }
 
-    /// Adds a complete word, which may have several styles.
+    /// Adds a complete word, which may have several styles, and empties `pieces`.
     fn add_word(&mut self, pieces: &mut Vec<Piece>) {
         if pieces.is_empty() {
             return;
@@ -166,7 +169,7 @@ pub(super) fn fit(text: &str, width: usize) -> String {
     let mut column = 0;
     for grapheme in text.graphemes(true) {
         column += grapheme_columns(grapheme);
-        if column + 1 > width {
+        if column + ELLIPSIS_COLUMNS > width {
             break;
         }
         fitted.push_str(grapheme);

@@ -16,7 +16,7 @@ use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread
 
 use super::items::indexing_note;
 use super::popup::Popup;
-use super::{App, Effect, IoRequest};
+use super::{App, COMMAND_PREFIX, Effect, IoRequest};
 use crate::lists::{ListContent, ListSource};
 use crate::room::Fetched;
 use crate::transcript::{Load, Loaded};
@@ -28,7 +28,7 @@ pub(crate) enum EffectResult {
     Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
     /// A reading position has reached the node, or has failed to.
     PositionReported { room: RoomName, is_saved: bool },
-    /// A part of the shared view is new.
+    /// The view has new alerts, or a new count of a room's unread lines.
     View(ViewChange),
     /// Something else that was asked about a room.
     Fetched(RoomName, Fetched),
@@ -82,14 +82,14 @@ impl App {
                 if !count.is_outdated
                     && let Some(room) = self.rooms.named_mut(&count.room)
                 {
-                    room.take_count(count.unread);
+                    room.apply_count(count.unread);
                 }
             }
             EffectResult::State(state) => {
                 for room in self.rooms.iter_mut() {
-                    room.take_state(&state);
+                    room.apply_state(&state);
                 }
-                // The new state may lack a lifetime that the old one has.
+                // What was typed in a room that forgets must stay off the disk, even if the new state no longer has the room.
                 self.remembered.note_lifetimes(&self.node.state);
                 self.node.state = state;
                 self.inbox.reload.is_stale = true;
@@ -97,23 +97,23 @@ impl App {
             EffectResult::Fetched(room, fetched) => {
                 let now = self.now;
                 if let Some(room) = self.rooms.named_mut(&room) {
-                    room.take_fetched(fetched, now);
+                    room.apply_fetched(fetched, now);
                 }
             }
             EffectResult::Contacts(contacts) => self.node.contacts = contacts,
             EffectResult::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
             EffectResult::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             EffectResult::Ran { from, outcome } => {
-                // The first room is opened as a command, and the others follow from here.
+                // At the start, the first room is opened as a command. Its result sets off the opening of the others.
                 self.open_next_room();
-                self.take_outcome(from, outcome);
+                self.apply_outcome(from, outcome);
             }
             EffectResult::Paths { before, from, paths } => self.offer_completions(&before, from, paths),
-            EffectResult::Transfer(reports) => self.take_outcome(None, Outcome { reports, ..Outcome::default() }),
+            EffectResult::Transfer(reports) => self.apply_outcome(None, Outcome { reports, ..Outcome::default() }),
             EffectResult::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
             EffectResult::Opened(outcome) => {
                 self.open_next_room();
-                self.take_outcome(None, outcome);
+                self.apply_outcome(None, outcome);
             }
             EffectResult::Reconnected(problems) => {
                 self.notice("reconnected");
@@ -144,7 +144,7 @@ impl App {
     }
 
     fn transcript_loaded(&mut self, name: &RoomName, number: u64, result: Result<Loaded, Problem>) {
-        // A room that is not open any more leaves the screen by itself.
+        // A room that is not open any more is about to leave the screen, so that is not worth a notice.
         let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
         let is_looking = self.focused && self.rooms.is_current(name);
         let now = self.now;
@@ -196,7 +196,7 @@ impl App {
     /// Shows a report about a private room or a contact, if plain text does not suit it. Returns whether it is fully shown.
     fn show_private(&mut self, private: &PrivateReport) -> bool {
         self.rooms.mark_names_stale();
-        let (mut lines, note) = private.text("/");
+        let (mut lines, note) = private.text(COMMAND_PREFIX);
         let note = note.unwrap_or_default();
         lines.extend([String::new(), visible(&note).into_owned()]);
         match private {
@@ -219,7 +219,8 @@ impl App {
         true
     }
 
-    /// Whether a report is about a move of the room on the screen, whose transcript already shows the move.
+    /// Whether a report is about a move of the room on the screen, whose transcript already shows the move. The transcript does
+    /// not show a rival, which is a second successor of the same earlier room.
     pub(super) fn is_shown_in_transcript(&self, report: &Report) -> bool {
         let Report::Private(PrivateReport::MovedOn(moved)) = report else { return false };
         self.rooms.is_current(&moved.room) && !moved.is_rival
@@ -227,10 +228,12 @@ impl App {
 
     /// Shows a report as a popup, a question or a screen of its own. Returns false if the report is to be shown as plain text.
     fn show_specially(&mut self, report: &Report, from: Option<&RoomName>) -> bool {
+        if self.is_shown_in_transcript(report) {
+            return true;
+        }
         match report {
-            // The screen already shows a switch of rooms, and a move.
+            // The screen itself shows that the room has changed.
             Report::Switched(_) => {}
-            _ if self.is_shown_in_transcript(report) => {}
             Report::Question(question) => self.ask(question.room.as_ref().or(from).cloned(), (**question).clone()),
             Report::Lines { room, page, lines } if !lines.is_empty() => {
                 self.open_list(ListSource::Lines(room.clone(), page.clone()), ListContent::Lines(lines.clone()));
@@ -244,7 +247,7 @@ impl App {
             }
             Report::Team(report) => {
                 let TeamReport::Invitation { text, .. } = &**report else { return false };
-                let (_, notice) = report.text("/", &Clock::local());
+                let (_, notice) = report.text(COMMAND_PREFIX, &Clock::local());
                 let notice = notice.unwrap_or_default();
                 let rows = [text.expose(), "", &notice, "Any key returns to the chat."];
                 self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));
@@ -261,7 +264,7 @@ impl App {
     }
 
     /// Shows what came of a command that was given in the room `from`, and follows it into or out of a room.
-    fn take_outcome(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
+    fn apply_outcome(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
         // After `/msg`, the chat goes to the conversation.
         if let Some(conversation) = outcome.written_to.take() {
             outcome.entered = Some(conversation.clone());
@@ -276,9 +279,9 @@ impl App {
             }
             self.unlist_room(closed);
         }
-        // A conversation that has got another alias has closed under the old one.
+        // If the command has given its conversation another alias, `from` is the old alias, and has just left the list.
         let has_new_alias = outcome.entered.is_some() && from.as_ref().is_some_and(|from| !self.rooms.contains(from));
-        // There was no event if another program has opened the room.
+        // An event usually lists the room, but none comes if another program has opened the room before.
         if let Some(entered) = outcome.entered.filter(|entered| !self.rooms.contains(entered)) {
             self.list_room(entered);
         }
@@ -292,7 +295,7 @@ impl App {
             self.error_notice(&problem);
         }
         if outcome.quit {
-            self.effects.push(Effect::Leave);
+            self.effects.push(Effect::Quit);
         }
     }
 
@@ -320,6 +323,7 @@ impl App {
         }
     }
 
+    /// Goes back to the room in which `/join` was typed. The user may not notice, so the chat asks before their next post.
     fn return_from_failed_join(&mut self) {
         let Some(previous) = self.room_switch.take_way_back() else { return };
         if self.rooms.contains(&previous) {

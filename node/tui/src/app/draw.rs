@@ -72,13 +72,14 @@ pub(super) enum ClickTarget {
 /// What can be clicked, and where.
 #[derive(Debug, Default)]
 pub(crate) struct MouseMap {
-    /// The size of the transcript.
+    /// The size of the transcript in the last frame. Scrolling needs it, too.
     pub(super) width: usize,
     pub(crate) height: usize,
     pub(super) targets: Vec<(Rect, ClickTarget)>,
 }
 
 impl MouseMap {
+    /// Where targets overlap, the one that was drawn last wins.
     pub(super) fn at(&self, column: u16, row: u16) -> Option<ClickTarget> {
         let here = Position::new(column, row);
         self.targets.iter().rev().find(|(area, _)| area.contains(here)).map(|(_, target)| target.clone())
@@ -152,6 +153,7 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     if let Some(asked) = app.questions.front() {
         Popup::Question(asked.clone()).draw(buffer, area, app, &mut targets);
     } else if let Some(mut popup) = app.popup.take() {
+        // The popup is taken out for a moment, because drawing changes it and also reads `app`.
         popup.draw(buffer, area, app, &mut targets);
         app.popup = Some(popup);
     } else {
@@ -213,6 +215,7 @@ fn members_width(app: &App, rows: usize) -> u16 {
     (widest.unwrap_or(0) + MEMBER_MARKS_WIDTH).clamp(MIN_LIST_WIDTH, MAX_MEMBERS_WIDTH) as u16
 }
 
+/// Takes rows off the bottom of `area`, and returns them.
 fn cut_bottom(area: &mut Rect, rows: usize) -> Rect {
     let height = u16::try_from(rows).unwrap_or(u16::MAX).min(area.height);
     area.height -= height;
@@ -303,6 +306,7 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
     for (row, y) in page.iter().zip(area.top() + u16::try_from(blank_rows).unwrap_or(0)..) {
         buffer.set_line(area.x, y, &row.line, area.width);
         let area = Rect { y, height: 1, ..area };
+        // A selected row's background extends over the whole width. The text keeps its colours.
         if row.line.style != Style::default() {
             buffer.set_style(area, Style { fg: None, ..row.line.style });
         }
@@ -466,18 +470,19 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
     buffer.set_style(area, app.theme.bar);
     let narrow = area.width < MIN_WIDTH_FOR_ROOMS;
     let scrolled_up = app.room().map(RoomView::active_transcript).filter(|transcript| !transcript.is_following());
-    let way_down = scrolled_up.map(|transcript| match transcript.new_below {
+    let newest_button = scrolled_up.map(|transcript| match transcript.new_below {
         0 => " ▼ newest ".to_owned(),
         count => format!(" ▼ {} new ", status::brief(count)),
     });
     let mut right = area.right();
-    for (button, target) in [(way_down, ClickTarget::Newest), (app.inbox.button_label(), ClickTarget::Inbox)] {
+    for (button, target) in [(newest_button, ClickTarget::Newest), (app.inbox.button_label(), ClickTarget::Inbox)] {
         let Some(button) = button else { continue };
         let width = u16::try_from(columns(&button)).unwrap_or(0).min(right - area.x);
         right -= width;
         buffer.set_stringn(right, area.y, &button, width.into(), app.theme.mention);
         targets.push((Rect { x: right, width, ..area }, target));
     }
+    // The bar says who can read the room if the top row does not.
     let with_audience = narrow || !has_topic;
     let line = status::line(app, narrow, with_audience);
     buffer.set_line(area.x, area.y, &line, right - area.x);

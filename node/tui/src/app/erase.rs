@@ -11,7 +11,7 @@ use distchat_node::{Key, Revision, RoomName};
 
 use super::{App, Effect};
 
-/// The texts of the user's latest messages. A revision does not tell the text before it.
+/// The texts of the user's latest messages. They are kept because a revision does not include the text that it replaces.
 #[derive(Debug, Default)]
 pub(super) struct RecentTexts(VecDeque<(Key, String)>);
 
@@ -32,8 +32,8 @@ impl RecentTexts {
 impl App {
     /// Erases the earlier texts of a message that the user has revised. Must be called before the transcript takes the revision.
     pub(super) fn own_revision(&mut self, room: &RoomName, revision: &Revision) {
-        let mut old = self.written.remove(revision.to);
-        self.written.add(revision.to, &revision.text);
+        let mut old = self.recent_texts.remove(revision.to);
+        self.recent_texts.add(revision.to, &revision.text);
         if let Some(room) = self.rooms.named_mut(room) {
             old.extend(room.transcript.entries().get(&revision.to).map(|line| line.body.text().to_owned()));
         }

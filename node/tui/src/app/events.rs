@@ -9,7 +9,7 @@ use distchat_client::report::{self, Report};
 use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
-use super::{App, IoRequest};
+use super::{App, COMMAND_PREFIX, IoRequest};
 use crate::transcript::names::{MemberNames, NICK_CHARS};
 use crate::transcript::notes::{Note, Notes};
 
@@ -40,24 +40,29 @@ impl App {
         if let Some(thread) = self.rooms.named_mut(name).and_then(|room| room.thread.as_mut()) {
             thread.note_change(&change);
         }
-        let user = self.own;
-        match (change, self.rooms.named_mut(name)) {
-            (Change::Added(line), _) => self.line_added(name, line),
-            (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
-                Some(hidden) => *hidden = line,
-                None if line.future && !line.own => {}
-                None => room.transcript.changed(line, user),
-            },
-            (Change::Removed(key), Some(room)) => room.transcript.removed(key),
-            (_, Some(room)) => room.transcript.mark_stale(),
-            (_, None) => {}
+        if let Change::Added(line) = change {
+            return self.line_added(name, line);
+        }
+        let Some(room) = self.rooms.named_mut(name) else { return };
+        match change {
+            Change::Changed(line) => {
+                let is_due = line.own || !line.future;
+                if let Some(hidden) = room.future.get_mut(&line.key) {
+                    *hidden = line;
+                } else if is_due {
+                    room.transcript.changed(line, self.own);
+                }
+            }
+            Change::Removed(key) => room.transcript.removed(key),
+            _ => room.transcript.mark_stale(),
         }
     }
 
+    /// Tells the user what has happened to a private room or a conversation, if the report has a notice.
     fn private_news(&mut self, private: &PrivateReport) {
-        let (_, Some(text)) = private.text("/") else { return };
+        let (_, Some(text)) = private.text(COMMAND_PREFIX) else { return };
         match private {
-            // The mark behind the message shows this.
+            // The delivery mark behind the message shows that others carry it to its addressee.
             PrivateReport::Carried { .. } => return,
             // A proposed relay is shown as a question instead.
             PrivateReport::Relay(_) => return,
@@ -66,7 +71,7 @@ impl App {
                 self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), excerpt);
             }
             PrivateReport::Replaced { room, .. } => {
-                // Enter must not send what was typed for the old key.
+                // The partner has a new key. A question catches the next Enter, which would send what was typed for the old key.
                 let is_typing = self.rooms.is_current(room) && !self.input.editor.is_empty();
                 if room.is_conversation() && is_typing && !self.room_switch.is_pending() {
                     let warning = format!("{text}.\nCheck what you have typed before you send it.");
@@ -94,11 +99,13 @@ impl App {
             // The chat learns of these through `Update::Line`.
             Event::Message { .. } | Event::Reacted { .. } | Event::Receipt { .. } => {}
             Event::Topic { room, topic } => {
+                // A topic is ignored if it is older than the known one, or dated in the future.
                 let now = self.now;
                 if let Some(room) = self.rooms.named_mut(&room)
                     && room.topic.as_ref().is_none_or(|known| known.key <= topic.key)
                     && topic.key < room.horizon()
                 {
+                    // The note names the topic's author, who may be new.
                     room.names_stale = true;
                     room.note(Note::Topic(topic.clone()), now);
                     room.topic = Some(topic);
@@ -198,7 +205,7 @@ impl App {
     /// Takes a line that has arrived, or whose time has come.
     pub(super) fn line_added(&mut self, name: &RoomName, message: Arc<Line>) {
         if message.is_by_user() {
-            self.written.add(message.key, message.body.text());
+            self.recent_texts.add(message.key, message.body.text());
         }
         let is_on_screen = self.focused && self.rooms.is_current(name);
         if name.is_conversation() && !self.rooms.contains(name) {

@@ -36,6 +36,7 @@ impl App {
         if matches!(action, FileAction::Share(_) | FileAction::Send(_))
             && let Some(room) = self.room_mut()
         {
+            // Show the place at which the file's line will appear.
             room.close_thread();
             room.reading_pause = None;
             room.transcript.follow_newest();
@@ -45,7 +46,8 @@ impl App {
         self.effects.push(Effect::Command(Command::File(action)));
     }
 
-    /// Offers to share a path that was dropped. It is not shared unasked, because the user may only want to mention it.
+    /// Offers to share a file that was dragged into the terminal, which pastes its path.
+    /// It is not shared unasked, because the user may only want to mention it.
     pub(super) fn offer_to_share(&mut self) {
         if paths::is_dropped(&self.input.editor.text()) {
             self.notice("to share this file, press Tab and Enter");

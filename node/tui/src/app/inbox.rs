@@ -1,10 +1,10 @@
-//! The inbox, and which of the lines that concern the user they have seen.
+//! The inbox, and which of the lines that concern the user they have seen. To *mark* an item is to set it to read or unread.
 
 use std::collections::BTreeSet;
 
 use distchat_client::command::Command;
 use distchat_client::escape::visible;
-use distchat_client::execute::inbox::LISTED;
+use distchat_client::execute::inbox::LISTED as PAGE_SIZE;
 use distchat_client::private::PrivateAction;
 use distchat_client::private::report::PrivateReport;
 use distchat_client::question::Question;
@@ -14,7 +14,7 @@ use distchat_client::text::inbox as words;
 use distchat_node::{Change, Event, Invitation, Key, Line, RoomName, StateChange, Update};
 
 use super::list::{Choice, Item};
-use super::{App, IoRequest};
+use super::{App, COMMAND_PREFIX, IoRequest};
 use crate::lists::{ListContent, ListSource, Reload};
 
 /// How many lines are remembered as seen. One that is forgotten is only reported again.
@@ -24,11 +24,12 @@ const POLL_TICKS: u64 = 5;
 
 #[derive(Debug, Default)]
 pub(super) struct InboxView {
-    listed: InboxReport,
+    /// The result of the last load, with the marks that the user has set since.
+    report: InboxReport,
     /// How many more items than at first the user has asked for.
-    more: usize,
+    extra_items: usize,
     pub(super) reload: Reload,
-    /// How many marks are in `listed`, but perhaps not yet in the node. A load would undo them, so none begins.
+    /// How many marks are in `report`, but perhaps not yet in the node. A load would undo them, so no load begins.
     pending_marks: usize,
     /// Whether the user has marked an item since the last load began.
     is_load_outdated: bool,
@@ -40,17 +41,18 @@ pub(super) struct InboxView {
 }
 
 impl InboxView {
-    /// `None` if the line is not listed.
+    /// `None` if the line is not among the loaded items.
     pub(super) fn is_unread(&self, key: Key) -> Option<bool> {
-        self.listed.items.iter().find(|item| item.line.key == key).map(|item| item.unread)
+        self.report.items.iter().find(|item| item.line.key == key).map(|item| item.unread)
     }
 
     pub(super) fn list_more(&mut self) {
-        self.more += LISTED;
+        self.extra_items += PAGE_SIZE;
         self.reload.is_stale = true;
     }
 
-    pub(super) fn wanted(&mut self) -> Option<IoRequest> {
+    /// Begins a load if one is due, and returns its request.
+    pub(super) fn begin_load(&mut self) -> Option<IoRequest> {
         if self.pending_marks > 0 {
             return None;
         }
@@ -59,14 +61,14 @@ impl InboxView {
             return None;
         }
         self.is_load_outdated = false;
-        Some(IoRequest::Inbox(LISTED + self.more))
+        Some(IoRequest::Inbox(PAGE_SIZE + self.extra_items))
     }
 
     pub(super) fn loaded(&mut self, result: Result<InboxReport, Problem>) {
         self.reload.end();
         if !self.is_load_outdated {
             self.problem = result.as_ref().err().cloned();
-            self.listed = result.unwrap_or_default();
+            self.report = result.unwrap_or_default();
         }
     }
 
@@ -80,7 +82,7 @@ impl InboxView {
         self.reload.tick();
         // No update says that another window has answered an invitation or a request.
         self.ticks += 1;
-        let has_unanswered = !self.listed.invitations.is_empty() || !self.listed.requests.is_empty();
+        let has_unanswered = !self.report.invitations.is_empty() || !self.report.requests.is_empty();
         if has_unanswered && self.ticks.is_multiple_of(POLL_TICKS) {
             self.reload.is_stale = true;
         }
@@ -88,7 +90,7 @@ impl InboxView {
 
     /// Has the inbox loaded again if the update may change it.
     pub(super) fn note_update(&mut self, update: &Update) {
-        let mut items = self.listed.items.iter();
+        let mut items = self.report.items.iter();
         self.reload.is_stale |= match update {
             // If a new line concerns the user, `Update::Inbox` says so.
             Update::Line { change: Change::Added(_), .. } => false,
@@ -100,13 +102,13 @@ impl InboxView {
         };
     }
 
-    /// Returns the text for the status bar, if anything waits. A contact request with unread messages is not counted beside them.
+    /// Returns the text for the status bar, if anything waits. A contact request counts only if none of its messages does.
     pub(super) fn button_label(&self) -> Option<String> {
-        let unread = || self.listed.items.iter().filter(|item| item.unread);
-        let requests = self.listed.requests.iter().filter(|request| unread().all(|item| item.room != request.room));
-        match unread().count() + requests.count() + self.listed.invitations.len() {
+        let unread = || self.report.items.iter().filter(|item| item.unread);
+        let requests = self.report.requests.iter().filter(|request| unread().all(|item| item.room != request.room));
+        match unread().count() + requests.count() + self.report.invitations.len() {
             0 => None,
-            LISTED.. => Some(format!(" inbox {}+ ", LISTED - 1)),
+            PAGE_SIZE.. => Some(format!(" inbox {}+ ", PAGE_SIZE - 1)),
             count => Some(format!(" inbox {count} ")),
         }
     }
@@ -114,8 +116,8 @@ impl InboxView {
 
 fn invitation_item(invitation: &Invitation) -> Item {
     let id = || Some(invitation.key.id.to_string().into());
-    // This also names the relay, and the room that it replaces.
-    let (_, details) = PrivateReport::Invited(invitation.clone().into()).text("/");
+    // The report's text also names the invitation's relay, and the room that the new one replaces.
+    let (_, details) = PrivateReport::Invited(invitation.clone().into()).text(COMMAND_PREFIX);
     let question = Question::new("invitation", details.unwrap_or_default())
         .answer("accept", Command::Private(PrivateAction::Accept(id())))
         .answer("decline", Command::Private(PrivateAction::Decline(id())));
@@ -132,7 +134,7 @@ impl App {
     }
 
     pub(super) fn inbox_items(&self) -> Vec<Item> {
-        let InboxReport { items, invitations, requests } = &self.inbox.listed;
+        let InboxReport { items, invitations, requests } = &self.inbox.report;
         let mut all: Vec<_> = invitations.iter().map(invitation_item).collect();
         for request in requests {
             let text = format!("● {}", visible(&words::request(request)));
@@ -144,7 +146,7 @@ impl App {
             item.head.insert(0, (words::mark(listed) + " ", style));
             all.push(item);
         }
-        let may_have_more = items.len() >= LISTED + self.inbox.more;
+        let may_have_more = items.len() >= PAGE_SIZE + self.inbox.extra_items;
         if may_have_more {
             all.push(Item::plain("show more", Choice::More));
         }
@@ -156,7 +158,7 @@ impl App {
 
     /// Marks a line as read or unread, whichever it is not. Does nothing if the inbox does not list it.
     pub(super) fn toggle_in_inbox(&mut self, key: Key) {
-        let Some(item) = self.inbox.listed.items.iter_mut().find(|item| item.line.key == key) else { return };
+        let Some(item) = self.inbox.report.items.iter_mut().find(|item| item.line.key == key) else { return };
         item.unread = !item.unread;
         let request = IoRequest::MarkInInbox { room: item.room.clone(), key, unread: item.unread };
         self.inbox.pending_marks += 1;
@@ -189,11 +191,11 @@ impl App {
     pub(super) fn notification(&mut self, name: &RoomName, line: Box<Line>) {
         let is_looking = self.room().filter(|room| self.focused && room.name == *name).is_some_and(|room| {
             let shown = room.active_transcript();
-            // The next frame may be the first to show it.
-            let is_next = shown.is_up_to_date() && shown.newest() == Some(line.key);
-            is_next || shown.on_screen().any(|other| other.key == line.key)
+            let is_in_next_frame = shown.is_up_to_date() && shown.newest() == Some(line.key);
+            is_in_next_frame || shown.on_screen().any(|other| other.key == line.key)
         });
         if is_looking || self.inbox.seen.contains(&line.key) {
+            // No other program should notify of it either.
             self.request(IoRequest::Notified(line.key));
         } else {
             self.notify_of(name, line.into());

@@ -68,14 +68,16 @@ impl App {
             (ListSource::Rooms, _) => ("go to a room".to_owned(), self.room_items(content, filter)),
             (ListSource::People, _) => ("people".to_owned(), self.people_items(filter)),
             (ListSource::Person(author), _) => (self.person(*author), self.person_items(*author)),
-            // These lists are always opened with their own kind of content.
+            // This cannot happen: these lists are always opened with their own kind of content.
             (ListSource::Search { .. } | ListSource::Lines(..) | ListSource::Files(_), _) => Default::default(),
         };
         items.retain(|item| !matches!(&item.choice, Choice::Jump(room, key) if self.has_expired(room, *key)));
-        let title_suffix = match filter.as_str() {
-            _ if !source.has_filter() => String::new(),
-            "" => ": type to narrow".to_owned(),
-            filter => format!(": {filter}"),
+        let title_suffix = if !source.has_filter() {
+            String::new()
+        } else if filter.is_empty() {
+            ": type to narrow".to_owned()
+        } else {
+            format!(": {filter}")
         };
         (visible_start(&(title + &title_suffix), EXCERPT_CHARS), items)
     }

@@ -68,14 +68,15 @@ impl App {
     /// Handles a key that no question or popup has taken.
     fn chat_key(&mut self, key: KeyEvent) {
         let shift = key.modifiers.contains(KeyModifiers::SHIFT);
+        // Any key but Tab and Shift-Tab ends a completion.
         let completing = self.input.completion.take();
         match (key.code, Modifiers::of(key)) {
-            (KeyCode::Char('c'), Ctrl) if self.input.editor.is_empty() => self.effects.push(Effect::LeaveNow),
+            (KeyCode::Char('c'), Ctrl) if self.input.editor.is_empty() => self.effects.push(Effect::QuitNow),
             (KeyCode::Char('c'), Ctrl) => {
                 self.input.editor.clear();
                 self.notice("cleared; Ctrl-Z restores it, Ctrl-C again leaves");
             }
-            (KeyCode::Char('d'), Ctrl) if self.input.editor.is_empty() => self.effects.push(Effect::Leave),
+            (KeyCode::Char('d'), Ctrl) if self.input.editor.is_empty() => self.effects.push(Effect::Quit),
             (KeyCode::Char('l'), Ctrl) => self.effects.push(Effect::Redraw),
             // With text behind the cursor, Ctrl-K deletes that text.
             (KeyCode::Char('k'), Ctrl) if self.input.editor.is_at_end() => {
@@ -122,7 +123,7 @@ impl App {
         }
     }
 
-    /// Moves the reader to another place.
+    /// Lets `to` change what the current room shows, and marks the room as read if the user is then at its newest message.
     pub(super) fn move_reader(&mut self, to: impl FnOnce(&mut RoomView)) {
         if let Some(room) = self.room_mut() {
             to(room);
@@ -311,6 +312,7 @@ impl App {
         }
         let lines = text.lines().count();
         if lines > SHORT_PASTE_LINES {
+            // So long a paste is meant for the input, and not for a list's filter.
             self.popup = None;
             self.notice(&format!("{lines} lines are pasted; Enter sends them as one message, Ctrl-Z undoes"));
         }
@@ -334,17 +336,24 @@ impl App {
     }
 
     fn click(&mut self, target: Option<ClickTarget>) {
-        let is_asking = !self.questions.is_empty();
-        let selected = self.room().and_then(|room| room.selected);
-        match target {
-            Some(ClickTarget::Answer(at)) if is_asking => {
-                // The next question has other rows, and must be seen first.
+        if !self.questions.is_empty() {
+            if let Some(ClickTarget::Answer(at)) = target {
+                // A second click before the next frame must not answer the next question.
                 self.mouse_map.targets.clear();
                 self.answer(at);
             }
-            _ if is_asking => {}
-            Some(ClickTarget::ListItem(at)) => self.choose(at),
-            _ if self.popup.is_some() => self.popup = None,
+            return;
+        }
+        if let Some(ClickTarget::ListItem(at)) = target {
+            return self.choose(at);
+        }
+        if self.popup.is_some() {
+            self.popup = None;
+            return;
+        }
+
+        let selected = self.room().and_then(|room| room.selected);
+        match target {
             Some(ClickTarget::Room(name)) => self.switch(&name),
             Some(ClickTarget::LateMessages) => self.go_to_late(),
             Some(ClickTarget::Newest) => self.move_reader(RoomView::go_to_newest),
@@ -359,7 +368,7 @@ impl App {
             Some(ClickTarget::Inbox) => self.open_inbox(),
             Some(ClickTarget::Thread(key)) => self.open_thread(key),
             Some(ClickTarget::CloseThread) => self.move_reader(RoomView::close_thread),
-            Some(ClickTarget::Answer(_)) | None => {}
+            Some(ClickTarget::Answer(_) | ClickTarget::ListItem(_)) | None => {}
         }
     }
 }

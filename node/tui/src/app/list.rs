@@ -54,7 +54,7 @@ pub(super) enum Choice {
 
 impl App {
     pub(super) fn open_list(&mut self, source: ListSource, content: ListContent) {
-        // Lines and files may have changed on their way here. Invitees and rooms have yet to be fetched.
+        // Lines and files may have changed since the command read them. Invitees and rooms have yet to be fetched.
         self.list_reload.is_stale = matches!(
             source,
             ListSource::Lines(..) | ListSource::Files(_) | ListSource::Invitees(_) | ListSource::Rooms
@@ -89,6 +89,7 @@ impl App {
         }
     }
 
+    /// Requests the content of the open list, if that is stale.
     pub(super) fn want_list(&mut self) {
         if let Some(Popup::List(list)) = &self.popup {
             let has_begun = self.list_reload.begin();
@@ -161,7 +162,7 @@ impl App {
     /// Carries out the item with this index.
     pub(super) fn choose(&mut self, at: usize) {
         let Some(Popup::List(mut list)) = self.popup.take() else { return };
-        // The next popup has other rows, and must be seen first.
+        // A second click before the next frame must not choose something in the next popup.
         self.mouse_map.targets.clear();
         match list.items.get(at).map(|item| item.choice.clone()) {
             Some(Choice::Jump(room, key)) => {
@@ -180,11 +181,12 @@ impl App {
                         *pages += 1;
                         self.list_reload.is_stale = true;
                     }
+                    // The inbox is the only other list with this choice.
                     _ => self.inbox.list_more(),
                 }
                 self.popup = Some(Popup::List(list));
             }
-            // Nothing matches, so the list stays: what is typed next must not go to a room that the user believes to have left.
+            // Nothing matches the filter. If the list closed, the user might type on in the belief that the room has changed.
             None if list.source.has_filter() => self.popup = Some(Popup::List(list)),
             None => {}
         }

@@ -46,6 +46,8 @@ use super::room_switch::RoomSwitch;
 use super::theme::Theme;
 use super::transcript::Load;
 
+/// What a report's text puts before the commands that it suggests.
+const COMMAND_PREFIX: &str = "/";
 /// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
 const MAX_FIRST_LOADS: usize = 8;
 
@@ -63,7 +65,7 @@ pub(super) enum IoRequest {
     ChangeState(StateChange),
     /// Tell the node how far a room is read, if that is new, and then mark it as unread from a line.
     MarkUnread { position: Option<StateChange>, mark: StateChange },
-    /// Open a room that is listed since the start.
+    /// Open one of the rooms that the chat has listed at its start.
     Open(RoomName),
     /// Open the chat's rooms on the node that replaces a stopped one. The new node lacks the rooms that other programs had opened.
     OpenAgain(Vec<RoomName>),
@@ -81,7 +83,7 @@ pub(super) enum IoRequest {
     CompletePath { before: String, from: usize },
     /// Find out the topic of a room, and which of its messages are dated in the future.
     TopicAndFuture { room: RoomName, horizon: Key },
-    /// Note that the user was asked about the peers that are held back from a room.
+    /// Note that the user was asked about the peers who wait for approval to enter a room, and has not let them in.
     KeepHeld(RoomName),
     /// Search all rooms.
     Search(String),
@@ -104,7 +106,7 @@ pub(super) enum IoRequest {
 /// Something that the chat wants to have done.
 #[derive(Debug, PartialEq)]
 pub(super) enum Effect {
-    /// Carry out a request, beside everything else.
+    /// Carry out a request at once, without waiting for earlier posts and commands.
     Request(IoRequest),
     /// Have the view count the unread lines of a room, and keep that up to date.
     Count(RoomName),
@@ -116,16 +118,16 @@ pub(super) enum Effect {
     Notify { key: Key, title: String, text: String },
     /// Keep other programs from notifying of this line, whose notification the chat has deferred.
     WillNotify(Key),
-    /// Find out which typed lines another program has erased, and write down what is left.
+    /// Find out which typed lines another program has erased, and then save the remaining input history.
     FindErased,
     /// Redraw the whole screen.
     Redraw,
     /// Show these lines as they are, without anything beside them.
     ShowForCopying(Vec<String>),
     /// End the chat once another node has the user's messages.
-    Leave,
+    Quit,
     /// End the chat at once.
-    LeaveNow,
+    QuitNow,
 }
 
 /// What the node has last told about itself.
@@ -163,7 +165,7 @@ pub(super) struct App {
 
     pub(super) input: Input,
     pub(super) remembered: Remembered,
-    written: RecentTexts,
+    recent_texts: RecentTexts,
 
     popup: Option<Popup>,
     /// For the list in the popup. A load may outlast its popup.
@@ -172,11 +174,12 @@ pub(super) struct App {
     questions: VecDeque<OpenQuestion>,
     notices: Notices,
     pub(super) hints: StartHints,
-    /// Whether the user was told what an edit leaves behind.
+    /// Whether the user was told that others may keep the old text of an edited or deleted message.
     knows_that_copies_stay: bool,
 
     pub(super) theme: Theme,
     clock: Clock,
+    /// Words the reports of commands.
     text: TextView,
     /// Whether members are shown if the screen is wide enough.
     show_members: bool,
@@ -188,7 +191,7 @@ pub(super) struct App {
     pub(super) is_quitting: bool,
     /// Whether the outbox may be sharing a file, which has no line yet.
     pub(super) may_be_sharing: bool,
-    /// The time of the last [`Self::set_status`], in milliseconds since 1970.
+    /// The time of the last [`Self::update_rooms`], in milliseconds since 1970.
     now: u64,
     pub(super) effects: Vec<Effect>,
 }
@@ -206,7 +209,7 @@ impl App {
             typing: Typing::default(),
             input: Input::default(),
             remembered: Remembered::default(),
-            written: RecentTexts::default(),
+            recent_texts: RecentTexts::default(),
             popup: None,
             list_reload: Reload::default(),
             questions: VecDeque::new(),
@@ -273,7 +276,8 @@ impl App {
         self.read_shown();
     }
 
-    /// Returns the index of an open room, and lists it if another program has opened it. A hidden room is not added.
+    /// Returns the index of an open room, and lists it if another program has opened it. Returns `None` for a room that
+    /// is to stay off the list, such as an empty conversation.
     fn find_or_list(&mut self, info: &RoomInfo, likely_index: usize) -> Option<usize> {
         if self.rooms.get(likely_index).is_some_and(|room| room.name == info.name) {
             return Some(likely_index);
@@ -321,7 +325,7 @@ impl App {
         self.end_typing();
         self.want_list();
         self.want_thread();
-        self.effects.extend(self.inbox.wanted().map(Effect::Request));
+        self.effects.extend(self.inbox.begin_load().map(Effect::Request));
         self.want_transcripts_and_positions();
     }
 
@@ -330,22 +334,22 @@ impl App {
     fn want_transcripts_and_positions(&mut self) {
         let in_first_load =
             self.rooms.iter().filter(|room| !room.transcript.is_loaded() && room.transcript.is_loading());
-        let mut free_slots = MAX_FIRST_LOADS.saturating_sub(in_first_load.count());
+        let mut first_loads_left = MAX_FIRST_LOADS.saturating_sub(in_first_load.count());
         let current = self.rooms.current_name().cloned();
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
             self.effects.extend(room.report_position(&self.node.state));
 
             let is_current = Some(&room.name) == current.as_ref();
             let is_first_load = !room.transcript.is_loaded();
-            let may_preload = is_first_load && free_slots > 0 && !room.transcript.is_loading();
+            let may_preload = is_first_load && first_loads_left > 0 && !room.transcript.is_loading();
             if !is_current && !may_preload {
                 continue;
             }
             if is_first_load {
-                free_slots = free_slots.saturating_sub(1);
+                first_loads_left = first_loads_left.saturating_sub(1);
             }
             let horizon = room.horizon();
-            if let Some((number, load)) = room.transcript.wanted() {
+            if let Some((number, load)) = room.transcript.begin_load() {
                 if is_first_load {
                     self.effects.push(Effect::Request(IoRequest::TopicAndFuture { room: room.name.clone(), horizon }));
                 }
@@ -365,7 +369,7 @@ impl App {
         let names_stale = std::mem::take(&mut room.names_stale);
         let keys = room.active_transcript().unsettled();
         let has_peers = room.peer_count() > 0;
-        // No event tells which member a peer is, or the nick of a member who has not written.
+        // No event tells which member a peer is, or the nick of a member who has not written. So these are polled.
         if names_stale || has_peers {
             if name.is_conversation() {
                 self.request(IoRequest::Contacts);

@@ -14,9 +14,11 @@ use super::question::OpenQuestion;
 use crate::wrap::{Piece, columns, fit, span_columns, wrap};
 
 /// The columns beside the content: a border and a blank on each side.
-const FRAME_COLUMNS: usize = 4;
+const BORDER_COLUMNS: usize = 4;
 /// The rows of the upper and the lower border.
-const FRAME_ROWS: usize = 2;
+const BORDER_ROWS: usize = 2;
+/// The columns for the dashes and blanks around the title.
+const TITLE_MARGIN: usize = 4;
 const MIN_WIDTH: u16 = 20;
 /// How many rows a line can take.
 const MAX_ROWS_PER_LINE: usize = 1_000;
@@ -45,7 +47,7 @@ impl Popup {
     /// Moves by `step` rows, or items of a list.
     pub(crate) fn scroll(&mut self, step: isize) {
         match self {
-            // The next frame finds out where the last row is.
+            // `top` may end up beyond the last row. `first_shown_row` corrects that in the next frame.
             Self::Text { top, .. } => *top = top.saturating_add_signed(step),
             Self::List(list) => list.at = list.at.saturating_add_signed(step).min(list.items.len().saturating_sub(1)),
             Self::Question(_) => {}
@@ -95,7 +97,8 @@ impl Popup {
         }
     }
 
-    /// Returns the number of the first row to show, if `max_rows` rows fit on the screen.
+    /// Returns the number of the first row to show, if `max_rows` rows fit on the screen. A text that is scrolled beyond
+    /// its end is moved back.
     fn first_shown_row(&mut self, rows: &[PopupRow], max_rows: usize) -> usize {
         let top_row_for = |at| {
             let last = rows.iter().rposition(|(_, item)| *item == Some(at));
@@ -113,13 +116,13 @@ impl Popup {
 
     /// Draws the popup in the middle of the screen.
     pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
-        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(FRAME_COLUMNS));
+        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(BORDER_COLUMNS));
         let window = centred_window(area, &title, &rows);
         let width = window.width;
-        let max_rows = usize::from(window.height).saturating_sub(FRAME_ROWS);
+        let max_rows = usize::from(window.height).saturating_sub(BORDER_ROWS);
         let first = self.first_shown_row(&rows, max_rows);
         let is_question = matches!(self, Self::Question(_));
-        // PageDown does not scroll a question.
+        // The hint at the bottom names PageDown, which does not scroll a question.
         let has_more = first + max_rows < rows.len() && !is_question;
         let selected = match self {
             Self::List(list) => Some(list.at),
@@ -139,7 +142,7 @@ impl Popup {
         for ((line, item), y) in rows.iter().skip(first).take(max_rows).zip(window.y + 1..) {
             buffer.set_string(window.x, y, "│", app.theme.dim);
             buffer.set_string(window.right() - 1, y, "│", app.theme.dim);
-            buffer.set_line(window.x + 2, y, line, width.saturating_sub(4));
+            buffer.set_line(window.x + 2, y, line, width.saturating_sub(BORDER_COLUMNS as u16));
             if let Some(item) = item {
                 let row = Rect { x: window.x + 1, y, width: width.saturating_sub(2), height: 1 };
                 if selected == Some(*item) {
@@ -155,14 +158,14 @@ impl Popup {
 /// Returns the area of a popup with this content, including its border.
 fn centred_window(screen: Rect, title: &str, rows: &[PopupRow]) -> Rect {
     let widest_row = rows.iter().map(|(row, _)| span_columns(&row.spans)).max().unwrap_or(0);
-    let content_width = widest_row.max(columns(title) + FRAME_COLUMNS);
-    let wanted_width = u16::try_from(content_width + FRAME_COLUMNS).unwrap_or(u16::MAX);
+    let content_width = widest_row.max(columns(title) + TITLE_MARGIN);
+    let wanted_width = u16::try_from(content_width + BORDER_COLUMNS).unwrap_or(u16::MAX);
     let width = wanted_width.clamp(MIN_WIDTH.min(screen.width), screen.width);
-    let height = u16::try_from(rows.len() + FRAME_ROWS).unwrap_or(u16::MAX).min(screen.height);
+    let height = u16::try_from(rows.len() + BORDER_ROWS).unwrap_or(u16::MAX).min(screen.height);
     Rect { x: screen.x + (screen.width - width) / 2, y: screen.y + (screen.height - height) / 2, width, height }
 }
 
-/// Leaves two blanks of each longer gap.
+/// Shortens each run of more than two blanks to two.
 fn squeezed(line: &str) -> String {
     let parts = line.split("  ").map(str::trim).filter(|part| !part.is_empty());
     parts.collect::<Vec<_>>().join("  ")

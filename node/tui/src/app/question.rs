@@ -24,6 +24,13 @@ pub(crate) struct OpenQuestion {
     pub(super) at: usize,
 }
 
+/// Whether a command waits for this question's answer before it acts. Other questions hold back a typed line, or only warn.
+fn asks_for_confirmation(question: &Question) -> bool {
+    let holds_back_a_line = !question.line.is_empty();
+    let only_warns = question.answers.is_empty();
+    !holds_back_a_line && !only_warns
+}
+
 impl App {
     /// Asks a question about a room, which need not be the current one.
     pub(super) fn ask(&mut self, room: Option<RoomName>, question: Question) {
@@ -59,11 +66,10 @@ impl App {
     /// Closes the open question with the choice in this row.
     pub(super) fn answer(&mut self, at: usize) {
         let Some(OpenQuestion { question, room, .. }) = self.questions.pop_front() else { return };
-        // A command asks this before it acts. Other questions are about a typed line, or only warn.
-        let is_confirmation = question.line.is_empty() && !question.answers.is_empty();
+        let is_confirmation = asks_for_confirmation(&question);
         let chosen = if at == CANCEL { None } else { question.answers.into_iter().nth(at - 1) };
         let Some(answer) = chosen else {
-            // Whoever has typed "yes" must not believe that it is done.
+            // Typing "yes" and Enter cancels, and the user must not believe that they have confirmed.
             if is_confirmation && !self.input.editor.is_empty() {
                 self.notice("cancelled: nothing was done; the arrow keys choose an answer");
             }
@@ -82,20 +88,23 @@ impl App {
         self.command(answer.command);
     }
 
-    /// Returns a line that was not carried out to the input of its room. A text that is there already stays, and the
-    /// line is then in the input history.
+    /// Puts a typed line that was not carried out back into the input of its room, or into the input history if the input
+    /// has a text already. `None` is the current room.
     pub(super) fn give_back(&mut self, room: Option<&RoomName>, line: &str) {
+        if line.is_empty() {
+            return;
+        }
         let is_current = room.is_none() || room == self.rooms.current_name();
         if is_current && self.input.editor.is_empty() {
             return self.input.editor.insert(line);
         }
-        match room.and_then(|name| self.rooms.named_mut(name)) {
-            Some(room) if !is_current && room.draft.is_empty() => line.clone_into(&mut room.draft),
-            _ if line.is_empty() => {}
-            _ => {
-                self.input.history.add(line, room.or(self.rooms.current_name()));
-                self.notice("cancelled: nothing was sent; Up brings your message back");
-            }
+        if !is_current
+            && let Some(other_room) = room.and_then(|name| self.rooms.named_mut(name))
+            && other_room.draft.is_empty()
+        {
+            return line.clone_into(&mut other_room.draft);
         }
+        self.input.history.add(line, room.or(self.rooms.current_name()));
+        self.notice("cancelled: nothing was sent; Up brings your message back");
     }
 }

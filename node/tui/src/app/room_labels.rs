@@ -41,14 +41,15 @@ pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomNa
 fn shorten<'a>(name: &str, others: impl Iterator<Item = &'a str> + Clone, width: usize) -> String {
     let others = others.filter(|other| *other != name);
     let cut = fit(name, width);
-    let start = if cut == name { None } else { cut.strip_suffix('…') };
-    let same_start = others.clone().filter(|other| start.is_some_and(|start| other.starts_with(start)));
+    let kept_start = if cut == name { None } else { cut.strip_suffix('…') };
+    let same_start = others.clone().filter(|other| kept_start.is_some_and(|start| other.starts_with(start)));
+    // Cutting off the end will do, unless another name begins with what is kept.
     let Some(shared) = longest_shared_start(name, same_start) else { return visible(&cut).into_owned() };
 
-    let end = distinguishing_end(name, shared, width.saturating_sub(1));
-    // If others have this end, too, the word in which they differ stays.
-    let same_end = others.filter(|other| other.ends_with(end));
-    let word = longest_shared_start(name, same_end).map(|shared| distinguishing_word(name, shared, width / 2));
+    let longest_end = distinguishing_end(name, shared, width.saturating_sub(columns("…")));
+    // If others have this end, too, the word in which they differ stays, and leaves less space for the end.
+    let same_end = others.filter(|other| other.ends_with(longest_end));
+    let word = longest_shared_start(name, same_end).map(|start| distinguishing_word(name, start, width / 2));
     let head = word.unwrap_or_else(|| "…".to_owned());
     let end = distinguishing_end(name, shared, width.saturating_sub(columns(&head)));
     visible(&fit(&format!("{head}{end}"), width)).into_owned()
@@ -71,6 +72,7 @@ fn word_start(text: &str) -> Option<usize> {
 fn distinguishing_end<'a>(name: &'a str, shared: &str, width: usize) -> &'a str {
     let end = |at: usize| name.get(at..).unwrap_or_default();
     let fitting = shared.char_indices().map(|(at, _)| at).find(|at| columns(end(*at)) <= width);
+    // The word is short if its shared part leaves space for the differing letter and a `…`.
     let short_word = word_start(shared).filter(|at| shared.len() - at + 1 < width);
     end(fitting.or(short_word).unwrap_or(shared.len()))
 }

@@ -19,7 +19,7 @@ impl App {
             None => {
                 let mut room = RoomView::new(name);
                 self.remembered.recall(&mut room);
-                room.take_state(&self.node.state);
+                room.apply_state(&self.node.state);
                 self.rooms.push(room);
             }
         }
@@ -27,6 +27,7 @@ impl App {
 
     /// Takes a change that any front end has made.
     pub(super) fn state_changed(&mut self, change: &StateChange) {
+        // This comes first, because the change may remove a room's lifetime.
         self.remembered.note_lifetimes(&self.node.state);
         let was_closed = change.room().is_some_and(|room| self.node.state.is_closed(room));
         self.node.state.apply(change);
@@ -39,7 +40,7 @@ impl App {
         if let Some(name) = change.room()
             && let Some(room) = self.rooms.named_mut(name)
         {
-            room.take_state(&self.node.state);
+            room.apply_state(&self.node.state);
             if matches!(change, StateChange::Muted { .. }) {
                 room.mark_stale();
                 self.list_reload.is_stale = true;
@@ -47,7 +48,7 @@ impl App {
         }
     }
 
-    /// Drops the copies of what has expired in the rooms that forget. Their transcripts are reloaded by the node's events.
+    /// Drops the typed lines and topics that have expired in the rooms that forget. The node's events reload the transcripts.
     pub(super) fn drop_expired(&mut self) {
         for (name, lifetime) in self.node.state.lifetimes() {
             let is_over = |key: Key| key.time.millis() + lifetime.millis() <= self.now;
@@ -59,7 +60,8 @@ impl App {
         }
     }
 
-    /// Saves a room as joined, so that later starts open it. Another program may have opened it, perhaps only to read it.
+    /// Saves a room as joined, so that later starts open it. A listed room may not be joined yet: another program may have
+    /// opened it only to read it.
     pub(super) fn save_as_joined(&mut self, name: &RoomName) {
         if !self.node.state.joined.contains(name) {
             self.request(IoRequest::ChangeState(StateChange::Joined(name.clone())));
@@ -166,7 +168,7 @@ impl App {
         }
     }
 
-    /// Goes to a line and selects it. What is unread before it stays so.
+    /// Goes to a line and selects it. Unread lines before it stay unread.
     pub(super) fn jump(&mut self, name: &RoomName, key: Key) {
         if !self.rooms.contains(name) {
             self.effects.push(Effect::Command(Command::Join(name.clone())));
@@ -192,7 +194,8 @@ impl App {
         if from.is_none() {
             return self.error_notice("no message is selected: select one with Ctrl-Up");
         }
-        // A reading position that reached the node after the mark would undo the mark.
+        // A reading position that reached the node after the mark would undo the mark. So the position stops moving,
+        // and one request carries both, in order.
         room.reading_pause = Some(ReadingPause::MarkedUnread);
         let room = room.name.clone();
         self.notice(&format!("{room} is marked as unread"));

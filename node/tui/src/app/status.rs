@@ -98,6 +98,7 @@ pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
     }
 }
 
+/// Passes each part of the status bar that describes the room to `say`.
 fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut impl FnMut(String, Style)) {
     let plain = Style::new();
     let Some(info) = &room.info else { return say("opening".to_owned(), plain) };
@@ -149,7 +150,8 @@ fn online(room: &RoomView) -> String {
     }
 }
 
-/// Tells a user without a name how they will appear. The login name is announced until their first message publishes it.
+/// Tells a user without a name how they will appear. If their first message would publish their login name, this hint
+/// stays even after the other hints are dismissed.
 pub(super) fn greeting(app: &App) -> Option<String> {
     let info = app.room()?.info.as_ref()?;
     let is_nameless = info.nick.is_none() && app.node.state.nick.is_none();
@@ -161,7 +163,8 @@ pub(super) fn greeting(app: &App) -> Option<String> {
     Some(visible(&notice).into_owned())
 }
 
-/// Says that another chat runs the same profile: at the start, and while the user is alone, who may expect to meet that chat.
+/// Says that another chat runs the same profile: at the start, and while the user is alone in a public room, where
+/// they may expect to meet that chat as a peer.
 pub(super) fn second_window(app: &App) -> Option<String> {
     let is_alone = app.room().is_some_and(|room| room.is_alone() && room.name.is_public());
     if app.hints.are_shown() || is_alone { app.hints.second_window.clone() } else { None }

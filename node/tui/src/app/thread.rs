@@ -46,7 +46,7 @@ impl App {
     pub(super) fn want_thread(&mut self) {
         if let Some(room) = self.room_mut().filter(|room| room.is_open())
             && let Some(thread) = &mut room.thread
-            && let Some((number, load)) = thread.transcript.wanted()
+            && let Some((number, load)) = thread.transcript.begin_load()
         {
             let request = IoRequest::Thread { room: room.name.clone(), key: thread.key, number, load };
             self.request(request);

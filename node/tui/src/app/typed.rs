@@ -36,7 +36,9 @@ impl App {
         let parsed = slash::read_typed(emoji::expand(&text)).command();
         let command = parsed.as_ref().ok().and_then(Option::as_ref);
         let room = self.rooms.current_name().cloned();
+
         let open_rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
+        // `/join plans` would open a public room, though the user may mean its namesake `p/plans`.
         let namesake_question = command.and_then(|command| switch::check_join(&text, command, &open_rooms));
         let tries_to_switch =
             namesake_question.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
@@ -48,19 +50,19 @@ impl App {
             self.room_switch.doubt_room();
         }
 
-        match (question, parsed) {
-            (Some(question), _) => self.ask(room, question),
-            // `/invite` without names opens the picker.
-            (None, Ok(Some(command @ Command::Private(PrivateAction::Invite(None))))) => {
-                match room.filter(RoomName::is_private) {
-                    Some(room) => self.open_list(ListSource::Invitees(room), ListContent::Unfetched),
-                    None => self.command(command),
-                }
-            }
-            (None, Ok(Some(command))) => self.command(command),
-            (None, Ok(None)) => {}
-            (None, Err(complaint)) => self.error_notice(&secret::hide(&complaint.message)),
+        if let Some(question) = question {
+            return self.ask(room, question);
         }
+        let command = match parsed {
+            Ok(Some(command)) => command,
+            Ok(None) => return,
+            Err(complaint) => return self.error_notice(&secret::hide(&complaint.message)),
+        };
+        let invites_without_names = matches!(command, Command::Private(PrivateAction::Invite(None)));
+        if invites_without_names && let Some(room) = room.filter(RoomName::is_private) {
+            return self.open_list(ListSource::Invitees(room), ListContent::Unfetched);
+        }
+        self.command(command);
     }
 
     /// Returns a question if the line may be meant for another room than the current one.
@@ -108,7 +110,7 @@ impl App {
                 }
             }
         }
-        // `/edit` without a text asks for the old text.
+        // `/edit` without a text puts the old text into the input.
         if let Post::Edit { to, text } = &post
             && text.is_empty()
         {
@@ -170,6 +172,7 @@ impl App {
             self.hints.dismiss();
         }
 
+        // An arm that does not return leaves the command to the outbox.
         match command {
             Command::Post(ref post) if self.leaves_target_to_outbox(post) => {}
             Command::Post(post) => return self.post(post),
@@ -179,7 +182,7 @@ impl App {
             Command::Unread(None) => return self.mark_as_unread(),
             Command::Help => return self.help(),
             Command::Search(words) => return self.request(IoRequest::Search(words)),
-            // Only the node knows whether there is such a room.
+            // Only the node knows whether an alias or an invitation leads to a room, so the screen switches afterwards.
             Command::Join(ref name)
                 if (name.is_alias() || secret::is_meant(name.as_str())) && !self.rooms.contains(name) =>
             {
@@ -207,6 +210,7 @@ impl App {
                 self.room_switch.doubt_room();
                 self.room_switch.begin();
             }
+            // These may lead to a private room, too.
             Command::NewRoomHere
             | Command::Private(
                 PrivateAction::Create(..)
@@ -230,7 +234,7 @@ impl App {
         if matches!(post, Post::Retraction { .. }) && self.may_be_sharing {
             return true;
         }
-        // The line may not be loaded. The user need not see it first if the result says which line it was.
+        // The outbox also finds a line that is not loaded. That is safe only if its result tells the user which line it chose.
         let result_names_the_line = !post.is_revision() && DefaultTarget::of(post).done.is_some();
         let is_at_newest = room.thread.is_none() && room.transcript.is_up_to_date();
         result_names_the_line && is_at_newest

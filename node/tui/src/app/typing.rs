@@ -7,8 +7,9 @@ use distchat_node::{AuthorId, RoomName, Typist};
 use super::{App, IoRequest};
 use crate::transcript::names::with_digits;
 
+/// How often the node is told again that the user is typing.
 const RENEWAL_MS: u64 = Typist::RENEWAL.as_secs() * 1000;
-/// After how long an update no longer counts, because the node has gone or the next one was missed.
+/// How long typists are shown without another update. The node may have gone, or an update may have been missed.
 const STALE_MS: u64 = 3 * RENEWAL_MS;
 
 #[derive(Debug, Default)]

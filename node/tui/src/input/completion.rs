@@ -11,7 +11,7 @@ pub(crate) struct Completion {
     candidates: Vec<String>,
     /// The index of the candidate in the input. `None` before the first step.
     shown: Option<usize>,
-    /// How many bytes before the cursor the last candidate takes.
+    /// How many bytes before the cursor the next step replaces: the typed word at first, and then the shown candidate.
     length: usize,
 }
 
@@ -32,24 +32,20 @@ impl Completion {
             let word = word.to_lowercase();
             all.into_iter().filter(|candidate| candidate.to_lowercase().starts_with(&word)).collect()
         };
-        let candidates = match command {
-            None if word.starts_with('/') => {
-                fitting(COMMANDS.iter().map(|slash| format!("{} ", slash.name())).collect())
-            }
-            Some(name) if Slash::named(name).is_some_and(Slash::takes_room) => {
-                fitting(known.rooms.iter().map(|room| format!("{room} ")).collect())
-            }
-            _ if word.is_empty() => Vec::new(),
-            _ if word.starts_with('@') => {
-                fitting(known.nicks.iter().chain(&["here", "all"]).map(|nick| format!("@{nick} ")).collect())
-            }
-            _ if word.starts_with(':') && word.len() > 1 => {
-                emoji::starting_with(word.trim_matches(':')).into_iter().map(str::to_owned).collect()
-            }
-            _ => {
-                let suffix = if head.trim().is_empty() { ": " } else { " " };
-                fitting(known.nicks.iter().map(|nick| format!("{nick}{suffix}")).collect())
-            }
+        let wants_room = command.and_then(Slash::named).is_some_and(Slash::takes_room);
+        let candidates = if command.is_none() && word.starts_with('/') {
+            fitting(COMMANDS.iter().map(|slash| format!("{} ", slash.name())).collect())
+        } else if wants_room {
+            fitting(known.rooms.iter().map(|room| format!("{room} ")).collect())
+        } else if word.is_empty() {
+            Vec::new()
+        } else if word.starts_with('@') {
+            fitting(known.nicks.iter().chain(&["here", "all"]).map(|nick| format!("@{nick} ")).collect())
+        } else if word.starts_with(':') && word.len() > 1 {
+            emoji::starting_with(word.trim_matches(':')).into_iter().map(str::to_owned).collect()
+        } else {
+            let suffix = if head.trim().is_empty() { ": " } else { " " };
+            fitting(known.nicks.iter().map(|nick| format!("{nick}{suffix}")).collect())
         };
         Self::among(candidates, word.len())
     }

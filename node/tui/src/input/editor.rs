@@ -215,6 +215,7 @@ impl Editor {
                     rows.push(std::mem::take(&mut row));
                     column = 0;
                 }
+                // `cursor` moves along until it reaches the character that the cursor is on.
                 if number == cursor_line && chars <= cursor_char {
                     cursor = (rows.len(), cells(&row));
                 }
@@ -222,7 +223,8 @@ impl Editor {
                 column += shown_columns;
                 chars += grapheme.chars().count();
             }
-            if number == cursor_line && chars <= cursor_char {
+            let is_cursor_at_end = number == cursor_line && chars <= cursor_char;
+            if is_cursor_at_end {
                 // After a full row, the cursor stands at the start of the next one.
                 if column >= width {
                     rows.push(std::mem::take(&mut row));

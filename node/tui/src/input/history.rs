@@ -18,7 +18,7 @@ struct TypedLine {
     text: String,
     /// Where the line was typed. This is not known for the lines of previous runs.
     room: Option<RoomName>,
-    /// When [`InputHistory::expire`] first saw it, in milliseconds since 1970.
+    /// When [`InputHistory::expire`] first saw it, in milliseconds since 1970. This stands in for the time of typing.
     since_ms: Option<u64>,
 }
 
@@ -67,6 +67,7 @@ impl InputHistory {
     }
 
     fn remove(&mut self, should_forget: impl Fn(&TypedLine) -> bool) {
+        // The index must go on pointing at the line that is shown.
         if let Some((at, _)) = &mut self.browsing {
             *at -= self.lines.iter().take(*at).filter(|line| should_forget(line)).count();
         }

@@ -5,7 +5,7 @@
 //! emoji. If a terminal gives one more or fewer columns than we do, everything after it is shifted, and stays so,
 //! because a frame contains only what has changed. Moving the cursor back would overwrite letters instead. So a row that
 //! has such a character, or had one in the last frame, is written completely: the text between two borders in one piece,
-//! and each border at its place. The layout leaves room for the larger count.
+//! and each border at its place. The layout leaves room for the larger count. Such characters and rows are called *doubtful*.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -28,7 +28,7 @@ fn is_doubtful(symbol: &str) -> bool {
     symbol.starts_with(is_mark) || has_several_code_points
 }
 
-/// Whether a cell is part of a line that the chat has drawn. Users' text has no style.
+/// Whether a cell is part of a border: a box-drawing character with a style. One in a user's plain text has no style.
 fn is_border(cell: &Cell) -> bool {
     cell.symbol().starts_with(|c| ('─'..='╿').contains(&c)) && (cell.fg != Color::Reset || !cell.modifier.is_empty())
 }
@@ -94,7 +94,7 @@ fn write_in_one<W: io::Write>(backend: &mut CrosstermBackend<W>, cells: &[(Posit
     let Some((start, _)) = cells.first() else { return Ok(()) };
     // Text that is wider than expected must not scroll the screen.
     queue!(backend, DisableLineWrap)?;
-    // The backend moves the cursor unless the columns are consecutive.
+    // The cells get consecutive columns, whatever their widths, because crossterm's backend moves the cursor at any gap.
     backend.draw(cells.iter().zip(start.x..).map(|((_, cell), column)| (column, start.y, cell)))?;
     queue!(backend, EnableLineWrap)
 }

@@ -48,6 +48,7 @@ impl Decoder {
             return;
         }
         self.pending.push(byte);
+        // An empty arm waits for more bytes.
         match &self.pending[..] {
             // The key Esc is this byte with nothing behind it.
             [ESCAPE] if has_more => {}
@@ -69,6 +70,7 @@ impl Decoder {
 
     fn decode_key(&mut self) {
         match terminput::Event::parse_from(&self.pending) {
+            // The sequence is not complete yet.
             Ok(None) => return,
             Ok(Some(event)) => {
                 self.decoded.extend(terminput_crossterm::to_crossterm(event).ok().map(TerminalInput::Event))
@@ -99,6 +101,7 @@ impl Decoder {
             text.push_str(chunk.valid());
             text.extend(chunk.invalid().iter().copied().map(latin1));
         }
+        // Unlike `clear`, this frees the memory of a long paste.
         self.pending = Vec::new();
         self.decoded.push(TerminalInput::Event(Event::Paste(text)));
         if !is_utf8 {
@@ -114,6 +117,7 @@ impl Decoder {
         if is_incomplete && may_go_on {
             return;
         }
+        // The first byte is a character of Latin-1, and is decoded as its UTF-8. The other bytes are read anew.
         let bytes = std::mem::take(&mut self.pending);
         let Some((first, rest)) = bytes.split_first() else { return };
         self.pending.extend(latin1(*first).to_string().bytes());

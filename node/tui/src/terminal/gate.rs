@@ -8,11 +8,11 @@ use ratatui::buffer::Buffer;
 pub fn sanitize(buffer: &mut Buffer) {
     for cell in &mut buffer.content {
         let symbol = cell.symbol();
-        if !symbol.is_ascii() || symbol.bytes().any(|byte| byte.is_ascii_control()) {
-            let is_safe = visible(symbol) == symbol;
-            if !is_safe {
-                cell.set_symbol("\u{fffd}");
-            }
+        // Nearly all cells pass this quick test.
+        let is_printable_ascii = symbol.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_control());
+        let is_safe = is_printable_ascii || visible(symbol) == symbol;
+        if !is_safe {
+            cell.set_symbol("\u{fffd}");
         }
     }
 }

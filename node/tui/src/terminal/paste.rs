@@ -40,6 +40,7 @@ pub(super) fn detect(
     if events.len() >= MIN_KEYS && text.contains(['\r', '\n', '\t']) {
         events = vec![Event::Paste(text)];
     }
+    // If an event that is no character has ended the burst, it follows.
     events.extend(pending);
     Ok(events)
 }

@@ -175,9 +175,9 @@ impl Screen {
 
     /// Waits until the terminal shows the last frame. Dropping `self` then restores it.
     pub(crate) async fn close(mut self) {
-        let (frames, _) = mpsc::channel(1);
-        // This drops the old channel. The writer ends when it has written what it was given.
-        self.frames = frames;
+        // Once its sender is dropped, the writer finishes its frames and ends. `Drop` forbids moving the sender out of `self`.
+        let (placeholder, _) = mpsc::channel(1);
+        self.frames = placeholder;
         if let Some(writer) = self.writer.take() {
             let ended = tokio::task::spawn_blocking(move || writer.join().is_ok());
             // A terminal that accepts nothing must not keep the program from ending.
@@ -284,6 +284,7 @@ mod tests {
     }
 }
 
+// Elsewhere, this makes the results say that the tests above were skipped.
 #[cfg(not(unix))]
 #[test]
 #[ignore = "skipped: needs Unix"]

@@ -7,7 +7,8 @@
 //! A message may arrive anywhere in the transcript. While the user reads older messages, nothing is inserted between
 //! the lines on the screen: it waits in `held` until the reader moves.
 //!
-//! A *place* is a key, with or without a message. The reader *follows* while the screen stays at the newest messages.
+//! A *place* is a key, with or without a message. The reader *follows* while the screen stays at the newest messages. A
+//! *late* message was delayed on its way, and so may land above the screen. A line's *delivery* says which peers have it.
 
 pub(super) mod files;
 pub(super) mod names;
@@ -97,7 +98,7 @@ pub(super) struct Transcript {
     visible: Option<VisibleRange>,
     /// Changes that would move the rows on the screen: new lines between them, and lines with new reactions of others.
     held: BTreeMap<Key, Arc<Line>>,
-    /// Whether more has arrived there than can be held back.
+    /// Whether `held` has had to drop lines. The window is then loaded again when the reader moves.
     has_held_overflowed: bool,
     /// The places of late messages that the reader has not seen yet.
     unseen_late: BTreeSet<Key>,
@@ -211,10 +212,12 @@ impl Transcript {
             return false;
         }
         let Some((next, _)) = self.entries.range(key.next()..).next() else { return false };
-        self.shows(*next) && self.visible.is_some_and(|visible| visible.first < *next || visible.row_offset < 0)
+        let shows_row_above = self.visible.is_some_and(|visible| visible.first < *next || visible.row_offset < 0);
+        self.shows(*next) && shows_row_above
     }
 
-    /// Returns the message beside `of`. If `of` is not on the screen, the step comes in from an edge of the screen.
+    /// Returns the message beside `of`. If `of` is not on the screen, returns the last message on the screen for a step up,
+    /// and the first for a step down.
     pub(super) fn neighbour(&self, of: Option<Key>, direction: Direction) -> Option<Key> {
         let visible = self.visible?;
         let down = direction == Direction::Next;
@@ -238,9 +241,9 @@ impl Transcript {
         self.loading.is_some()
     }
 
-    /// Returns what should be loaded now, with a number to pass to [`Self::loaded`]. `None` while a load is in
-    /// progress.
-    pub(super) fn wanted(&mut self) -> Option<(u64, Load)> {
+    /// Begins the load that is due, and returns it with a number to pass to [`Self::loaded`]. `None` if nothing is missing, or
+    /// a load is in progress.
+    pub(super) fn begin_load(&mut self) -> Option<(u64, Load)> {
         if self.loading.is_some() {
             return None;
         }
@@ -250,7 +253,7 @@ impl Transcript {
                 ScrollPosition::At { top, .. } => Load::Around(top, LOAD_SIZE),
             }
         } else {
-            self.wanted_near()?
+            self.load_near_screen()?
         };
         self.last_load_number += 1;
         self.loading = Some((self.last_load_number, load));
@@ -258,7 +261,7 @@ impl Transcript {
     }
 
     /// Returns what is missing near the lines on the screen.
-    fn wanted_near(&self) -> Option<Load> {
+    fn load_near_screen(&self) -> Option<Load> {
         let (from, to) = self.covered?;
         let visible = self.visible;
         let above = |first| self.entries.range(..first).rev().take(PREFETCH_DISTANCE).count();
@@ -306,7 +309,7 @@ impl Transcript {
         let to = if to_end { END } else { to };
         self.covered = if from <= to { Some((from, to)) } else { None };
         for mut line in lines {
-            // A load does not tell the delivery.
+            // Loaded lines come without their delivery, so the one from before the reload is kept.
             line.delivery = known.get(&line.key).and_then(|known| known.delivery);
             self.insert(Arc::new(line));
         }
@@ -320,6 +323,7 @@ impl Transcript {
         if self.meanwhile.len() >= MAX_PENDING {
             self.stale = true;
         }
+        // A stale window is loaded again anyway.
         if !self.stale {
             self.meanwhile.push(Arc::clone(line));
         }
@@ -368,6 +372,7 @@ impl Transcript {
         }
     }
 
+    /// Adds or replaces a line, unless it is muted. A known delivery stays: only [`Self::settle`] changes it.
     fn insert(&mut self, mut line: Arc<Line>) {
         if let Some(known) = self.entries.get(&line.key).and_then(|known| known.delivery) {
             Arc::make_mut(&mut line).delivery = Some(known);
@@ -397,6 +402,7 @@ impl Transcript {
         }
     }
 
+    /// Has the window loaded again if it holds this line, which can no longer be read.
     pub(super) fn removed(&mut self, key: Key) {
         self.stale |= self.entries.contains_key(&key) || self.held.contains_key(&key);
     }

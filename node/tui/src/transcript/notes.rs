@@ -30,11 +30,9 @@ impl Note {
         for member in after.members() {
             let author = member.author;
             let known = before.get(&member.author);
-            match (known.is_some_and(|known| known.online), member.online) {
-                _ if member.own => {}
-                (false, true) => notes.push(Self::Joined(member.clone())),
-                (true, false) => notes.push(Self::Left(member.clone())),
-                _ => {}
+            let was_online = known.is_some_and(|known| known.online);
+            if !member.own && member.online != was_online {
+                notes.push(if member.online { Self::Joined(member.clone()) } else { Self::Left(member.clone()) });
             }
             // Choosing a name for the first time does not count as a change of name.
             if let Some(known) = known.filter(|known| known.nick != member.nick && known.nick != author.short()) {
@@ -48,7 +46,7 @@ impl Note {
     }
 
     fn line(&self, names: &MemberNames) -> String {
-        // Their name may have come since, or they may be no member any more.
+        // The present list may have a newer name. If the member is no longer in it, the note's own copy is used.
         let name = |member: &Member| names.listed(names.get(&member.author).unwrap_or(member));
         match self {
             Self::Joined(member) => format!("{} joined", name(member)),

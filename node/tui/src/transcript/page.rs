@@ -1,7 +1,7 @@
 //! Selects the rows of the transcript that are on the screen.
 //!
 //! A message takes as many rows as it needs, and rows are made only when they are needed: the history is long, a screen
-//! is short. So a place in the transcript is a message and one of its rows, never a number of rows from either end.
+//! is short. So a position in the transcript is a message and one of its rows, never a number of rows from either end.
 
 use distchat_node::{Key, Line};
 
@@ -75,8 +75,10 @@ pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, hei
     let rows_to_start = rows_from(transcript, look, first, row_offset).take_while(|row| row.key < key).count();
     let rows_to_end = rows_from(transcript, look, first, row_offset).take_while(|row| row.key <= key).count();
     let rows_down = rows_to_end.saturating_sub(height).min(rows_to_start);
-    if rows_up != rows_down {
-        scroll(transcript, look, rows_down as isize - rows_up as isize, height);
+    // At most one of the two is not zero.
+    let step = rows_down as isize - rows_up as isize;
+    if step != 0 {
+        scroll(transcript, look, step, height);
     }
 }
 
@@ -91,14 +93,15 @@ pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, 
         let above = rows_above(transcript, look, Some((first, row_offset))).take(distance).last();
         let position = match above {
             Some(row) => row.position(),
-            // This is the very first row. Hold it, so that messages that arrive before it do not move it.
+            // The very first row is at the top already. It is fixed there, whatever arrives before it.
             None => ScrollPosition::At { top: first, row_offset },
         };
         return transcript.move_to(position);
     }
     let rest: Vec<PageRow> = rows_from(transcript, look, first, row_offset).skip(distance).take(height + 1).collect();
+    let has_more_below = rest.len() > height || !transcript.is_to_end();
     match rest.first() {
-        Some(row) if rest.len() > height || !transcript.is_to_end() => transcript.move_to(row.position()),
+        Some(row) if has_more_below => transcript.move_to(row.position()),
         _ => transcript.follow_newest(),
     }
 }
@@ -122,7 +125,7 @@ pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) 
     if let (ScrollPosition::At { top, .. }, Some(VisibleRange { first, row_offset, .. })) = (position, visible)
         && transcript.covers(top)
     {
-        // Hold the row that is on the screen: what arrives before it must not move it.
+        // The position now names the top row itself, so that a message which arrives above that row does not move it.
         position = ScrollPosition::At { top: first, row_offset };
     }
     transcript.set_visible_range(visible, position);

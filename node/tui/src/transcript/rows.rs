@@ -192,7 +192,7 @@ impl Look<'_> {
         };
         let name = name(name_width);
         let padding = name_width.saturating_sub(span_columns(&name));
-        // A terminal may need more columns for the name than the frame has cells.
+        // The padding assumes the widest that a terminal may draw the name. If the name takes fewer cells, blanks fill the rest.
         let spare = span_columns(&name).saturating_sub(name.iter().map(|span| cells(&span.content)).sum());
         let mut head = vec![time, Span::raw(" ".repeat(padding + 1))];
         head.extend(name);
@@ -232,7 +232,7 @@ impl Look<'_> {
             text.trim_end_matches('\n').split('\n').map(visible).collect::<Vec<_>>().join("\n")
         };
         let mut prefix = self.author_in_text(line);
-        // Only what the author has typed has markup, and not a file's name.
+        // The whole text may begin with a description, such as a file's name. Only the typed rest has markup.
         let whole = line.display_text();
         let typed = line.text();
         let description = whole.strip_suffix(typed).filter(|description| !description.is_empty());
@@ -251,7 +251,7 @@ impl Look<'_> {
         paragraphs
     }
 
-    /// Returns the author's name as the start of the text, if a bot's name or an action's star has its usual place.
+    /// Returns the author's name as the start of the text, if a bot's name or the `*` of `/me` stands in its place.
     fn author_in_text(&self, line: &Line) -> Vec<Piece> {
         if line.bot.is_none() && !line.body.is_action() {
             return Vec::new();

@@ -38,6 +38,7 @@ pub(crate) fn highlighted(text: &str, mut ranges: Vec<Range<usize>>, style: Styl
     ranges.sort_by_key(|range| range.start);
     let mut pieces = Vec::new();
     let mut at = 0;
+    // The part is empty if `start` is beyond `end`, which happens where ranges overlap.
     let part = |start: usize, end: usize| text.get(start..end).unwrap_or_default().to_owned();
     for Range { start, end } in ranges {
         pieces.extend([(part(at, start), style), (part(start.max(at), end), style.patch(theme.mention))]);
