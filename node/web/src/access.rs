@@ -1,4 +1,4 @@
-//! Who makes a request, and whether it comes from this page.
+//! Who makes a request, and whether it comes from this page. *The proxy* is the user's own TLS proxy, if they have named one.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::net::{IpAddr, SocketAddr};
@@ -51,7 +51,7 @@ pub(super) fn max_connections() -> usize {
     eighths_of_open_files(1)
 }
 
-/// The same for the guests' listener. With the owner's, that leaves half of the files that may be open to the node.
+/// The same for the guests' listener. Both listeners together take half of the limit of open files, and the node has the rest.
 pub(super) fn max_guest_connections() -> usize {
     eighths_of_open_files(3)
 }
@@ -62,7 +62,7 @@ fn eighths_of_open_files(eighths: u64) -> usize {
 
 /// How a request has come, as its `Host` says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Route {
+pub(super) enum Ingress {
     Direct,
     Proxy,
 }
@@ -84,16 +84,16 @@ impl Site {
     }
 
     /// Returns `None` if the request's `Host` or `Origin` is that of another site.
-    fn route(&self, headers: &HeaderMap, local: SocketAddr) -> Option<Route> {
+    fn ingress(&self, headers: &HeaderMap, local: SocketAddr) -> Option<Ingress> {
         let host = text(headers, header::HOST)?;
         if let Some(url) = self.public_url()
             && url.is_host(host)
         {
-            return has_no_other_origin(headers, &url.to_string()).then_some(Route::Proxy);
+            return has_no_other_origin(headers, &url.to_string()).then_some(Ingress::Proxy);
         }
         let is_direct =
             is_own_host(host, self.audience, local) && has_no_other_origin(headers, &format!("http://{host}"));
-        is_direct.then_some(Route::Direct)
+        is_direct.then_some(Ingress::Direct)
     }
 
     /// Browsers send a cookie to all ports of a host, so each profile has names of its own.
@@ -104,7 +104,7 @@ impl Site {
     /// Returns the response that stores this secret as a cookie.
     pub(super) fn logged_in(&self, secret: &Credential) -> Response {
         let mut name = self.cookie_name();
-        // A guest keeps one cookie for each room.
+        // A guest keeps one cookie for each room. So cookies are looked up by the start of their name.
         if let Some(guests) = self.web.guests()
             && self.audience == Audience::Guests
         {
@@ -130,7 +130,7 @@ impl User {
         if let Self::Guest(guest) = self { Some(guest) } else { None }
     }
 
-    /// Returns what is cancelled when this user's pages must close.
+    /// Returns the token that is cancelled when this user's pages must close. The owner's never is.
     pub(super) fn dismissal(&self) -> CancellationToken {
         match self {
             Self::Owner => CancellationToken::new(),
@@ -180,7 +180,7 @@ impl FromRequestParts<Site> for User {
         let bearer = text(&parts.headers, header::AUTHORIZATION).and_then(|value| value.strip_prefix("Bearer "));
 
         let web = &site.web;
-        let is_direct = parts.extensions.get() == Some(&Route::Direct);
+        let is_direct = parts.extensions.get() == Some(&Ingress::Direct);
         let user = cookie_secrets.chain(bearer).find_map(|secret| match site.audience {
             Audience::Owner if is_direct => web.saved.read(|saved| saved.token.is(secret)).then_some(Self::Owner),
             Audience::Owner => web.phones.with_cookie(&web.saved, secret).map(Self::Phone),
@@ -197,16 +197,16 @@ fn cookie_value<'a>(cookie: &'a [u8], prefix: &str) -> Option<&'a str> {
     Some(value)
 }
 
-/// Refuses requests of other sites, and adds the [`HEADERS`].
+/// Refuses requests of other sites. Adds the [`HEADERS`] and the assets' version, and marks a cookie `Secure` behind the proxy.
 pub(super) async fn guard(
     State(site): State<Site>,
     ConnectInfo(Local(local)): ConnectInfo<Local>,
     mut request: Request,
     next: Next,
 ) -> Response {
-    let route = site.route(request.headers(), local);
-    let mut response = if let Some(route) = route {
-        request.extensions_mut().insert(route);
+    let ingress = site.ingress(request.headers(), local);
+    let mut response = if let Some(ingress) = ingress {
+        request.extensions_mut().insert(ingress);
         next.run(request).await
     } else {
         let why = "this page answers only under the address that the program prints; \
@@ -214,7 +214,7 @@ pub(super) async fn guard(
         Problem::new("forbidden", why).into_response()
     };
 
-    if route == Some(Route::Proxy)
+    if ingress == Some(Ingress::Proxy)
         && let Some(cookie) = response.headers_mut().get_mut(header::SET_COOKIE)
         && let Ok(secure) = HeaderValue::from_bytes(&[cookie.as_bytes(), b"; Secure"].concat())
     {
@@ -252,8 +252,8 @@ fn with_headers(mut response: Response) -> Response {
     response
 }
 
-/// A domain name is refused, because any site can point its name at this address (DNS rebinding). The port is not
-/// compared, because it may be that of a tunnel.
+/// Whether a `Host` names this listener. A domain name is refused, because any site can point its name at this address
+/// (DNS rebinding). The port is not compared, because it may be that of a tunnel.
 fn is_own_host(host: &str, audience: Audience, local: SocketAddr) -> bool {
     let (name, _) = split_port(host);
     let is_local_address = name.trim_matches(['[', ']']).parse::<IpAddr>() == Ok(local.ip().to_canonical());

@@ -26,6 +26,7 @@ pub(super) struct Alert {
     choices: Vec<Choice>,
     /// For a page of release 0.6: each label with the line that a user would type for it.
     answers: Vec<(String, String)>,
+    /// Whether its dialog opens by itself.
     is_new: bool,
 }
 
@@ -79,7 +80,7 @@ pub(super) struct Waiting {
 operations! {
     impl Caller, without stubs;
 
-    /// A page that has called `show` gets these as pushes.
+    /// Returns all alerts. A page that has called `show` need not ask: it gets them as pushes.
     #[operation("alerts", Read, page = Owner)]
     fn alerts(&self, room: Option<RoomName>) -> Vec<Alert> {
         let shared = alert::all(&self.web.node, room.as_ref()).await;
@@ -159,7 +160,7 @@ async fn outdated(web: &Web) -> Option<Alert> {
     })
 }
 
-/// The terminal has this and [`future`] in its status lines.
+/// This and [`future`] are alerts only on the page. The terminal chat shows them in its status lines.
 async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
     let relay = node.relays().await.ok()?.into_iter().find(|relay| relay.room == *room)?;
     let summary = match &relay.problem {
@@ -171,6 +172,7 @@ async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
     Some(alert::Alert::notice(alert::RELAY, room, format!("{room} {summary}"), via::report::state(&relay)))
 }
 
+/// Returns an alert if the room has lines that are dated in the future.
 async fn future(node: &Client, room: &RoomName) -> Option<alert::Alert> {
     let horizon = Key::last_of(node.room_info(room)?.horizon);
     let lines = node.room(room)?.lines(Page::After(horizon, MAX_FUTURE_LINES)).await.ok()?;

@@ -174,6 +174,7 @@ fn bundle(sources: Sources, folder: &str) -> Assets {
     let preloaded = imported_by(sources, &main);
     let preloads: String = preloaded.iter().map(preload).collect();
     let is_preloaded = |name: &str| preloaded.iter().any(|module| module == name);
+    // A lazy module is imported only when it is needed. The page gets their names, to cache them while it is connected.
     let is_lazy = |name: &&str| name.ends_with(".js") && *name != main && !is_preloaded(name);
     let lazy: Vec<&str> = contents.keys().copied().filter(is_lazy).collect();
     let index = text_of(sources, &format!("{folder}index.html"))
@@ -205,6 +206,7 @@ fn imported_by(sources: Sources, entry: &str) -> Vec<String> {
         }
         done += 1;
     }
+    // The first is `entry` itself.
     modules.split_off(1)
 }
 
@@ -256,10 +258,10 @@ impl Assets {
             Some("svg") => "image/svg+xml",
             _ => "text/javascript; charset=utf-8",
         };
-        // The URL of the page itself may have a token in it.
-        let lifetime = if versioned.is_some() { "max-age=31536000, immutable" } else { "no-store" };
+        // Only versioned files are cached. The URL of the page itself may have a token in it.
+        let caching = if versioned.is_some() { "max-age=31536000, immutable" } else { "no-store" };
         let headers =
-            [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, lifetime), (header::VARY, "accept-encoding")];
+            [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, caching), (header::VARY, "accept-encoding")];
         match &asset.gzip {
             Some(gzip) if accepts_gzip(request) => {
                 (headers, [(header::CONTENT_ENCODING, "gzip")], gzip.clone()).into_response()

@@ -39,11 +39,11 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
 /// The fields in which the page sends a [`HexKey`].
 const KEY_FIELDS: [&str; 5] = ["key", "to", "before", "after", "up_to"];
 
-/// A logged-in page.
+/// The logged-in page that has made a call. Each call gets its own.
 pub(super) struct Caller {
     pub(super) web: Arc<Web>,
     pub(super) user: User,
-    /// Counts the calls of the page, in the order in which it has made them.
+    /// The number of this call. A page's calls are numbered in the order in which it has made them.
     pub(super) call_number: u64,
     pub(super) screen: mpsc::Sender<screen::ScreenRequest>,
 }
@@ -83,7 +83,7 @@ impl Caller {
     }
 }
 
-/// Gives the keys in a request the form that operations and posts have for them.
+/// Rewrites each [`HexKey`] in the [`KEY_FIELDS`], also of nested objects, as the JSON of a `Key`, which operations expect.
 fn decode_keys(request: &mut Value) {
     let Some(fields) = request.as_object_mut() else { return };
     for (name, value) in fields {

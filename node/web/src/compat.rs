@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::calls::Caller;
-use super::lines::{HexKey, Line, PAGE};
-use super::submit::{Output, read};
+use super::lines::{HexKey, LOAD_SIZE, Line};
+use super::submit::{Output, parse_command};
 
 /// How many lines are searched for a post that may have been stored already.
 const LOOK_BACK: usize = 5_000;
 
-/// Held during a post: the first attempt may still be on its way to the disk when the second is looked for.
+/// Held during a post: a second attempt must not look for the first while that is still on its way to the disk.
 static POSTING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
 /// A post, as that page sends it.
@@ -69,7 +69,7 @@ operations! {
         if matches!(slash::read_typed(line.clone()), ParsedLine::Text(_) | ParsedLine::Nothing) {
             return Err(Problem::new("usage", "the page has no such command"));
         }
-        let output = self.run(self.context_without_questions(room), read(line)?, None).await?;
+        let output = self.run(self.context_without_questions(room), parse_command(line)?, None).await?;
         Ok(output.with_advice_as_notice())
     }
 
@@ -90,7 +90,7 @@ operations! {
 
     #[operation("unread", Read, page = Owner)]
     fn unread(&self, room: RoomName, after: Option<Key>) -> Vec<Line> {
-        let lines = self.web.room(&room).lines(Page::After(after.unwrap_or(Key::MIN), PAGE)).await?;
+        let lines = self.web.room(&room).lines(Page::After(after.unwrap_or(Key::MIN), LOAD_SIZE)).await?;
         let unread = lines.iter().filter(|line| !line.own && !line.future);
         Ok(unread.map(|line| Line::new(line, self.user.audience())).collect())
     }

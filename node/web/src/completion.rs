@@ -7,7 +7,7 @@ use distchat_node::RoomName;
 use serde::Serialize;
 
 use super::calls::Caller;
-use super::submit::{check_for_guest, read};
+use super::submit::{check_for_guest, parse_command};
 
 #[derive(Serialize)]
 pub(super) struct CommandHelp {
@@ -22,16 +22,17 @@ pub(super) struct EmojiGroup {
     emoji: Vec<(&'static str, &'static str, Vec<&'static str>)>,
 }
 
-/// Whether the page would take the command. That is found out by parsing it, so that no second list can differ from the checks.
+/// Whether the page would take the command. An example of it goes through the real checks, so no list has to repeat them.
 fn is_offered(command: &Slash, is_guest: bool) -> bool {
     let without_argument = command.name().to_owned();
+    // `1` passes as a number, a name or a text.
     let with_argument = format!("{without_argument} 1");
     let is_valid = |line: &String| slash::read(line.clone()).command().is_ok();
     let Some(example) = [without_argument, with_argument].into_iter().find(is_valid) else {
         // The command needs other arguments, which none of a guest's commands does.
         return !is_guest;
     };
-    read(example).is_ok_and(|command| !is_guest || check_for_guest(&command).is_ok())
+    parse_command(example).is_ok_and(|command| !is_guest || check_for_guest(&command).is_ok())
 }
 
 operations! {
@@ -45,7 +46,7 @@ operations! {
         Ok(offered.map(|command| CommandHelp { usage: command.usage, help: command.help }).collect())
     }
 
-    /// Returns all emoji that have a short name, in the order of a keyboard.
+    /// Returns all emoji that have a short name, in the order of an emoji keyboard. `room` is unused, as in `commands`.
     #[operation("emoji", Read, page = Guests)]
     fn emoji(&self, room: Option<RoomName>) -> Vec<EmojiGroup> {
         let _ = room;

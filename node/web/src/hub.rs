@@ -98,7 +98,7 @@ pub(super) enum Push {
         room: RoomName,
         authors: Vec<AuthorId>,
     },
-    /// Only a page of the 0.5 preview needs this.
+    /// An author has a new name from this line on. Only a page of the 0.5 preview needs this.
     Named {
         room: RoomName,
         author: AuthorId,
@@ -114,7 +114,7 @@ impl Push {
 
 pub(super) struct Hub {
     pushes: broadcast::Sender<(Audience, Utf8Bytes)>,
-    /// The lines that pages have posted.
+    /// The lines that pages have posted, on their way to [`push_missed_mentions`].
     posts: broadcast::Sender<(RoomName, Key)>,
     /// The fingerprint at which each peer was last found equal, in each room.
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
@@ -192,6 +192,7 @@ async fn push_updates(web: &Web, mut events: Events) {
     let mut batch = UpdateBatch::default();
     load_profile_state(web).await;
     while let Some(first) = events.next().await {
+        // The updates that are ready now. Tokio's cooperative budget would end the batch much too early.
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
         for notification in std::iter::once(first).chain(waiting.take(MAX_BATCH_UPDATES)) {
             match notification {
@@ -223,7 +224,7 @@ impl UpdateBatch {
         match update {
             Update::State(StateChange::Muted { room, .. }) => {
                 web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
-                // An older node sends no such reload.
+                // The node follows a mute with a reload of its own, unless it is of an older release.
                 if web.node.capabilities().mutes {
                     self.muting.insert(room);
                 }
@@ -332,6 +333,7 @@ fn changed_lines(room: &RoomName, changes: &[Change], audience: Audience) -> Pus
     Push::Lines { room: room.clone(), kind: RoomKind::of(room), added, changed }
 }
 
+/// Returns the push for an update that calls for the owner's attention.
 fn attention_push(update: &Update) -> Option<Push> {
     Some(match update {
         Update::Inbox { .. } => Push::InboxItems,

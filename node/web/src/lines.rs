@@ -15,8 +15,8 @@ use super::calls::Caller;
 use super::guests::MAX_UPLOAD;
 
 /// How many lines are loaded at once.
-pub(super) const PAGE: usize = 100;
-/// How many matches are marked in a hit, of which the page shows only a part.
+pub(super) const LOAD_SIZE: usize = 100;
+/// How many matches are marked in a search result. The page shows only a part of its text anyway.
 const MAX_MATCHES: usize = 32;
 /// The lengths to which a reaction and a quote are cut.
 const REACTION_LENGTH: usize = 12;
@@ -234,6 +234,7 @@ pub(super) struct Lines {
 #[derive(Serialize)]
 pub(super) struct Found {
     pub(super) hits: Vec<Hit>,
+    /// Whether messages are still being indexed, so that hits may be missing.
     pub(super) indexing: bool,
     more: bool,
 }
@@ -271,7 +272,7 @@ impl Hit {
 }
 
 impl Caller {
-    pub(super) async fn read(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
+    pub(super) async fn read_lines(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
         let lines = self.web.room(room).lines(page).await?;
         Ok(self.lines_for_page(&lines))
     }
@@ -291,19 +292,19 @@ operations! {
         // Lines after the time `horizon` are dated in the future, and must not fill the newest page.
         let horizon = self.web.node.room_info(&room).map(|info| Key::last_of(info.horizon));
         let page = match (after, before.or(horizon)) {
-            (Some(after), _) => Page::After(after, PAGE),
-            (None, Some(before)) => Page::Before(before, PAGE),
-            (None, None) => Page::Newest(PAGE),
+            (Some(after), _) => Page::After(after, LOAD_SIZE),
+            (None, Some(before)) => Page::Before(before, LOAD_SIZE),
+            (None, None) => Page::Newest(LOAD_SIZE),
         };
-        let lines = self.read(&room, page).await?;
-        Ok(Lines { more: lines.len() == PAGE, lines })
+        let lines = self.read_lines(&room, page).await?;
+        Ok(Lines { more: lines.len() == LOAD_SIZE, lines })
     }
 
     /// Returns these lines as they are now.
     #[operation("refresh", Read, page = Guests)]
     fn refresh(&self, room: RoomName, keys: Vec<HexKey>) -> Vec<Line> {
-        let keys = keys.iter().take(PAGE).map(|HexKey(key)| *key).collect();
-        self.read(&room, Page::These(keys)).await
+        let keys = keys.iter().take(LOAD_SIZE).map(|HexKey(key)| *key).collect();
+        self.read_lines(&room, Page::These(keys)).await
     }
 
     /// Asks the node to fetch a file, within a guest's limit.

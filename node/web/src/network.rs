@@ -65,9 +65,9 @@ operations! {
         let name = &room;
         let room = web.room(name);
         let info = web.node.room_info(name).ok_or_else(|| RoomError::Left(name.clone()))?;
-        // A room that has failed names nobody, and is still shown.
+        // A room that has failed cannot tell its members or lines, and is shown without them.
         let members = room.members(MAX_MEMBERS).await.unwrap_or_default();
-        // A peer's turn to compare may be minutes away, but a receipt comes at once.
+        // The next sync with a peer may be minutes away. Its receipt for the newest line shows sooner that it keeps up.
         let newest = room.lines(Page::Newest(1)).await.unwrap_or_default().iter().map(|line| line.key).collect();
         let receipts = room.receipts(newest).await.unwrap_or_default();
         let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
@@ -97,7 +97,8 @@ operations! {
     }
 }
 
-/// Private rooms and conversations are left out: whoever collects metrics need not know them.
+/// Serves `/metrics`. Taking `_owner` makes it require a login. Private rooms and conversations are left out: whoever
+/// collects metrics need not know them.
 pub(super) async fn metrics(
     State(Site { web, .. }): State<Site>,
     _owner: super::access::User,

@@ -14,7 +14,7 @@ use super::hub::Push;
 
 /// How often the node is told again that a guest is online.
 const RENEWAL: Duration = Duration::from_secs(10);
-/// How many typists a page is told of. It names two, and one may be its own.
+/// How many typists a page is told of. It names up to two, needs a third to say "several", and skips its own user.
 const MAX_TYPISTS: usize = 4;
 
 /// Runs `page` until it ends, or its user is signed out. A guest is listed as online meanwhile. `permit` is the one from

@@ -10,7 +10,7 @@ use axum::{Extension, Router, middleware};
 use distchat_client::rpc::Problem;
 use serde::Deserialize;
 
-use super::access::{self, Audience, Route, Site, User};
+use super::access::{self, Audience, Ingress, Site, User};
 use super::desktop::tickets;
 use super::guests::entrance;
 use super::{Web, assets, files, network, socket};
@@ -35,7 +35,7 @@ pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
         .with_state(site)
 }
 
-/// Tells a page why its WebSocket would be refused, which a browser does not.
+/// Tells a page why its WebSocket would be refused. A browser hides the reason from the page's script.
 async fn session(user: User) -> Result<StatusCode, Problem> {
     if let Some(guest) = user.guest() {
         // This only checks the limit of pages.
@@ -51,10 +51,10 @@ struct Login {
 
 async fn login(
     State(site): State<Site>,
-    Extension(route): Extension<Route>,
+    Extension(ingress): Extension<Ingress>,
     Query(Login { token }): Query<Login>,
 ) -> Result<Response, Problem> {
-    if route == Route::Proxy {
+    if ingress == Ingress::Proxy {
         let secret = site.web.phones.sign_in(&site.web.saved, &token).await?;
         return Ok(site.logged_in(&secret));
     }

@@ -41,7 +41,7 @@ pub(super) struct Content {
     pub(super) other_codes: BTreeMap<RoomName, Credential>,
     /// The owner's port and the guests' port, as they were used last.
     pub(super) ports: [Option<u16>; 2],
-    /// Those that the user has given last. The 0.5 preview does not write this.
+    /// The two ports that the user has last given as options. The 0.5 preview does not write this.
     pub(super) given_ports: Option<[Option<u16>; 2]>,
     pub(super) guests: Vec<SavedGuest>,
 }
@@ -51,7 +51,7 @@ pub(super) struct WebStore {
     path: Option<PathBuf>,
     content: Mutex<Content>,
     writing: tokio::sync::Mutex<()>,
-    /// A second server would overwrite this one's ports and guests.
+    /// Keeps out a second server, which would overwrite this one's ports and guests.
     _lock: Option<File>,
 }
 
@@ -105,6 +105,7 @@ fn open(path: &Path) -> Result<(File, Option<Content>), Problem> {
     let lock_path = path.with_file_name(LOCK);
     let lock = owner_only::file().write(true).open(&lock_path).map_err(unusable(&lock_path))?;
     let locked = lock.try_lock();
+    // The file is read even without the lock, so that the error can name the other server's URL.
     let content = read(path).map_err(unusable(path))?;
     match locked {
         Ok(()) => Ok((lock, content)),

@@ -1,4 +1,7 @@
 //! What one page shows around the transcript. It is pushed when it changes.
+//!
+//! Most parts are [`Watched`] values. After `poll`, such a value is read again and pushed if it differs; after `invalidate`, it is
+//! pushed in any case.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,7 +32,12 @@ const MAX_UNREAD: u64 = 99;
 
 /// What a page's call asks of its screen.
 pub(super) enum ScreenRequest {
-    Show { call_number: u64, room: Option<RoomName>, is_visible: bool },
+    Show {
+        call_number: u64,
+        room: Option<RoomName>,
+        is_visible: bool,
+    },
+    /// Push this room's unread count from now on.
     Count(RoomName),
 }
 
@@ -52,15 +60,16 @@ pub(super) struct Screen {
     /// The number of the newest call of `show`.
     newest_show_call: u64,
     about: Option<Watched<About>>,
-    /// The rooms that the page has asked about before its first `show`.
+    /// The rooms that the page wants counted, until its first `show` makes `owner`.
     early_rooms: BTreeSet<RoomName>,
-    /// A guest has none of these. Nor has a page of release 0.6, which asks for everything and never calls `show`.
+    /// Made at the owner's first `show`. It stays `None` for a guest, and for a page of release 0.6, which never calls `show`.
     owner: Option<OwnerParts>,
 }
 
 struct OwnerParts {
     node: Client,
     events: Events,
+    /// When the next batch of events is handled. See [`GATHER`].
     events_due: Instant,
     view: View,
     /// The counts that were pushed since the page last asked for each room's position.
@@ -83,7 +92,7 @@ struct Banners {
 
 impl Banners {
     /// A push replaces all banners, so it waits for both sources.
-    fn push(&self) -> Option<Push> {
+    fn to_push(&self) -> Option<Push> {
         let of_view = self.of_view.as_deref()?;
         let of_page = self.of_page.as_deref()?;
         Some(Push::Alerts { alerts: [of_view, of_page].concat() })
@@ -104,7 +113,7 @@ impl Screen {
         }
     }
 
-    pub(super) async fn take(&mut self, request: ScreenRequest) {
+    pub(super) async fn handle(&mut self, request: ScreenRequest) {
         match request {
             // Calls run in tasks of their own, so an older one may arrive later.
             ScreenRequest::Show { call_number, .. } if call_number < self.newest_show_call => {}
@@ -219,7 +228,8 @@ impl OwnerParts {
                     continue;
                 }
             }
-            if let Some(push) = self.banners.push() {
+            // Only the two arms for alerts get here.
+            if let Some(push) = self.banners.to_push() {
                 return push;
             }
         }
@@ -251,8 +261,8 @@ impl OwnerParts {
             return;
         }
         self.view.follow(notification);
-        // The hub has the page fetch these lists at such an update, so they are read here, too. Otherwise a poll would compare
-        // with an older list than the page's, and miss a change back to it.
+        // At these updates the hub tells the page to fetch the list, so the copy here is renewed, too. With an older copy than
+        // the page's, a poll would miss that the list has changed back.
         match notification {
             Notification::Update(Update::Team { .. }) => self.teams.invalidate(),
             Notification::Update(update) if view::needs_decision(update) => self.waiting.invalidate(),
@@ -260,14 +270,14 @@ impl OwnerParts {
         }
     }
 
-    /// Whether a new line can change the room's badge. A long count is slow, so it is not repeated for nothing.
+    /// Whether a new line can change the number beside the room's name. Counting is slow, so it is skipped at "99+".
     fn changes_badge(&self, room: &RoomName, line: &Line) -> bool {
         let Some(count) = self.counts.get(room) else { return true };
         if count.lines <= MAX_UNREAD {
             return true;
         }
         let own_nick = self.node.room_info(room).and_then(|info| info.nick).unwrap_or_default();
-        // A silenced room's badge shows the number of mentions.
+        // A silenced room's badge shows the number of mentions, which may still be below the limit.
         count.mentions <= MAX_UNREAD && line.is_for(room, &own_nick)
     }
 }

@@ -123,6 +123,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
         if !is_guest || open_calls.len() >= MAX_OPEN_CALLS {
             heard_at = Instant::now();
         }
+        // Each arm yields the next text for the page, or continues if it has none.
         let text: Utf8Bytes = tokio::select! {
             biased;
             _ = state_ticks.tick() => {
@@ -138,8 +139,8 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                     screen.poll();
                 }
                 let state = Push::State(state(web, user)).encode();
-                // After the server has ended, the node closes its rooms. The page must not get that state, so that the user can
-                // type on. The check follows the reading of the state, because the server may end in between.
+                // After the server has ended, the node closes its rooms. A state without rooms would keep the user from
+                // typing on, so it is not sent. If this were checked first, the server could end before the state is read.
                 if web.has_ended() {
                     let is_all_answered = open_calls.is_empty();
                     if is_all_answered {
@@ -159,7 +160,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 Err(error) => return tracing::error!(%error, "a call of the page has crashed"),
             },
             Some(request) = screen_requests.recv() => {
-                screen.take(request).await;
+                screen.handle(request).await;
                 continue;
             }
             call = socket.recv(), if open_calls.len() < MAX_OPEN_CALLS => match call {
@@ -194,7 +195,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     }
 }
 
-/// Returns whether the page is still there. `heard_at` is when it last sent anything.
+/// Sends a message. Returns false if the page has gone, does not read, or has been silent for too long since `heard_at`.
 async fn send(socket: &mut WebSocket, message: Message, heard_at: Instant) -> bool {
     let until = (Instant::now() + SEND_TIMEOUT).min(heard_at + SILENCE_TIMEOUT);
     if Instant::now() >= until {
@@ -230,6 +231,7 @@ fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {
+    // Invalid JSON becomes `null`, which is refused as an unknown operation.
     let mut request: Value = serde_json::from_str(&text).unwrap_or_default();
     let id = request.as_object_mut().and_then(|fields| fields.remove("id")).unwrap_or_default();
     match caller.perform(request).await {

@@ -54,7 +54,7 @@ fn listed(rooms: Vec<(RoomName, usize)>) -> Vec<NearbyRoom> {
 operations! {
     impl Caller, without stubs;
 
-    /// Returns the rooms to join, the largest first. Names near that of `room` are recognised, too.
+    /// Returns the rooms to join, the largest first. Peers tell only hashes of names, so names like `room` are tried as guesses.
     #[operation("nearby", Read, page = Owner)]
     fn nearby_rooms(&self, room: Option<RoomName>) -> Vec<NearbyRoom> {
         Ok(listed(nearby::all_rooms(&self.web.node, room.as_ref()).await))

@@ -19,7 +19,8 @@ use crate::lines::HexKey;
 pub(crate) struct DownloadQuery {
     room: RoomName,
     key: HexKey,
-    /// Set by a player. It would guess the type of any answer, and follow a playlist, so it gets only proven media.
+    /// Set by the page's audio and video player. A player guesses the type of any answer and would follow a playlist, so it
+    /// gets a file only if the first bytes are those of audio or video.
     #[serde(default)]
     play: bool,
 }
@@ -45,7 +46,7 @@ pub(crate) async fn download(
     let media_type = image_type.or(player_type).unwrap_or("application/octet-stream");
     let disposition = if play || image_type.is_some() { "inline" } else { "attachment" };
 
-    // The content of a message never changes.
+    // The key serves as the ETag, because a message's file never changes.
     let etag = format!("\"{}\"", String::from(key));
     let size = status.file.size;
     let part = requested_range(&request, &etag, size);
@@ -90,8 +91,10 @@ fn content(room: Room, key: Key, range: Range<u64>, first: Vec<u8>) -> Body {
     Body::from_stream(stream::try_unfold(
         (room, range, already_read),
         move |(room, remaining, already_read)| async move {
+            if remaining.is_empty() {
+                return Ok(None);
+            }
             let mut bytes = match already_read {
-                _ if remaining.is_empty() => Vec::new(),
                 Some(bytes) => bytes,
                 None => room.read_file(key, remaining.start).await?.0,
             };

@@ -34,7 +34,7 @@ pub(super) struct UploadQuery {
     name: String,
     #[serde(default)]
     caption: String,
-    /// Whether a photo or a video loses its GPS position. That of a guest always does.
+    /// Whether a photo or a video loses its GPS position. A guest's upload always does.
     #[serde(default)]
     remove_position: bool,
     /// Whether the upload is refused if the position cannot be removed for certain. The page then asks the user.
@@ -80,7 +80,7 @@ pub(super) async fn upload(
     body: Body,
 ) -> Result<StatusCode, Problem> {
     let room = user.room(&site.web, &room)?;
-    // HTTP ends the body at this length, so it is also the limit.
+    // HTTP ends the body at this length, so no more than the checked size can arrive.
     let size = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     let size: u64 = size.ok_or_else(|| Problem::new("usage", "an upload needs a Content-Length"))?;
     if let Some(guest) = user.guest() {
@@ -90,6 +90,7 @@ pub(super) async fn upload(
         guest.admit_post()?;
     } else {
         check_partner(&site.web, room.name(), partner).await?;
+        // The owner must not share the profile's own secrets by mistake.
         let profile = site.web.node.directory().map(ToOwned::to_owned);
         let name = name.clone();
         blocking(move || secrets::check_upload(profile.as_deref(), &name, size)).await?;
@@ -127,6 +128,7 @@ async fn share_once(room: &Room, user: &User, upload: u32, shared: &OnceCell<()>
     if user.guest().is_none() {
         distchat_client::profile::take_login_name(room).await?;
     }
+    // The cell calls `share` only if no other attempt has succeeded, and waits for one that is under way.
     let mut is_repeat = true;
     let share = || {
         is_repeat = false;

@@ -4,7 +4,8 @@ use distchat_node::RoomName;
 
 use crate::saved::{Content, Credential};
 
-/// Makes the room's code the current one. Returns whether that code may have been shown for another room.
+/// Makes the room's code the current one. Returns true if the room inherits a code from the 0.5 preview, which may have
+/// been shown for another room.
 pub(crate) fn select(saved: &mut Content, room: &RoomName) -> bool {
     let previous_room = room_of_current_code(saved);
     saved.code_room = Some(room.clone());
@@ -14,7 +15,7 @@ pub(crate) fn select(saved: &mut Content, room: &RoomName) -> bool {
         let [_, guest_port] = saved.ports;
         return guest_port.is_some();
     }
-    // A code without a room was used for several, and is dropped.
+    // The current code is put aside for its room, which may be this one. A code without a room served several, and is dropped.
     if let Some(previous_room) = previous_room {
         saved.other_codes.insert(previous_room, saved.code.clone());
     }

@@ -28,7 +28,7 @@ pub(crate) async fn preview(
     Ok(([(header::CONTENT_TYPE, "application/json")], shown.to_string()).into_response())
 }
 
-/// A route, not a call: it ends the guest's WebSockets, so these could not bring the answer.
+/// This is a route and not a call, because signing out closes the WebSocket that would bring a call's answer.
 pub(crate) async fn sign_out(State(Site { web, .. }): State<Site>, user: User) -> Result<StatusCode, Problem> {
     let author = user.guest().ok_or_else(forbidden)?.identity.author;
     // A task of its own completes this even if the browser goes away.

@@ -31,7 +31,7 @@ const MAX_GUESTS: usize = 200;
 const MAX_PAGES: usize = 4;
 /// The most characters in a guest's name. With [`GUEST_MARK`] behind it, that makes a nick of 32.
 const MAX_NAME: usize = 24;
-/// The size of the files that a guest may share or have fetched.
+/// The largest file, in bytes, that a guest may share or make the node fetch.
 pub(super) const MAX_UPLOAD: u64 = 25_000_000;
 /// For posts and uploads.
 const POSTS: RateLimit = RateLimit { interval: Duration::from_secs(1), burst: 20 };
@@ -71,7 +71,7 @@ impl Guest {
         })
     }
 
-    /// The name without the mark.
+    /// The name without the [`GUEST_MARK`], which ends every guest's nick.
     pub(super) fn name(&self) -> String {
         lock(&self.name).clone()
     }
@@ -113,7 +113,7 @@ impl Guest {
     }
 }
 
-/// Returns a name without the mark, which a guest may have typed as they see it.
+/// Checks a name, and returns it without the [`GUEST_MARK`]. Guests see the mark behind their name, and may type it, too.
 fn check_name(name: &str) -> Result<&str, Problem> {
     let unmarked = name.trim().trim_end_matches(GUEST_MARK);
     match check_nick(unmarked) {

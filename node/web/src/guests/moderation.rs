@@ -1,5 +1,5 @@
-//! The host deletes a guest's lines. It holds the guest's key, so these are the guest's own retractions, which every node
-//! understands.
+//! The host deletes a guest's lines. The host's node holds the guest's key, so it posts retractions as the guest, which
+//! every node understands.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,9 @@ use distchat_node::{AuthorId, Key, Page, Post, RoomName};
 
 use super::roster::Identity;
 use crate::calls::Caller;
-use crate::lines::PAGE;
+use crate::lines::LOAD_SIZE;
 
-/// The kind of a pin on the wire. A line does not say who has pinned it.
+/// The kind of a pin on the wire. Raw messages must be read, because a line does not say who has pinned it.
 const PIN: u32 = 12;
 
 /// Held while all lines of a guest are deleted, so that a second click posts nothing twice.
@@ -46,7 +46,7 @@ operations! {
         let _deleting = DELETING.lock().await;
         let Traces { touched, pinned } = Traces::of(author, &room).await?;
         let touched: Vec<Key> = touched.into_iter().collect();
-        for keys in touched.rchunks(PAGE) {
+        for keys in touched.rchunks(LOAD_SIZE) {
             let lines = room.lines(Page::These(keys.to_vec())).await?;
             for line in lines.iter().rev().filter(|line| !line.body.is_deleted()) {
                 let to = line.key;
@@ -99,6 +99,7 @@ impl Traces {
                 if message.kind() == PIN
                     && let Some(line) = target
                 {
+                    // The messages come newest first, so the first pin that is met for a line is its last.
                     let is_last_pin = has_later_pin.insert(line);
                     if is_last_pin && message.author() == author {
                         traces.pinned.insert(line);

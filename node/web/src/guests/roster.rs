@@ -1,4 +1,4 @@
-//! Everybody who has ever been a guest of this profile. A guest's key follows from their number, so with the roster the host
+//! Everybody who has ever been a guest of this profile. A guest's key follows from their id, so with the roster the host
 //! can still delete the lines of one who has gone. It has nothing to do with a team's roster.
 //!
 //! It has a file of its own, because users delete `web.json` to log everybody out, and releases drop the fields of that file

@@ -10,12 +10,13 @@ use crate::lines::{Found, Hit};
 operations! {
     impl Caller, without stubs;
 
+    /// Returns the newest hits.
     #[operation("search-room", Read, page = Guests)]
     fn search_room(&self, room: RoomName, words: String) -> Vec<Hit> {
         Ok(self.search_room_page(room, words, None).await?.hits)
     }
 
-    /// Does not say whether the index is complete, because that tells of the other rooms.
+    /// Returns the hits before a key. `indexing` is always false, because it would reveal activity in the host's other rooms.
     #[operation("search-room-page", Read, page = Guests)]
     fn search_room_page(&self, room: RoomName, words: String, before: Option<Key>) -> Found {
         let results = search::page_within(&self.web.room(&room), self.user.author(&self.web), &words, before).await?;

@@ -5,7 +5,7 @@ use distchat_node::{Key, Page, RoomName};
 use serde::Serialize;
 
 use super::calls::Caller;
-use super::lines::{HexKey, Line, Lines, PAGE};
+use super::lines::{HexKey, LOAD_SIZE, Line, Lines};
 
 #[derive(Serialize)]
 pub(super) struct InboxPage {
@@ -40,8 +40,8 @@ operations! {
         let shown = |distchat_node::InboxItem { room, line, unread, .. }| {
             InboxItem { room, line: Line::new(&line, self.user.audience()), unread }
         };
-        let items: Vec<InboxItem> = self.web.node.inbox(PAGE, skip).await?.into_iter().map(shown).collect();
-        Ok(InboxPage { more: items.len() == PAGE, items })
+        let items: Vec<InboxItem> = self.web.node.inbox(LOAD_SIZE, skip).await?.into_iter().map(shown).collect();
+        Ok(InboxPage { more: items.len() == LOAD_SIZE, items })
     }
 
     #[operation("inbox-seen", Idempotent, page = Owner)]
@@ -53,7 +53,8 @@ operations! {
     #[operation("thread", Read, page = Guests)]
     fn thread(&self, room: RoomName, key: Key, before: Option<Key>) -> Thread {
         let distchat_node::Thread { key, root, replies, earlier, truncated, .. } =
-            self.web.room(&room).thread(key, before, PAGE).await?;
+            self.web.room(&room).thread(key, before, LOAD_SIZE).await?;
+        // Like a reply, the root is left out if it is dated in the future.
         let root = self.lines_for_page(root.as_slice()).pop();
         let replies = self.lines_for_page(&replies);
         Ok(Thread { key: HexKey(key), root, replies, earlier, truncated })
@@ -61,16 +62,16 @@ operations! {
 
     #[operation("pins", Read, page = Guests)]
     fn pins(&self, room: RoomName) -> Vec<Line> {
-        self.read(&room, Page::Pinned).await
+        self.read_lines(&room, Page::Pinned).await
     }
 
     /// Returns the lines with a file, the newest first.
     #[operation("shared-files", Read, page = Guests)]
     fn shared_files(&self, room: RoomName, before: Option<Key>) -> Lines {
-        let files = self.web.room(&room).file_page(before, PAGE).await?;
+        let files = self.web.room(&room).file_page(before, LOAD_SIZE).await?;
         let keys = files.iter().map(|status| status.file.key).collect();
-        let mut lines = self.read(&room, Page::These(keys)).await?;
+        let mut lines = self.read_lines(&room, Page::These(keys)).await?;
         lines.sort_by_key(|line| std::cmp::Reverse(line.excerpt.key.0));
-        Ok(Lines { lines, more: files.len() == PAGE })
+        Ok(Lines { lines, more: files.len() == LOAD_SIZE })
     }
 }

@@ -12,9 +12,9 @@ use crate::lines::escaped;
 #[derive(Serialize)]
 pub(crate) struct Devices {
     rows: Vec<DeviceRow>,
-    /// Whether the last code still works.
+    /// Whether the last link code still works.
     is_open: bool,
-    /// The question about a device that has used it.
+    /// The question about a device that has used that code, and waits for the owner's approval.
     asking: Option<String>,
 }
 

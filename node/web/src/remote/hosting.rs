@@ -25,6 +25,7 @@ const ENOUGH_CONNECTIONS: usize = 256;
 pub(crate) struct Hosting {
     pub url: Option<PublicUrl>,
     address: Option<SocketAddr>,
+    /// The room that the command line has opened to guests.
     at_start: Option<RoomName>,
     current: Mutex<Option<HostedRoom>>,
     /// The listener's task. Locked while guests are let in or out.
@@ -62,8 +63,11 @@ impl Hosting {
     pub(crate) async fn begin(&self, web: &Arc<Web>, room: RoomName) -> Result<(), Problem> {
         let mut task = self.listener.lock().await;
         if let Some(guests) = self.guests() {
+            if guests.room == room {
+                return Ok(());
+            }
             let why = format!("guests are in {} already: choose “End guest access” first", guests.room);
-            return if guests.room == room { Ok(()) } else { Err(Problem::new("usage", why)) };
+            return Err(Problem::new("usage", why));
         }
         // The code is selected first, because that reads the last run's port, which `bind` overwrites.
         let has_older_code = web.saved.change(|saved| code::select(saved, &room)).await?;
@@ -82,7 +86,7 @@ impl Hosting {
             ));
         }
 
-        // The QR code for the owner's phone may still be in the terminal, where guests look for theirs.
+        // The QR code for the owner's phone may still be in the terminal, where a guest could scan it in place of theirs.
         web.phones.void_code();
         let guests = Guests::new(room, listener.address, self.url.clone(), &web.saved);
         *lock(&self.current) = Some(HostedRoom { guests: Arc::new(guests), notices });

@@ -1,4 +1,4 @@
-//! The owner's devices that come through the proxy.
+//! The owner's *phones*: any of their browsers that reach the page through their TLS proxy.
 //!
 //! The owner's token is printed and never expires, so it is refused through the proxy. A phone signs in with a code that works
 //! once and for minutes, and gets the phones' own secret. The code is short enough to type: a page on the home screen of iOS
@@ -28,7 +28,7 @@ pub(crate) struct Phones {
 
 struct IssuedCode {
     secret: Credential,
-    /// A monotonic clock would stand still while the computer sleeps.
+    /// Not an `Instant`, whose clock would stand still while the computer sleeps.
     made: SystemTime,
 }
 
@@ -59,10 +59,11 @@ impl Phones {
         Self { url, code: Mutex::default(), signed_out: Mutex::default() }
     }
 
-    /// Makes a code in place of the last one.
+    /// Makes a code in place of the last one. Returns `None` if there is no proxy.
     pub(crate) fn new_code(&self) -> Option<PhoneCode> {
+        let public_url = self.url.as_ref()?;
         let code = [random_group(), random_group(), random_group()].join("-");
-        let url = format!("{}/?token={code}", self.url.as_ref()?);
+        let url = format!("{public_url}/?token={code}");
         *lock(&self.code) = Some(IssuedCode { secret: normalized(&code).into(), made: SystemTime::now() });
         Some(PhoneCode { code, qr: qr_code(&url), url, minutes: CODE_MINUTES })
     }
@@ -83,6 +84,7 @@ impl Phones {
 
     /// If this is the phones' secret, returns what is cancelled when they are signed out.
     pub(crate) fn with_cookie(&self, saved: &WebStore, cookie: &str) -> Option<CancellationToken> {
+        // This comes before the check, so that a sign-out in between still cancels it.
         let signed_out = lock(&self.signed_out).clone();
         let is_valid = saved.read(|saved| saved.phone_token.as_ref().is_some_and(|token| token.is(cookie)));
         is_valid.then_some(signed_out)
@@ -123,7 +125,7 @@ operations! {
         let phones = &self.web.phones;
         self.web.saved.change(|saved| saved.phone_token = None).await?;
         phones.void_code();
-        // Phones that sign in later get a new token, which is not cancelled.
+        // Phones that sign in later get a new `CancellationToken`, which is not cancelled.
         std::mem::take(&mut *lock(&phones.signed_out)).cancel();
         Ok(())
     }

@@ -16,7 +16,7 @@ pub(crate) const ANY_PORT: u16 = 0;
 /// What differs between the owner's listener and the guests'.
 struct ListenerDefaults {
     /// Its index among the saved ports.
-    slot: usize,
+    index: usize,
     port: u16,
     /// What a notice calls it.
     page: &'static str,
@@ -29,26 +29,26 @@ struct ListenerDefaults {
 /// | --- | --- | --- |
 /// | an address is given | that one | an error |
 /// | behind a proxy | the one that was given last, or the default | an error |
-/// | neither | the same | another port, for this run |
+/// | neither | as behind a proxy | another port, for this run |
 pub(crate) async fn bind(
     saved: &WebStore,
     audience: Audience,
     given: Option<SocketAddr>,
     has_proxy: bool,
 ) -> Result<(Listener, Option<String>), Problem> {
-    let ListenerDefaults { slot, port: default_port, page, option } = match audience {
-        Audience::Owner => ListenerDefaults { slot: 0, port: 7660, page: "your page", option: "--port" },
+    let ListenerDefaults { index, port: default_port, page, option } = match audience {
+        Audience::Owner => ListenerDefaults { index: 0, port: 7660, page: "your page", option: "--port" },
         Audience::Guests => {
-            ListenerDefaults { slot: 1, port: 7661, page: "the guests' page", option: "--guest-listen" }
+            ListenerDefaults { index: 1, port: 7661, page: "the guests' page", option: "--guest-listen" }
         }
     };
     let (last_port, mut given_ports) = saved.read(|saved| {
         // The 0.5 preview did not note whether it was given a port, or had to take one. A low port must have been given.
         let guessed = saved.ports.map(|port| port.filter(|port| *port < FIRST_EPHEMERAL_PORT));
-        (saved.ports[slot], saved.given_ports.unwrap_or(guessed))
+        (saved.ports[index], saved.given_ports.unwrap_or(guessed))
     });
     let ip = if audience == Audience::Guests && !has_proxy { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::LOCALHOST };
-    let usual_port = given_ports[slot].unwrap_or(default_port);
+    let usual_port = given_ports[index].unwrap_or(default_port);
     let wanted = given.unwrap_or((ip, usual_port).into());
 
     let failed = |error| Problem::new("listen", format!("cannot listen on {wanted}: {error}; {option} sets another"));
@@ -64,7 +64,7 @@ pub(crate) async fn bind(
         }
         Err(error) if given.is_some() || has_proxy => return Err(failed(error)),
         Err(error) => {
-            // Open pages go on if it is the same substitute as last time.
+            // The last run's port is tried first, so that pages which are still open can reconnect.
             let bind = |port| Listener::bind((ip, port).into());
             let substitute = last_port.unwrap_or(ANY_PORT);
             let listener = bind(substitute).or_else(|_| bind(ANY_PORT)).map_err(failed)?;
@@ -78,10 +78,10 @@ pub(crate) async fn bind(
 
     let port = listener.address.port();
     if given.is_some() {
-        given_ports[slot] = Some(port);
+        given_ports[index] = Some(port);
     }
     let saving = saved.change(|saved| {
-        saved.ports[slot] = Some(port);
+        saved.ports[index] = Some(port);
         saved.given_ports = Some(given_ports);
     });
     saving.await?;

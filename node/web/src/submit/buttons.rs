@@ -152,6 +152,7 @@ impl Button {
         }
     }
 
+    /// No command comes confirmed (`yes: false`), so it asks the same questions as when it is typed.
     pub(super) fn command(self) -> Result<Command, Problem> {
         use private::PrivateAction;
         use team::TeamAction;
@@ -255,9 +256,10 @@ impl Button {
 
 /// Reads the field for a room's name as the argument of a slash command. People write "Design Team" there, or "team without bob".
 fn read_field(command: &str, text: &str) -> Result<Command, Problem> {
-    super::read(question::as_meant(&format!("{command} {text}"), &[]))
+    super::parse_command(question::as_meant(&format!("{command} {text}"), &[]))
 }
 
+/// The name field may hold options, such as `--keep 7d`. The form's own fields override them.
 fn create_private(name: &str, keep: Option<String>, relay: Option<Secret<String>>) -> Result<Command, Problem> {
     let mut command = read_field("/private", name)?;
     if let Command::Private(private::PrivateAction::Create(_, typed_lifetime, typed_relay)) = &mut command {
@@ -286,7 +288,7 @@ mod tests {
     use super::*;
 
     fn typed(line: &str) -> Result<Command, Problem> {
-        super::super::read(line.to_owned())
+        super::super::parse_command(line.to_owned())
     }
 
     #[test]

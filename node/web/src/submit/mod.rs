@@ -20,7 +20,7 @@ pub(super) use self::output::Output;
 use super::Web;
 use super::access::forbidden;
 use super::calls::Caller;
-use super::lines::{HexKey, Hit, PAGE, escaped};
+use super::lines::{HexKey, Hit, LOAD_SIZE, escaped};
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -31,7 +31,8 @@ pub(super) enum Input {
     Post(Post),
 }
 
-/// What the user has answered. The server keeps no question, so the command runs again and asks again.
+/// What the user has answered. The server keeps no question: the page repeats its call with the reply, the command
+/// raises its question again, and the reply picks an answer by its label.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(untagged)]
 pub(super) enum Reply {
@@ -61,8 +62,8 @@ impl Reply {
 operations! {
     impl Caller, without stubs;
 
-    /// `again` says that an earlier attempt with this token may have arrived. `partner` is whom the user has meant by a
-    /// conversation's alias.
+    /// Carries out an input. The node stores only one post for each `token`, and `again` says that an earlier attempt may have
+    /// arrived. `partner` is whom the user has meant by a conversation's alias.
     #[operation("submit", Once, page = Guests)]
     fn submit(
         &self,
@@ -76,7 +77,7 @@ operations! {
         let (line, parsed) = match input {
             Input::Line(line) => {
                 let line = self.as_meant(&line, room.as_ref()).await;
-                (line.clone(), read(emoji::expand(&line)))
+                (line.clone(), parse_command(emoji::expand(&line)))
             }
             Input::Post(post) => (slash::line(&post), Ok(Command::Post(slash::with_emoji(post)))),
         };
@@ -97,9 +98,9 @@ operations! {
             }
         };
 
-        // A command that leaves its target open might choose another line the second time.
-        let is_exact = matches!(&command, Ok(Command::Post(post)) if !lacks_target(post));
-        let is_safe_to_repeat = || is_exact && token.is_some() && self.web.node.capabilities().tokens;
+        // Only a post can be repeated safely. One that leaves its target open might choose another line the second time.
+        let is_complete_post = matches!(&command, Ok(Command::Post(post)) if !lacks_target(post));
+        let is_safe_to_repeat = || is_complete_post && token.is_some() && self.web.node.capabilities().tokens;
         if again && !is_safe_to_repeat() {
             let why = "the connection was lost before this was confirmed: check whether it was done";
             return Err(Problem::new("unconfirmed", why));
@@ -126,7 +127,8 @@ operations! {
 }
 
 impl Caller {
-    /// Call it before any question, which may name the host's private rooms.
+    /// Refuses what a guest may not do. Call it before asking any question, because a question may name the host's private
+    /// rooms. The owner's invalid input passes, since a question may still offer to correct it.
     fn check_rights(&self, parsed: &Result<Command, Problem>) -> Result<(), Problem> {
         match (self.user.guest(), parsed) {
             (None, _) => Ok(()),
@@ -150,6 +152,7 @@ impl Caller {
         Some(question)
     }
 
+    /// Corrects harmless habits in a typed line, such as `/join #general`.
     async fn as_meant(&self, line: &str, room: Option<&RoomName>) -> String {
         let node = &self.web.node;
         let mut known = Vec::new();
@@ -177,6 +180,7 @@ impl Caller {
         reply: Option<Reply>,
     ) -> Result<Output, Problem> {
         if let Some(guest) = self.user.guest() {
+            // Checked here, too, because an answer to a question brings a command of its own.
             check_for_guest(&command)?;
             guest.admit_post()?;
             // The shared commands would rename the host, and search all of the host's rooms.
@@ -204,6 +208,8 @@ impl Caller {
         }
         let posted = outcome.posted.map(HexKey);
         let mut output = Output { posted, entered: outcome.entered, left, form, ..Output::default() };
+        // Only a page of the 0.5 preview has a policy without questions.
+        let is_preview_page = !context.policy.asks_in_doubt();
         let mut texts = Vec::new();
         for report in outcome.reports {
             match report {
@@ -214,8 +220,8 @@ impl Caller {
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}
-                // Only a page of the 0.5 preview has a policy without questions. It takes the lines as text.
-                Report::Lines { room, lines, .. } if context.policy.asks_in_doubt() && !lines.is_empty() => {
+                // The preview's page gets the lines as text instead.
+                Report::Lines { room, lines, .. } if !is_preview_page && !lines.is_empty() => {
                     output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
                 }
                 report => texts.push(report),
@@ -237,8 +243,8 @@ pub(super) async fn check_partner(web: &Web, room: &RoomName, partner: Option<Au
     Err(Problem::new("rebound", why))
 }
 
-/// Parses a line. Files have controls of their own on the page.
-pub(super) fn read(line: String) -> Result<Command, Problem> {
+/// Parses a typed line. It refuses the commands for files and for quitting, which have controls of their own on the page.
+pub(super) fn parse_command(line: String) -> Result<Command, Problem> {
     match slash::read_typed(line).command() {
         Err(problem) => Err(Problem { message: secret::hide(&problem.message), ..problem }),
         Ok(None) => Err(Problem::new(
@@ -246,7 +252,7 @@ pub(super) fn read(line: String) -> Result<Command, Problem> {
             "nothing was sent: the message is empty, or had an invitation in it and was not kept",
         )),
         Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
-        Ok(Some(Command::Lines(Page::Newest(count)))) => Ok(Command::Lines(Page::Newest(count.min(PAGE)))),
+        Ok(Some(Command::Lines(Page::Newest(count)))) => Ok(Command::Lines(Page::Newest(count.min(LOAD_SIZE)))),
         Ok(Some(command)) => Ok(command),
     }
 }

@@ -18,7 +18,7 @@ use crate::lines::{HexKey, Hit, escaped};
 pub(crate) struct Output {
     /// Nothing was done yet. The page repeats the call with the user's reply.
     pub(super) question: Option<Question>,
-    /// Whether something else was done first, and the user gets the input back.
+    /// Whether the user gets the input back unsent, because they have chosen to do something else first.
     pub(super) gives_back: bool,
     /// The line that was posted.
     pub(crate) posted: Option<HexKey>,
@@ -31,7 +31,7 @@ pub(crate) struct Output {
     pub(super) data: Vec<String>,
     /// Lines that the user can go to.
     pub(super) hits: Vec<Hit>,
-    /// Names the commands to type next. A dialog has buttons for those.
+    /// A notice that names the commands to type next. It is kept apart, because a dialog has buttons for them instead.
     pub(super) advice: Option<String>,
     pub(super) notices: Vec<String>,
     pub(super) form: Form,
@@ -41,7 +41,7 @@ pub(crate) struct Output {
 #[derive(Clone, Copy, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Form {
-    /// Rows take a dialog. Notices without any are toasts.
+    /// Rows are shown in a dialog. If there are no rows, the notices are toasts.
     #[default]
     Dialog,
     Toasts,
@@ -113,7 +113,7 @@ impl Output {
         }
     }
 
-    /// Makes the advice the first notice. Whoever types commands wants it, and earlier pages look for it there.
+    /// Makes the advice the first notice. Whoever types commands wants it, and pages of earlier releases look for it there.
     pub(crate) fn with_advice_as_notice(mut self) -> Self {
         if let Some(advice) = self.advice.take() {
             self.notices.insert(0, advice);
