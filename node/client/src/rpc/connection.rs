@@ -1,4 +1,6 @@
 //! The node's end of the connection to one attached program.
+//!
+//! To *take up* a request is to start it. Requests are taken up in the order of their arrival, and may finish in any order.
 
 mod ids;
 
@@ -60,7 +62,7 @@ pub(super) struct RpcHost {
     pub(super) front_end: FrontEnd,
     pub(super) stop: CancellationToken,
     /// The connections and webhooks that still need the node for their requests.
-    pub(super) asking: TaskTracker,
+    pub(super) node_users: TaskTracker,
     role: HostRole,
     gives_way: AtomicBool,
 }
@@ -72,7 +74,7 @@ impl RpcHost {
             shared,
             front_end,
             stop: CancellationToken::new(),
-            asking: TaskTracker::new(),
+            node_users: TaskTracker::new(),
             role,
             gives_way: AtomicBool::new(false),
         }
@@ -119,8 +121,8 @@ struct RpcConnection<'a> {
     host: &'a RpcHost,
     lines: Framed<Stream, LinesCodec>,
     running: RunningRequests,
-    /// See [`RpcHost::asking`].
-    asking: Option<TaskTrackerToken>,
+    /// Counts this connection among [`RpcHost::node_users`]. At shutdown, the node keeps running for it.
+    node_in_use: Option<TaskTrackerToken>,
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
     events: Option<UpdateStream>,
@@ -143,7 +145,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
         host: &host,
         lines,
         running: RunningRequests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.shared))),
-        asking: Some(host.asking.token()),
+        node_in_use: Some(host.node_users.token()),
         out: VecDeque::new(),
         events: None,
         watcher: Watcher::default(),
@@ -157,8 +159,8 @@ pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
     if let Err(error) = connection.run().await {
         tracing::debug!(%error, "somebody who was attached is gone");
     }
-    let RpcConnection { running, lines, asking: _asking, .. } = connection;
-    // The remaining requests need no socket, but this program keeps its place until they are complete.
+    let RpcConnection { running, lines, node_in_use: _node_in_use, .. } = connection;
+    // The remaining requests need no socket. They do need the node, so `_node_in_use` lives until they are complete.
     drop(lines);
     running.finish().await;
 }
@@ -182,7 +184,11 @@ impl RpcConnection<'_> {
                     None => return Ok(()),
                 },
                 _ = state_checks.tick(), if self.events.is_some() => self.send_state(),
-                event = next(&mut self.events) => self.take_events(event),
+                event = next(&mut self.events) => match event {
+                    Some(event) => self.send_events(event),
+                    // The node has stopped. The program learns that from `say_goodbye`.
+                    None => self.events = None,
+                },
             }
         }
     }
@@ -196,18 +202,20 @@ impl RpcConnection<'_> {
         SinkExt::<String>::flush(&mut self.lines).await
     }
 
+    /// Whether teams must be removed from this JSON, because the client cannot decode them. That takes parsing it, so it
+    /// is skipped where no team can occur.
     fn hides_teams(&mut self, json: &str) -> bool {
         self.has_teams |= !self.host.node.teams().is_empty();
-        // An invitation comes before its team.
+        // An invitation to a team can arrive while the node has no team yet.
         !self.knows_teams && (self.has_teams || json.contains(r#""is_team":"#))
     }
 
-    fn send(&mut self, frame: &FromNode) {
-        let mark = |line| match frame {
+    fn send(&mut self, outgoing: &FromNode) {
+        let mark = |line| match outgoing {
             FromNode::Update { .. } | FromNode::Event { .. } => unaccepted::mark_update(&self.host.node, line),
             _ => line,
         };
-        match encode(frame).map(mark).and_then(|line| limited(line, MAX_ANSWER)) {
+        match encode(outgoing).map(mark).and_then(|line| limited(line, MAX_ANSWER)) {
             Ok(line) => {
                 let hides_teams = self.hides_teams(&line);
                 if hides_teams {
@@ -236,7 +244,7 @@ impl RpcConnection<'_> {
         // state.
         let ready = self.events.as_mut().and_then(|events| events.next().now_or_never());
         if let Some(event) = ready.flatten() {
-            self.take_events(Some(event));
+            self.send_events(event);
         }
         self.send_state();
         let line = match result {
@@ -258,12 +266,8 @@ impl RpcConnection<'_> {
         limited(format!(r#"{{"id":{id},"answer":{answer}}}"#), MAX_ANSWER)
     }
 
-    fn take_events(&mut self, first: Option<Update>) {
-        let Some(first) = first else {
-            // The node has stopped. The program learns that from `say_goodbye`.
-            self.events = None;
-            return;
-        };
+    /// Sends this event and the others that are ready, at most a batch.
+    fn send_events(&mut self, first: Update) {
         let mut events = vec![first];
         while events.len() < BATCH {
             let next = self.events.as_mut().and_then(|events| tokio::task::unconstrained(events.next()).now_or_never());
@@ -277,8 +281,8 @@ impl RpcConnection<'_> {
         }
         events.retain(|update| self.knows_teams || !matches!(update, Update::Team { .. }));
         for update in events {
-            if let Some(frame) = self.watcher.frame(update) {
-                self.send(&frame);
+            if let Some(outgoing) = self.watcher.adapt(update) {
+                self.send(&outgoing);
             }
         }
     }
@@ -360,11 +364,11 @@ impl RpcConnection<'_> {
             && let Some(mut events) = self.events.take()
         {
             // This lets the server stop the node, which ends the events.
-            self.asking = None;
+            self.node_in_use = None;
             while let Some(update) = events.next().await {
-                // The rooms close with the node, but nobody has left them.
+                // Rooms and connections close with the node. The client is not told, or it would take the rooms for left.
                 if !matches!(update, Update::Event(Event::Room { .. } | Event::Peer { .. })) {
-                    self.take_events(Some(update));
+                    self.send_events(update);
                     self.write().await?;
                 }
             }

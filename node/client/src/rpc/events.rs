@@ -15,7 +15,7 @@ pub enum Notification {
     Back,
 }
 
-/// How to subscribe to a node in this process. One in another process sends everything.
+/// How to subscribe to a node in this process. A node in another process offers no choice, and sends everything.
 pub(super) type Subscribe = fn(&Node) -> Subscription<Update>;
 
 /// The node's events from the moment at which this was created.
@@ -42,7 +42,7 @@ impl Events {
     /// Returns the next event, or `None` once there is no node any more. Cancel safe.
     pub async fn next(&mut self) -> Option<Notification> {
         Some(match self.receive().await? {
-            // To a front end, the number of replies is one more part of a line.
+            // A front end shows the number of replies on a thread's first line, so it needs only that line's change.
             Notification::Update(Update::Thread { room, root }) => {
                 Notification::Update(Update::Line { room, change: Change::Changed(root.into()) })
             }

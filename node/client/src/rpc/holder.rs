@@ -56,6 +56,7 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenE
         if let Some(directory) = config.config().private_directory().await?
             && let Some(mut greeted) = remote::greet(&directory).await?
         {
+            // A program that has waited for the node to start also gets the events since that start.
             greeted.from_start = has_waited;
             return Ok(FoundNode::There(greeted.into()));
         }
@@ -93,8 +94,8 @@ pub(super) async fn start(config: Builder) -> Result<Node, StartError> {
 /// Returns the peers of the profile's node, and those that it holds back, if it is running and answers.
 pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPeer>)> {
     let (hello, answer) = ask_once(config, "held-peers").await?;
-    // A node of an older release holds nobody back.
-    let held = answer.and_then(|answer| serde_json::from_str(&answer.ok()?).ok());
+    // A node of an older release answers with an error, and holds nobody back.
+    let held = answer.and_then(Result::ok).and_then(|json| serde_json::from_str(&json).ok());
     Some((hello.state.peers.clone(), held.unwrap_or_default()))
 }
 
@@ -113,6 +114,7 @@ async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Res
     remote
         .submit(PendingRequest { request: RpcRequest::new(OperationEffect::Idempotent, &json!({"do": verb})), reply })
         .await;
+    // `attached.run()` drives the connection. It may end right after the answer, as when the node gives way.
     let answer = tokio::select! {
         answer = &mut answer => answer.ok(),
         _ = tokio::time::timeout(ANSWER_TIMEOUT, Box::pin(attached.run())) => answer.try_recv().ok(),
@@ -120,17 +122,17 @@ async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Res
     Some((remote.hello, answer))
 }
 
-/// Keeps a client attached to one node after the other, until nobody can send requests. `serve` gets the server of each node
+/// Keeps a client attached to one node after the other, until nobody can send requests. `keep_server` gets the server of each node
 /// that this process starts.
 pub(super) async fn keep(
     mut attached: Attached,
     config: Builder,
     front_end: FrontEnd,
-    serve: impl Fn(RpcServer),
+    keep_server: impl Fn(RpcServer),
 ) -> Result<(), Problem> {
     while let Some(detached) = attached.run().await {
         attached = detached;
-        match next_node(&config, front_end, &serve).await {
+        match next_node(&config, front_end, &keep_server).await {
             Ok(greeted) => attached.resume(*greeted),
             Err(error) => {
                 let problem = Problem::new("closed", format!("distchat has stopped: {error}"));
@@ -142,10 +144,11 @@ pub(super) async fn keep(
     Ok(())
 }
 
+/// Connects to the profile's next node. If no other process starts one, this one does, as a stand-in.
 async fn next_node(
     config: &Builder,
     front_end: FrontEnd,
-    serve: &impl Fn(RpcServer),
+    keep_server: &impl Fn(RpcServer),
 ) -> Result<Box<remote::Greeted>, OpenError> {
     loop {
         let node = match attach_or_start(config).await? {
@@ -156,7 +159,9 @@ async fn next_node(
             tracing::warn!("{warning}");
         }
         match RpcServer::start(&node, &Arc::default(), front_end, HostRole::StandIn) {
-            Ok(Some(server)) => serve(server),
+            // The next round attaches to this node through its socket.
+            Ok(Some(server)) => keep_server(server),
+            // Only a profile in memory gets no socket, and no client is ever attached to one.
             Ok(None) => {}
             Err(error) => {
                 node.shutdown().await;

@@ -51,5 +51,5 @@ pub use wire::{FrontEnd, IMPORT_PAGE, MAX_FOUND};
 #[cfg(test)]
 mod tests;
 
-/// How many members of a room are looked at. This is more than can move on together.
+/// How many members of a room are looked at. This is more than can be invited to a successor.
 pub const MEMBERS: usize = 10_000;

@@ -13,7 +13,8 @@ use super::problem::Problem;
 pub enum OperationEffect {
     /// Nothing. It can be repeated, and cancelled when its client has gone.
     Read,
-    /// The operation can be repeated when nobody knows whether it was carried out.
+    /// The operation can be repeated when nobody knows whether it was carried out. It is finished even if its client
+    /// has gone, so this also suits a lookup that may update something on the way.
     Idempotent,
     /// The operation must not be repeated.
     Once,
@@ -130,6 +131,8 @@ macro_rules! operations {
             operations!(@stubs $stubs $verb $effect [$($doc)*] $name($($argument: $type),*) [$($argument)*] $($result)?);
         )+
     };
+    // The rules with `@` are helpers. An optional value is passed before its default, and the first of them is taken.
+    // An operation without a result type has no name for its answer.
     (@answer [$($names:literal)+]) => { None };
     (@answer [$name:literal $($default:literal)?] $result:ty) => { Some($name) };
     (@page $page:ident $($default:ident)?) => { $crate::rpc::PageAccess::$page };
@@ -153,6 +156,7 @@ macro_rules! operations {
         }
         operations!(@room_stub $names [$($doc)*] $name($($argument: $type),*) $($result)?);
     };
+    // The names of the arguments come a second time, in brackets, to test whether the first is literally `room`.
     (
         @room_stub [room $($others:ident)*] [$($doc:literal)*]
         $name:ident($room:ident: $room_type:ty $(, $argument:ident: $type:ty)*) $($result:ty)?

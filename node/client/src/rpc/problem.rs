@@ -37,7 +37,7 @@ impl Problem {
         Self::new(INVALID_REQUEST, format!("invalid request: {why}"))
     }
 
-    /// Returns the error that there is no room for typed lines.
+    /// Returns the error for a command that needs a current room, when there is none.
     pub fn no_room() -> Self {
         Self::new("room-not-open", "no room is open; /join ROOM opens one")
     }

@@ -1,4 +1,7 @@
 //! The client's end of the connection to a node that another program runs.
+//!
+//! Callers hold a [`Remote`], and one task runs the [`Attached`] behind it. If the node ends, that task goes on with the
+//! next one: see [`Takeover`].
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
@@ -48,6 +51,7 @@ pub(super) struct Remote {
     pub(super) hello: std::sync::Arc<Hello>,
     level: watch::Receiver<u32>,
     requests: mpsc::Sender<PendingRequest>,
+    /// Keeps the requests in order: see [`Self::submit`].
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<NodeSummary>,
     pub(super) notifications: broadcast::Sender<Notification>,
@@ -169,6 +173,7 @@ pub(super) async fn greet(directory: &std::path::Path) -> Result<Option<Greeted>
 #[derive(Debug)]
 pub(super) struct Attached {
     pub(super) directory: PathBuf,
+    /// What kind of program runs the node. Only a daemon is given time to come back.
     front_end: FrontEnd,
     level: watch::Sender<u32>,
     /// See [`Greeted::from_start`].
@@ -183,10 +188,12 @@ pub(super) struct Attached {
     /// The requests that have opened this program's rooms, unless somebody has left these since. They are repeated on
     /// the next node.
     opened: Vec<RpcRequest>,
+    /// Whether this program has asked for the node's events.
     watching: bool,
     next_id: u64,
     /// Requests to be written, in order, with their numbers.
     unwritten: VecDeque<(u64, String)>,
+    /// A new connection, until [`Self::run`] takes it. Without one, `run` reconnects.
     lines: Option<RemoteLines>,
     /// Whether [`Notification::Gone`] was sent, and [`Notification::Back`] not yet.
     gone: bool,
@@ -330,6 +337,7 @@ impl Attached {
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
     fn enqueue(&mut self, request: &RpcRequest) -> Result<u64, Problem> {
+        // The previous node may have stored this post, and this node would store it again.
         if request.may_be_done && !self.node_knows_tokens() {
             return Err(node_gone());
         }
@@ -392,6 +400,7 @@ impl Attached {
 
     /// Handles a line from the node. A good-bye is stored in `bye`.
     fn receive_line(&mut self, line: &str, bye: &mut Option<Goodbye>) {
+        // An answer with a result is `{"NAME": RESULT}`, and the result is passed on as text. All else goes to `receive`.
         if let Ok(RawAnswer { id, answer }) = serde_json::from_str(line) {
             let result = answer.values().next().map_or(NO_RESULT, |result| result.get());
             self.answered(id, Ok(result.into()));
@@ -400,11 +409,12 @@ impl Attached {
         match serde_json::from_str(line) {
             Ok(FromNode::Bye { bye: last, daemon }) => {
                 *bye = Some(Goodbye { last_request: last });
+                // The node gives way to a daemon, so `reconnect` must wait for that.
                 if daemon {
                     self.front_end = FrontEnd::Daemon;
                 }
             }
-            Ok(frame) => self.receive(frame),
+            Ok(decoded) => self.receive(decoded),
             Err(error) => tracing::warn!(%error, "a line from the node cannot be decoded"),
         }
     }
@@ -432,8 +442,8 @@ impl Attached {
         }
     }
 
-    fn receive(&mut self, frame: FromNode) {
-        match frame {
+    fn receive(&mut self, decoded: FromNode) {
+        match decoded {
             FromNode::Answer { id, .. } => self.answered(id, Ok(NO_RESULT.into())),
             FromNode::Problem { id, problem } => self.answered(id, Err(compat::or_too_old(problem))),
             FromNode::Event { event } => self.receive(FromNode::Update { update: event.into() }),
@@ -457,6 +467,7 @@ impl Attached {
                     self.state.send_replace(state);
                 }
             },
+            // `receive_line` has handled it.
             FromNode::Bye { .. } => {}
         }
     }

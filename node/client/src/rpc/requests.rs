@@ -1,7 +1,7 @@
 //! The unanswered requests of one attached program.
 //!
-//! Each runs in a task of its own. While it is a request's turn at a room, the requests of other programs wait. So it must
-//! proceed even if its own program reads slowly. A request that changes something is completed even if its program
+//! Each runs in a task of its own. A room serves requests in turn, so one that stalled because its program reads slowly
+//! would hold up other programs. A request that changes something is completed even if its program
 //! leaves. If a request panics, it gets an error as its answer, and no other request is affected.
 
 use std::any::Any;
@@ -68,7 +68,8 @@ impl RunningRequests {
         self.running.len()
     }
 
-    /// Whether any request is worth waiting for at the end. A bot always has `arrivals` open, and repeats that on the next node.
+    /// Whether any request is worth waiting for at the end. `arrivals` is not: it only waits for new lines, and the
+    /// client repeats it on the next node.
     pub(super) fn is_any_worth_awaiting(&self) -> bool {
         self.running.values().any(|request| request.verb != "arrivals")
     }
@@ -124,16 +125,20 @@ impl RunningRequests {
         self.reading.abort_all();
         while let Some(ended) = self.changing.join_next().await {
             if let Err(error) = ended {
-                crashed(&error.to_string());
+                log_crash(&error.to_string());
             }
         }
         self.session.close().await;
     }
 }
 
+fn log_crash(what: &str) {
+    tracing::error!(what, "a client's request crashed");
+}
+
 /// Logs that a request panicked, and returns the error that answers it.
 fn crashed(what: &str) -> Problem {
-    tracing::error!(what, "a client's request crashed");
+    log_crash(what);
     let what: String = what.chars().take(MAX_PANIC_TEXT).collect();
     Problem::new("crashed", format!("this request crashed ({what}), which is a bug: the log has details"))
 }

@@ -1,5 +1,5 @@
-//! A room of the client's node, with the methods of [`distchat_node::Room`]. Most are stubs of operations; those here
-//! need several.
+//! A room of the client's node, with the methods of [`distchat_node::Room`]. The macro `operations!` generates most of
+//! them. This file has those that take more than one plain request.
 
 use std::path::Path;
 
@@ -68,7 +68,7 @@ impl Room {
         self.client.local_session().is_none().then(PostToken::random)
     }
 
-    /// Erases an own line from the chat's input history. Its text cannot be read any more once it is changed.
+    /// Erases an own line from the chat's input history. Call it before the edit or retraction, which hides the old text.
     async fn erase_typed(&self, key: Key) -> Result<(), String> {
         let Some(directory) = self.client.directory().map(Path::to_owned) else { return Ok(()) };
         // A room that cannot be read refuses the post, too, with its own error.
@@ -112,9 +112,12 @@ impl Room {
 
 /// Returns what is left to read of a page, after the node has answered with these lines.
 fn remaining_page(page: Page, lines: &[Line]) -> Option<Page> {
-    let first = lines.first()?;
     // An answer that is not full is the last one.
-    let last = lines.get(PAGE - 1)?;
+    if lines.len() < PAGE {
+        return None;
+    }
+    let first = lines.first()?;
+    let last = lines.last()?;
     match page {
         Page::Newest(count) | Page::Before(_, count) if count > PAGE => Some(Page::Before(first.key, count - PAGE)),
         Page::After(_, count) if count > PAGE => Some(Page::After(last.key, count - PAGE)),

@@ -57,12 +57,15 @@ impl RpcServer {
     }
 }
 
-/// The webhooks go with the socket, so that they pass to whichever process runs the node.
+/// Serves the socket and the webhooks. They start together, so whichever process runs the node also serves its webhooks.
 async fn serve(socket: Socket, host: RpcHost) {
     let node = host.node.clone();
     let shared = Arc::clone(&host.shared);
     let stop = host.stop.clone();
-    tokio::join!(host.asking.track_future(shared.hooks.serve(&node, &stop)), accept(socket, host, ADMISSION_TIMEOUT));
+    tokio::join!(
+        host.node_users.track_future(shared.hooks.serve(&node, &stop)),
+        accept(socket, host, ADMISSION_TIMEOUT)
+    );
 }
 
 async fn accept(socket: Socket, host: RpcHost, admission_timeout: Duration) {
@@ -86,8 +89,8 @@ async fn accept(socket: Socket, host: RpcHost, admission_timeout: Duration) {
     }
     // First close the socket: no program may connect while the attached ones finish.
     drop(socket);
-    host.asking.close();
-    let is_answered = tokio::time::timeout(SHUTDOWN_TIMEOUT, host.asking.wait()).await.is_ok();
+    host.node_users.close();
+    let is_answered = tokio::time::timeout(SHUTDOWN_TIMEOUT, host.node_users.wait()).await.is_ok();
     // Programs that watch stay connected, since messages arrive until the node has stopped.
     host.node.shutdown().await;
     let all_closed = async {

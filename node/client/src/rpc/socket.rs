@@ -98,7 +98,7 @@ fn with_socket_path<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<
     if !cfg!(target_os = "linux") {
         return through_link(directory, with);
     }
-    // Must stay open until the call is done.
+    // On Linux, an open directory has a short path under `/proc`. It must stay open until the call is done.
     let held = File::open(directory)?;
     let number = std::os::fd::AsRawFd::as_raw_fd(&held);
     with(&Path::new("/proc/self/fd").join(number.to_string()).join(FILE_NAME))

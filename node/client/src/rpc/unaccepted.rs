@@ -5,7 +5,7 @@
 use distchat_node::{Node, RoomName, Standing};
 use serde_json::Value;
 
-/// The JSON field that is set to `true`.
+/// The JSON field that is set to `true`. It is named after contact requests.
 const MARK: &str = "request";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -22,13 +22,14 @@ pub(super) fn mark_answer(node: &Node, room: Option<&RoomName>, json: String) ->
     marked(node, alias, &json, JsonKind::Answer).unwrap_or(json)
 }
 
-/// Marks a line with an event or an update, and its messages.
+/// Marks the JSON of an event or an update, and the messages in it.
 pub(super) fn mark_update(node: &Node, json: String) -> String {
     marked(node, None, &json, JsonKind::Update).unwrap_or(json)
 }
 
 /// Returns the JSON with its marks, or `None` if it needs none.
 fn marked(node: &Node, conversation: Option<String>, json: &str, kind: JsonKind) -> Option<String> {
+    // Most JSON is about no conversation, and need not be parsed.
     if conversation.is_none() && !json.contains(r#""room":"dm/"#) {
         return None;
     }

@@ -76,8 +76,8 @@ impl Visits {
                 was_visiting && needed.visitors.is_empty() && !needed.stays_open
             });
             let mut leaving = Box::pin(join_all(unneeded.map(|(room, _)| leave(room))));
-            // The node opens and leaves rooms in the order of the first polls. This one happens under the lock, so that
-            // whoever opens such a room from now on opens it again.
+            // The node opens and closes rooms in the order in which these futures are first polled. Polling under the lock
+            // puts the closing first, so it cannot hit a room that another program opens just now.
             let is_done = tokio::task::unconstrained(&mut leaving).now_or_never().is_some();
             if is_done { None } else { Some(leaving) }
         };

@@ -27,7 +27,7 @@ use super::problem::Problem;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;
-/// Increased by additions that a client must know of before it uses them.
+/// Tells a client which compatible additions the node has. Unlike [`VERSION`], it may differ between the two.
 pub(super) const LEVEL: u32 = LEVEL_0_6;
 /// The level of release 0.4 and of the 0.5 preview, and those of later releases.
 pub(super) const LEVEL_0_4: u32 = 0;
@@ -79,7 +79,7 @@ pub struct Hello {
     pub(super) version: String,
     #[serde(rename = "face")]
     pub(super) front_end: FrontEnd,
-    /// Whether that is the server of the page.
+    /// Whether the front end is the server of the page. Earlier releases could not decode another `face`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) page: bool,
     pub(super) pid: u32,
@@ -90,7 +90,7 @@ pub struct Hello {
     pub(super) state: NodeSummary,
 }
 
-/// The first and only line that a program gets when all places are taken.
+/// The first and only line that a program gets when too many are attached already.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Full {
     pub(super) distchat: u32,

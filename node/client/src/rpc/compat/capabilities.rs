@@ -9,7 +9,7 @@ pub struct Capabilities {
     pub tokens: bool,
     /// The node tells and hears who is typing.
     pub typing: bool,
-    /// The node keeps the mutes itself, and has a room loaded again when they change.
+    /// The node keeps the mutes itself, and tells front ends to reload a room when they change.
     pub mutes: bool,
     /// The node has the inbox and threads, and says what notifies the user.
     pub inbox: bool,

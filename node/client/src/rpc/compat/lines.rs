@@ -61,6 +61,7 @@ pub(in crate::rpc) fn updates_of(level: u32, state: &ProfileState, mut update: U
             return [Some(Update::Line { room: room.clone(), change: Change::Added(line.into()) }), None];
         }
         Update::Revised { room, revision } => {
+            // Such a node marks a deletion only by an empty text.
             revision.deleted = revision.text.is_empty();
             Some(room.clone())
         }
@@ -80,6 +81,7 @@ impl Room {
             Page::Newest(count) => (Which::Newest, count),
             Page::Before(key, count) => (Which::Before(key), count),
             Page::After(key, count) => (Which::After(key), count),
+            // Such a node cannot look up a key. So this reads the last message up to it, and checks its key below.
             Page::These(ref keys) => (Which::Before(keys.first().map_or(Key::MIN, |key| key.next())), 1),
             _ => return Err(super::node_too_old()),
         };
@@ -93,7 +95,7 @@ impl Room {
             }
         }
         let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
-        // Release 0.4 knows neither edits nor files.
+        // Only the 0.5 preview has edits and files. Release 0.4 answers with errors, which mean that there are none.
         let revisions = self.revisions(keys.clone()).await.unwrap_or_default();
         let files = self.files_among(keys.clone()).await.unwrap_or_default();
         let reactions = self.reactions(keys).await?;

@@ -106,7 +106,7 @@ impl Watcher {
     }
 
     /// Returns an update in the form that the client knows, if there is one.
-    pub(super) fn frame(self, update: Update) -> Option<FromNode> {
+    pub(super) fn adapt(self, update: Update) -> Option<FromNode> {
         if !self.updates {
             let event = update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))?;
             return Some(FromNode::Event { event });
@@ -151,10 +151,14 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
             })
         }
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
-        // Each kind of post is a verb of its own there, so the post's fields, with its `do`, move up into the request.
+        // In 0.4, each kind of post is a verb of its own, so the post's fields, with its `do`, move up into the request.
         ("post", LEVEL_0_4) => request.fields().get_mut("post")?.take(),
         ("find", LEVEL_0_4) => {
-            let query = Query::deserialize(&request.fields()["query"]).ok().filter(|query| !query.has_filter())?;
+            let query = Query::deserialize(&request.fields()["query"]).ok()?;
+            // The old verb has no filters. Sent unchanged, the request fails with `node-too-old` if the node lacks `find`.
+            if query.has_filter() {
+                return None;
+            }
             json!({"do": "search", "words": query.words, "private": true})
         }
         _ => return None,
@@ -166,12 +170,13 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
 
 /// Returns the JSON fields that are appended to each request for a node of this level.
 ///
-/// `teams` says that this client knows teams. `exact` says that it does not round keys, so that they need no check.
+/// `teams` says that this client knows teams. `exact` says that it keeps a key's 64-bit time exact, unlike JavaScript,
+/// so the node need not check its keys.
 pub(super) fn flags_for(level: u32) -> &'static str {
     if level >= LEVEL_0_6 { r#","teams":true,"exact":true"# } else { "" }
 }
 
-/// Explains why a node calls a request invalid. A stub makes only valid ones, so the node does not know it yet.
+/// Turns "invalid request" into `node-too-old`. This client sends only valid requests, so the node must lack the operation.
 pub(super) fn or_too_old(problem: Problem) -> Problem {
     if problem.code == INVALID_REQUEST { node_too_old() } else { problem }
 }
@@ -194,15 +199,15 @@ mod tests {
             json!({"room": "p/team", "key": Key::MIN, "by": by, "is_new_token": false, "is_declined": false});
         let update = Update::deserialize(json!({"relay_proposed": proposal})).unwrap();
         let released = Watcher { updates: true, alerts: true, lines: true, presence: true, ..Watcher::default() };
-        assert!(released.frame(update.clone()).is_none() && Watcher::default().frame(update.clone()).is_none());
-        assert!(Watcher { relays: true, ..released }.frame(update).is_some());
+        assert!(released.adapt(update.clone()).is_none() && Watcher::default().adapt(update.clone()).is_none());
+        assert!(Watcher { relays: true, ..released }.adapt(update).is_some());
     }
 
     #[test]
     fn released_clients_get_a_closed_room_as_left() {
         let room = RoomName::parse_local("acme/dev").unwrap();
         let mark = |closed| StateChange::Closed { room: room.clone(), closed };
-        let told = |watcher: Watcher, closed| match watcher.frame(Update::State(mark(closed))) {
+        let told = |watcher: Watcher, closed| match watcher.adapt(Update::State(mark(closed))) {
             Some(FromNode::Update { update: Update::State(change) }) => Some(change),
             _ => None,
         };

@@ -36,6 +36,7 @@ pub(in crate::rpc) fn complete<'a>(
                 let lines = room.lines(Page::Before(Key::last_of(info.horizon), SEARCHED_LINES)).await?;
                 return encode(&Unread::among(&lines, read, &info));
             }
+            // A room that is not open may still be on the user's list, so this is saved even if the node has refused.
             "leave" => leave(client, room()?).await,
             "forget-room" if answer.is_ok() => client.change_state(StateChange::Forgotten(room()?)).await,
             "open" if answer.is_ok() && request["visit"] != true => introduce(client, room()?).await,
@@ -75,7 +76,7 @@ async fn access_state(client: &Client, change: Option<StateChange>) -> Result<Pr
     Ok(state)
 }
 
-/// Posts the user's name in a room where they have none yet. It must not begin a conversation.
+/// Posts the user's name in a room where they have none yet. Conversations are skipped: a post would begin them.
 async fn introduce(client: &Client, room: RoomName) -> Result<(), Problem> {
     // The profile's name is only a default, so it counts as no name.
     let is_unnamed = client.room_info(&room).is_some_and(|info| info.nick.is_none_or(|nick| nick == client.profile()));

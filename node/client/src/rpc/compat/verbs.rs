@@ -6,15 +6,16 @@ use serde_json::Value;
 use crate::rpc::operations::{ClientSession, Seen};
 use crate::rpc::{Operation, Problem, Step, VerifiedRoom, operations, verb_of};
 
-/// Returns the operation for a request, if it has a released form.
+/// Returns an earlier release's operation for a request, or `None` if today's is to be used.
 pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<ClientSession>> {
+    let knows = |flag: &str| request[flag] == true;
     let verb = match verb_of(request) {
         // Verbs with the same kind of answer share an operation. Its `Post` is still read from the request's own verb.
         "act" | "reply" => "say",
         "set-topic" | "set-nick" | "edit" | "delete" => "react",
-        // A client that does not know teams gets the old operation, even if it knows private rooms.
-        "verify-step" if request["teams"] != true => "verify-step",
-        "stored-rooms" | "seen-rooms" | "verify-step" if request.get("private") == Some(&true.into()) => return None,
+        // The old forms of these verbs hide the rooms whose names the client cannot decode.
+        "stored-rooms" | "seen-rooms" if knows("private") => return None,
+        "verify-step" if knows("private") && knows("teams") => return None,
         verb => verb,
     };
     Operation::find(&[OPERATIONS, super::lines::OPERATIONS], verb)

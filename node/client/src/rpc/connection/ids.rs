@@ -1,6 +1,6 @@
 //! Lets a request name a message by its id, and refuses a key with a wrong time.
 //!
-//! A key's time exceeds 2^53, so a program that reads numbers as doubles sends back a key of no message.
+//! A key's time exceeds 2^53, so a program that reads numbers as doubles rounds it. The key then matches no message.
 
 use distchat_node::{Key, MessageId, Node, RoomError, RoomName, Timestamp};
 use serde::Deserialize;
@@ -45,12 +45,14 @@ pub(super) async fn resolve(node: &Node, request: &mut Value) -> Result<(), Prob
         return Ok(());
     }
     for (path, role) in KEY_FIELDS {
-        if path.iter().fold(&*request, |value, name| &value[name]).is_null() {
+        // This is checked first, because mutable indexing would create a missing field.
+        let field = path.iter().fold(&*request, |value, name| &value[name]);
+        if field.is_null() {
             continue;
         }
         let scope = Scope::of(request);
         match path.iter().fold(&mut *request, |value, name| &mut value[name]) {
-            // A key is an array, too, and begins with its time.
+            // A list of keys or ids. A single key is an array, too, but begins with a number: its time.
             Value::Array(items) if !items.first().is_some_and(Value::is_number) => {
                 let role = if role == KeyRole::Message { KeyRole::Listed } else { role };
                 for item in items {
@@ -72,15 +74,18 @@ enum Scope {
 
 impl Scope {
     fn of(request: &Value) -> Self {
+        if verb_of(request).ends_with("-invitation") {
+            return Self::Invitations;
+        }
+        // `change-state` has its room further down: `"change": {"read": {"room": …}}`.
         let change = request["change"].as_object().and_then(|change| change.values().next());
         match RoomName::deserialize(&change.unwrap_or(request)["room"]) {
-            _ if verb_of(request).ends_with("-invitation") => Self::Invitations,
             Ok(room) => Self::Room(room),
             Err(_) => Self::OpenRooms,
         }
     }
 
-    /// Leaves what is neither an id nor a key to the request's parser.
+    /// Replaces an id by its key, or checks a key. Any other value is left to the request's parser.
     async fn resolve(&self, node: &Node, value: &mut Value, role: KeyRole) -> Result<(), Problem> {
         if let Ok(id) = MessageId::deserialize(&*value) {
             let key = self.find(node, id, None).await?.ok_or_else(|| self.unknown(id))?;
@@ -107,6 +112,7 @@ impl Scope {
         Ok(())
     }
 
+    /// Looks up the key of a message. With `near`, only the messages around that time are searched, which is cheap.
     async fn find(&self, node: &Node, id: MessageId, near: Option<Timestamp>) -> Result<Option<Key>, Problem> {
         match self {
             Self::Room(name) => {

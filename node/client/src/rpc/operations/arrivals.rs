@@ -1,8 +1,8 @@
-//! The operation that resumes at a cursor: see [`distchat_node::Arrivals`].
+//! The operation that resumes at a cursor: see [`Arrivals`].
 
 use std::time::Duration;
 
-use distchat_node::{ArrivalPage, CursorError, RoomName};
+use distchat_node::{ArrivalPage, Arrivals, CursorError, RoomName};
 
 use super::ClientSession;
 use crate::rpc::wire::PAGE;
@@ -27,14 +27,7 @@ operations! {
         let arrivals = self.node.arrivals(&room).with_history(history);
         let at_most = at_most.unwrap_or(PAGE);
         let Some(cursor) = cursor.filter(|cursor| !cursor.trim().is_empty()) else {
-            let end = arrivals.end().await?;
-            let mut page = arrivals.read(&end, 1).await?;
-            // A line that has just arrived is left for the next request. The caller has no cursor yet, so it could not
-            // get the line again after a crash.
-            page.has_more |= !page.lines.is_empty();
-            page.lines = Vec::new();
-            page.cursor = end;
-            return Ok(page);
+            return Ok(empty_page_at_end(&arrivals).await?);
         };
         let cursor = cursor.parse()?;
         if wait_ms > 0
@@ -42,8 +35,22 @@ operations! {
         {
             return Ok(page?);
         }
+        // The caller does not wait, or nothing has arrived in time.
         Ok(arrivals.read(&cursor, at_most).await?)
     }
+}
+
+/// Returns a page without lines, whose cursor is the room's end.
+async fn empty_page_at_end(arrivals: &Arrivals) -> Result<ArrivalPage, CursorError> {
+    let end = arrivals.end().await?;
+    // `ArrivalPage` is non-exhaustive, so only a read can make one. The read also fails if the room has ended for good.
+    let mut page = arrivals.read(&end, 1).await?;
+    // A line may have arrived since `end`. It is left for the next request: the caller has saved no cursor yet, so it
+    // could not get the line again after a crash.
+    page.has_more |= !page.lines.is_empty();
+    page.lines.clear();
+    page.cursor = end;
+    Ok(page)
 }
 
 impl From<CursorError> for Problem {

@@ -64,6 +64,7 @@ operations! {
     /// Takes at most [`UPLOAD_PART`] bytes.
     #[operation("write-upload", Once)]
     fn write_upload(&self, upload: u32, bytes: Bytes) {
+        // The upload is out of the map while it is written, so no lock is held. After a failure, it stays out.
         let mut taken = self.uploads.take(upload)?;
         taken.write(bytes.0).await?;
         self.uploads.all().insert(upload, taken);

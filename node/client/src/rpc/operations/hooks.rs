@@ -55,6 +55,7 @@ impl ClientSession {
 
 impl KeepOpen for Visits {
     fn keep_open(&self, room: &RoomName) {
+        // A room that is opened without a visitor stays open.
         self.open(room, None);
     }
 }

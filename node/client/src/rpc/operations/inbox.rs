@@ -12,16 +12,17 @@ use crate::rpc::{Problem, operations};
 /// How many notifications are remembered as given.
 const MAX_CLAIMS: usize = 1024;
 
-/// The notifications that some program has given, with the command that got each. This can be a static,
-/// because a process runs only one node.
+/// The notifications that some program has given, each with its `--notify-command`, or `None` for the desktop.
+/// This can be a static, because a process runs only one node.
 static CLAIMS: Mutex<VecDeque<(Key, Option<String>)>> = Mutex::new(VecDeque::new());
 
 // Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
     impl ClientSession, with stubs;
 
-    /// Returns at most [`PAGE`] items, after leaving out the first `skip`. Whoever reads the inbox wants notifications, so this
-    /// starts them. A node that only a script uses leaves them for later.
+    /// Returns at most [`PAGE`] items, after leaving out the first `skip`.
+    ///
+    /// This also starts notifications, since a person is there. The node reports each only once, so it holds them until then.
     #[operation("inbox", Idempotent, answer = "items")]
     fn inbox(&self, at_most: usize, #[serde(default)] skip: usize) -> Vec<InboxItem> {
         self.node.inbox().start_notifications();

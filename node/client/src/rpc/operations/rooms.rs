@@ -17,10 +17,12 @@ operations! {
     /// With `visit`, the client only reads the room, which is then left after the last visit.
     #[operation("open", Idempotent)]
     fn attend_room(&self, room: RoomName, #[serde(default)] visit: bool) {
-        // The node opens private rooms by itself, and a visitor must not close these.
+        // The node opens private rooms by itself. A visit must not close such a room, so it is noted without a visitor,
+        // which keeps it open.
         let is_opened_by_node = room.is_alias() && self.node.room(&room).is_some() && !self.visits.knows(&room);
         let visitor = if visit && !is_opened_by_node { Some(self.visitor) } else { None };
         self.visits.open(&room, visitor);
+        // Unlike `open_room`, `join` also has a private room opened at later starts.
         let opened = match visit {
             false => self.node.join(&room).await.map_err(Problem::from),
             true => self.node.open_room(&room).await.map_err(Problem::from),
