@@ -28,13 +28,7 @@ fn parse(text: &str, default_host: Option<IpAddr>) -> Result<Multiaddr, String> 
     if text.starts_with('/') {
         return text.parse().map_err(|error| format!("{error}"));
     }
-    let is_only_port = text.bytes().all(|byte| byte.is_ascii_digit());
-    let (host, port) = match text.rsplit_once(':') {
-        _ if is_only_port => ("", Some(text)),
-        // Without brackets, all of an IPv6 address is the host.
-        Some((host, port)) if host.ends_with(']') || !host.contains(':') => (host, Some(port)),
-        _ => (text, None),
-    };
+    let (host, port) = split_port(text);
     let port = match port {
         Some(port) => port.parse().map_err(|_| format!("`{port}` is not a port from 0 to 65535"))?,
         None => DEFAULT_PORT,
@@ -44,6 +38,16 @@ fn parse(text: &str, default_host: Option<IpAddr>) -> Result<Multiaddr, String> 
         host => self::host(host)?,
     };
     Ok(Multiaddr::empty().with(host).with(Protocol::Tcp(port)))
+}
+
+/// Splits `HOST:PORT`. Digits alone are a port, with an empty host.
+fn split_port(text: &str) -> (&str, Option<&str>) {
+    if text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return ("", Some(text));
+    }
+    let Some((host, port)) = text.rsplit_once(':') else { return (text, None) };
+    let is_ipv6_without_brackets = host.contains(':') && !host.ends_with(']');
+    if is_ipv6_without_brackets { (text, None) } else { (host, Some(port)) }
 }
 
 fn host(text: &str) -> Result<Protocol<'_>, String> {

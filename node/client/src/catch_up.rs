@@ -14,7 +14,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const SETTLE_TIME: Duration = Duration::from_millis(500);
 /// How long a member on the LAN who does not use the relay may take to be found.
 const DISCOVERY_TIME: Duration = Duration::from_secs(2);
-/// How long peers may be in the room without a transfer or an agreement.
+/// How long a sync with peers may make no progress.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
 
 /// Waits until an open room is in sync with its peers. The error says what has failed, and why.
@@ -29,7 +29,7 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
         relays = mailbox::exchange(node, name).await;
     }
     let is_mailbox_fetched = relays.iter().any(|relay| relay.is_fetched);
-    // The relay knows whether anybody is to be expected from elsewhere.
+    // If no member is at the relay, only those on the LAN can come, and they are found sooner.
     let is_nobody_at_relay = is_mailbox_fetched && relays.iter().all(|relay| relay.peers == 0);
     let first_peer_timeout =
         if is_nobody_at_relay { first_peer_timeout.min(DISCOVERY_TIME) } else { first_peer_timeout };
@@ -39,15 +39,15 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
     loop {
         let info = node.room_info(name);
         let current = info.as_ref().map_or(SyncState::Alone, |info| info.sync);
+        if info.is_some_and(|info| info.state == RoomState::Paused) {
+            return Err(failure(name, "it is paused: it is full, or its history cannot be written"));
+        }
         if current != state {
             state = current;
             since = Instant::now();
         }
         let has_timed_out = since.elapsed() >= first_peer_timeout;
         let why = match state {
-            _ if info.is_some_and(|info| info.state == RoomState::Paused) => {
-                "it is paused: it is full, or its history cannot be written"
-            }
             SyncState::InSync if since.elapsed() >= SETTLE_TIME => return wait_until_stored(node, name).await,
             SyncState::Alone if has_timed_out && is_mailbox_fetched => return Ok(()),
             SyncState::Alone if has_timed_out && !relays.is_empty() => {
@@ -62,16 +62,21 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
                 continue;
             }
         };
-        return Err(format!("{name} could not catch up, since {why}"));
+        return Err(failure(name, why));
     }
 }
 
-/// A room is in sync before the peers' messages are on disk. Its fingerprint is answered only once they can be read.
+/// A room is in sync before the peers' messages are on disk. The node answers `fingerprint` only once they
+/// are, so that request serves to wait for the disk.
 async fn wait_until_stored(node: &Client, name: &RoomName) -> Result<(), String> {
     match node.fingerprint(name.clone()).await {
         Ok(_) => Ok(()),
-        Err(problem) => Err(format!("{name} could not catch up, since {problem}")),
+        Err(problem) => Err(failure(name, &problem.message)),
     }
+}
+
+fn failure(name: &RoomName, why: &str) -> String {
+    format!("{name} could not catch up, since {why}")
 }
 
 /// Returns the problem of a room that was read although [`wait`] had failed for this reason.

@@ -20,7 +20,7 @@ pub(crate) fn is_set() -> bool {
 }
 
 fn timestamp(millis: u64) -> Timestamp {
-    // The time of a message always fits: it ends in the year 6429, and `Timestamp` in 9999.
+    // The time of a message always fits: its range ends in the year 6429, and that of `Timestamp` in 9999.
     i64::try_from(millis).ok().and_then(|millis| Timestamp::from_millisecond(millis).ok()).unwrap_or(Timestamp::MAX)
 }
 
@@ -36,7 +36,7 @@ fn system_zone() -> TimeZone {
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     known.take_if(|(since, _)| since.elapsed() >= CACHED_FOR);
     let read = || {
-        // Jiff would keep the old one for five minutes.
+        // Jiff would keep the old time zone for five minutes.
         jiff::tz::reset_system_time_zone_cache();
         (Instant::now(), TimeZone::system())
     };

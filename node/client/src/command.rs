@@ -114,6 +114,7 @@ pub enum Agreed {
     Team(Box<team::TeamAction>),
     /// Replace the private room by one with these members.
     Removal(Roll),
+    /// Continue the room as a private one with this label and these members.
     Move {
         label: RoomName,
         roll: Roll,
@@ -131,7 +132,7 @@ pub enum Listing {
     Files {
         newest: usize,
     },
-    /// The front end reads the room itself.
+    /// Only open the room, and with `sync` catch up. The front end then reads it itself.
     Nothing,
 }
 

@@ -25,7 +25,7 @@ pub(crate) async fn count_lines(node: &Client, report: &mut Report) {
     }
 }
 
-/// Like [`count_lines`], for the reports that must keep counting all kinds of messages in a pipe.
+/// Like [`count_lines`], for further reports. Do not call it for a pipe, where scripts expect these to count all messages.
 ///
 /// Returns the corrected copy, or `None` if the report stays as it is.
 pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
@@ -70,6 +70,7 @@ async fn lines_by_author(node: &Client, room: &RoomName) -> Option<BTreeMap<Auth
     Some(counts.iter().map(|count| (count.author, count.lines)).collect())
 }
 
+/// Overwrites the number beside each name with the number of lines in that room.
 async fn of_rooms(node: &Client, rooms: Vec<(&RoomName, &mut u64)>) {
     let Ok(counts) = node.line_counts(None).await else { return };
     let mut totals = BTreeMap::<RoomName, u64>::new();

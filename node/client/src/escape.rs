@@ -65,7 +65,7 @@ fn is_mark(c: char) -> bool {
 
 /// Whether nothing in the text must be escaped.
 fn is_plain(text: &str) -> bool {
-    // Without an early exit, the compiler tests many bytes at once.
+    // Unlike `all`, `fold` has no early exit, so the compiler can test many bytes at once.
     let is_printable_ascii = text.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
     is_printable_ascii || (!text.chars().any(is_hidden) && !has_excess_marks(text))
 }
@@ -179,9 +179,10 @@ pub fn visible(text: &str) -> Cow<'_, str> {
         if !stays_invisible {
             push_omitted_marks(&mut shown, std::mem::take(&mut marks));
         }
+        let continues_emoji = before == Some(ZERO_WIDTH_JOINER) || is_skin_tone(c);
         if c == ZERO_WIDTH_JOINER {
             joiners += 1;
-        } else if before != Some(ZERO_WIDTH_JOINER) && !is_skin_tone(c) {
+        } else if !continues_emoji {
             joiners = 0;
         }
         if stays {
@@ -192,6 +193,7 @@ pub fn visible(text: &str) -> Cow<'_, str> {
             // Nothing may join on to a replaced character. Otherwise invisible characters in a row could justify each other.
             before = None;
         }
+        // The flag of a region is a black flag and invisible tags, which are copied as they are.
         if c == BLACK_FLAG
             && let Some(tags) = region_tags(rest.as_str())
         {

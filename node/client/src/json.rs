@@ -325,6 +325,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
     let object = match report {
         Report::Ready { author, peer_id, name, listen } => Object::Ready { author: *author, peer_id, name, listen },
         Report::Event(event) => return render_event(event).into_iter().collect(),
+        // Programs get this number from `/fingerprint`.
         Report::Missing { .. } => return Vec::new(),
         Report::Gone => Object::Node { state: "gone" },
         Report::Back => Object::Node { state: "back" },

@@ -17,8 +17,8 @@ const COMMON_NAMES: &str = "general lobby random chat main team office all every
                       party games social test";
 /// The characters that a typo may have left out or replaced.
 const ALPHABET: &str = "abcdefghijklmnopqrstuvwxyz0123456789-_.#";
-/// How many rooms of peers are looked at.
-pub const SEEN: usize = 200;
+/// How many of the rooms that peers are in are looked at.
+pub const MAX_SEEN_ROOMS: usize = 200;
 const MAX_SUGGESTIONS: usize = 3;
 
 /// How long a chat waits for its first peer before it says [`DOCTOR`].
@@ -66,13 +66,13 @@ impl Solitude {
 /// Suggests rooms to a user who is alone in `own`: those that peers are in and this node is not, with their numbers of
 /// peers, the largest first. This is only a hint, so an error gives an empty list.
 ///
-/// Peers who are in `own`, too, have not let the user in. Then the only suggestion is the [new room](new_room) that
-/// they may have opened instead.
+/// If peers are in `own` although the user is alone there, they have not let the user in. Then the only
+/// suggestion is the [new room](new_room) that they may have opened instead.
 pub async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
     if own.is_alias() {
         return Vec::new();
     }
-    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
+    let seen = node.seen_rooms(MAX_SEEN_ROOMS).await.unwrap_or_default();
     let are_peers_in_own = seen.iter().any(|room| room.name.as_ref() == Some(own));
     let mut rooms = if are_peers_in_own {
         let new_rooms = new_room::names(node, own).await.unwrap_or_default();
@@ -88,7 +88,7 @@ pub async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
 
 /// Like [`rooms`], for a user who asks: all that can be named, whether or not the user is alone.
 pub async fn all_rooms(node: &Client, own: Option<&RoomName>) -> Vec<(RoomName, usize)> {
-    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
+    let seen = node.seen_rooms(MAX_SEEN_ROOMS).await.unwrap_or_default();
     let near = own.filter(|own| !own.is_alias()).map_or("", RoomName::as_str);
     recognised(node, seen, guesses(near))
 }
@@ -126,7 +126,7 @@ pub async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
     ))
 }
 
-/// Whether the user is alone in a public room, while more peers are in one of its name than this node holds back.
+/// Whether peers keep the user out of a public room.
 async fn is_kept_out(node: &Client, room: &RoomName) -> bool {
     // After `forget --from`, a room is paused and offline, so it has no peers anyway.
     let is_alone =
@@ -134,8 +134,9 @@ async fn is_kept_out(node: &Client, room: &RoomName) -> bool {
     if !is_alone || room.is_alias() || node.peers().is_empty() {
         return false;
     }
-    let Ok(seen_rooms) = node.seen_rooms(SEEN).await else { return false };
+    let Ok(seen_rooms) = node.seen_rooms(MAX_SEEN_ROOMS).await else { return false };
     let Some(seen) = seen_rooms.into_iter().find(|seen| seen.name.as_ref() == Some(room)) else { return false };
+    // None of the peers in this room has met the user there. Any that this node does not hold back must be holding it back.
     homes::held_in(node, room).await.is_ok_and(|held| seen.peers > held.len())
 }
 

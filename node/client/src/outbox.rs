@@ -31,7 +31,8 @@ use crate::command::Command;
 const WINDOW: usize = 1024;
 /// How many texts that wait together are posted in one request.
 const BATCH: usize = 256;
-/// A longer text is posted alone. So a batch is within the limits of the room and of the socket, even if it is all escapes.
+/// A longer text is posted alone. So a batch is within the limits of the room and of the socket, even if JSON must
+/// escape every character.
 const MAX_BATCHED_TEXT_BYTES: usize = 512;
 
 /// A post or command that is done.
@@ -65,8 +66,8 @@ pub struct Outbox {
     running: FuturesOrdered<BoxFuture<'static, Vec<Finished>>>,
     /// What is done, and not yet returned.
     finished: VecDeque<Finished>,
-    /// How many posts are running or finished.
-    posts: usize,
+    /// How many posts are in `running` or `finished`.
+    started_posts: usize,
     /// How many commands wait or run.
     commands: usize,
     command_runs: bool,
@@ -87,7 +88,7 @@ impl Outbox {
             waiting: VecDeque::new(),
             running: FuturesOrdered::new(),
             finished: VecDeque::new(),
-            posts: 0,
+            started_posts: 0,
             commands: 0,
             command_runs: false,
             slow_post_runs: false,
@@ -126,7 +127,7 @@ impl Outbox {
     }
 
     pub fn is_empty(&self) -> bool {
-        // A person who quits is not kept waiting for a notice.
+        // A front end quits once this is true. A script waits for the check of its mentions, but a person does not.
         let awaits_mentions = !self.mentions.is_empty() && !self.policy.is_person_in_chat();
         self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty() && !awaits_mentions
     }
@@ -164,7 +165,7 @@ impl Outbox {
         let mut finished = self.finished.pop_front()?;
         self.check_mentions(&finished);
         if matches!(finished, Finished::Post { .. }) {
-            self.posts -= 1;
+            self.started_posts -= 1;
         }
         if let Finished::Command { from, outcome } = &mut finished {
             if let Some(action) = outcome.transfer.take() {
@@ -197,7 +198,7 @@ impl Outbox {
         while !self.command_runs && !self.slow_post_runs {
             let is_idle = self.is_idle();
             let is_due = |job: &mut QueuedJob| match job {
-                QueuedJob::Post { post, .. } if !post.is_revision() => self.posts < WINDOW,
+                QueuedJob::Post { post, .. } if !post.is_revision() => self.started_posts < WINDOW,
                 QueuedJob::Post { .. } | QueuedJob::Command { .. } => is_idle,
             };
             match self.waiting.pop_front_if(is_due) {
@@ -234,8 +235,9 @@ impl Outbox {
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
         let takes_name = self.policy.is_person_in_chat() && profile::may_lack_name(&self.node, &room);
         self.slow_post_runs = post.is_revision() || takes_name;
+        // The operation for several texts came with the same release as tokens.
         let can_batch = is_short_text(&post) && self.node.capabilities().tokens;
-        let batch_size = if can_batch { BATCH.min(WINDOW - self.posts) } else { 1 };
+        let batch_size = if can_batch { BATCH.min(WINDOW - self.started_posts) } else { 1 };
         let mut posts = vec![(number, post)];
         let fits = |job: &mut QueuedJob| match job {
             QueuedJob::Post { room: destination, post, .. } => *destination == room && is_short_text(post),
@@ -246,7 +248,7 @@ impl Outbox {
         {
             posts.push((number, post));
         }
-        self.posts += posts.len();
+        self.started_posts += posts.len();
         let node = self.node.clone();
         let opens_rooms = self.opens_rooms;
         let posting = async move {
@@ -265,6 +267,7 @@ impl Outbox {
             let mut lines = posted.map(Vec::into_iter);
             let finished = posts.into_iter().map(|(number, post)| {
                 let result = match &mut lines {
+                    // Each text has a line. A post without one, such as a reaction, is never in a batch.
                     Ok(lines) => Ok(lines.next()),
                     Err(problem) => Err(problem.clone()),
                 };
@@ -283,7 +286,7 @@ fn is_short_text(post: &Post) -> bool {
 }
 
 async fn resolve_and_open(node: &Client, room: &RoomName) -> Result<Room, Problem> {
-    let resolved = node.resolve(room, Vec::new()).await?;
+    let resolved = node.resolve(room).await?;
     node.open_room(&resolved).await
 }
 
@@ -292,7 +295,7 @@ async fn post_with_name(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Messag
     post_all(room, posts).await
 }
 
-/// Posts one post of any kind, or several texts. Returns their lines.
+/// Posts one post of any kind, or several texts. Returns their lines. The numbers beside the posts are ignored.
 async fn post_all(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {
     if let [(_, post)] = posts {
         return Ok(room.post(post.clone()).await?.into_iter().collect());

@@ -21,7 +21,8 @@ pub struct Policy {
 pub enum Asking {
     /// Not at all: a script feeds a chat. It is told of a doubt, and confirms by repeating a command with `yes`.
     Never,
-    /// A person types in line mode. A question refuses the line, and a confirmation is the command again, with `yes`.
+    /// A person types in line mode. A question is only printed, and its line is not carried out. The person confirms by
+    /// repeating the command with `yes`.
     InLines,
     /// The full-screen chat shows a question in a popup.
     InPopup,
@@ -56,7 +57,7 @@ pub enum WaitPolicy {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResultReader {
     People(Wording),
-    /// It gets JSON.
+    /// A program, which gets JSON.
     Program,
 }
 

@@ -1,4 +1,5 @@
-//! The commands that change the profile's state: `/nick`, `/mute`, `/unmute` and `/typing`.
+//! The commands that change the profile's state: `/nick`, `/mute`, `/unmute` and `/typing`. Also the name that a user
+//! gets who has chosen none.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +44,7 @@ pub(crate) async fn set_nick(
     }
     let has_conversation = rooms.iter().any(|info| info.name.is_conversation());
     let contacts = if has_conversation { node.contacts().await? } else { Vec::new() };
-    // A name must not begin a conversation, or answer a request.
+    // Posting a name would begin an empty conversation, or accept a contact request, so these rooms are skipped.
     let is_skipped = |info: &RoomInfo| {
         let partner = contacts.iter().find(|contact| contact.room == info.name);
         partner.is_some_and(|partner| info.messages == 0 || partner.standing != Standing::Accepted)
@@ -93,7 +94,7 @@ pub async fn take_login_name(room: &Room) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Whether a member has no name, and no message beside which their digits would mean something.
+/// Whether a user cannot tell who a member is: they have no name, and have written nothing.
 pub fn is_unknown(member: &Member) -> bool {
     is_nameless(member) && member.messages == 0
 }
@@ -140,6 +141,7 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
         [author] if state.is_muted(room.name(), author) == muted => "that changes nothing".to_owned(),
         [author] => {
             node.change_state(StateChange::Muted { room: room.name().clone(), author, muted }).await?;
+            // A menu passes a whole key. The notice then has the member's name instead.
             let by_key = members.iter().find(|member| member.author.to_string() == who);
             let who = by_key.map_or(who, |member| &member.nick);
             format!("{who}'s messages are {}", if muted { "hidden now" } else { "shown again" })

@@ -165,7 +165,7 @@ impl From<&RoomInfo> for Row {
 }
 
 impl Report {
-    /// Returns the report of an update, unless this program does not know its kind.
+    /// Returns the report of an update, or `None` if users are not told of it.
     pub fn of(update: Update) -> Option<Self> {
         Some(match update {
             Update::Event(event) => Self::Event(event),
@@ -175,7 +175,9 @@ impl Report {
             Update::Invited(invitation) => Self::Private(PrivateReport::Invited(invitation)),
             Update::Moved(moved) => Self::Private(PrivateReport::MovedOn(moved)),
             Update::RelayProposed(proposal) => Self::Private(PrivateReport::Relay(RelayReport::Proposed(proposal))),
-            Update::Team { team, event } => Self::Team(super::team::TeamReport::Event { team, event: *event? }.into()),
+            Update::Team { team, event: Some(event) } => {
+                Self::Team(super::team::TeamReport::Event { team, event: *event }.into())
+            }
             Update::Held(peer) => Self::Home(HomeReport::Held(peer)),
             Update::Carried { room, keys } => Self::Private(PrivateReport::Carried { room, keys }),
             Update::Replaced { room, old } => Self::Private(PrivateReport::Replaced { room, old }),

@@ -16,11 +16,15 @@ const QUOTES: [char; 4] = ['"', '“', '”', '„'];
 /// Among how many members of a room a name is looked up, and in how many rooms.
 const SEARCHED_MEMBERS: usize = 1_000;
 const SEARCHED_ROOMS: usize = 64;
-/// The filters of other chats. Any other word with a colon may be a part of a text.
+/// Filters that other chat programs have, and that get an explanation. Any other word with a colon is simply searched.
 const FOREIGN_FILTERS: [&str; 9] = ["has", "is", "to", "with", "on", "during", "before", "after", "mentions"];
 
-/// The value of [`Query::author`] that matches everybody.
-const ANY_AUTHOR: Option<String> = None;
+/// Whose messages a search finds.
+enum Senders {
+    Anybody,
+    /// Names or keys, as [`Query::author`] takes them. An empty list finds nothing.
+    OneOf(Vec<String>),
+}
 
 /// A page of hits.
 #[derive(Debug)]
@@ -45,8 +49,8 @@ pub async fn page(
     text: &str,
     before: Option<Key>,
 ) -> Result<Results, Problem> {
-    let (mut results, unknown) = Box::pin(everywhere(node, text, before)).await?;
-    if let Some(why) = unknown.or_else(|| foreign_filter(text, &results)) {
+    let (mut results, complaint) = Box::pin(everywhere(node, text, before)).await?;
+    if let Some(why) = complaint.or_else(|| foreign_filter(text, &results)) {
         return Err(Problem::new("usage", why));
     }
     if let Some(room) = current.filter(|room| room.is_private()).and_then(|room| node.room(room)) {
@@ -70,13 +74,13 @@ pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<K
     }
     query.rooms = vec![room.name().clone()];
     query.before = before;
-    let authors = match &query.author {
-        None => vec![ANY_AUTHOR],
-        Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(me.to_string())],
+    let senders = match &query.author {
+        None => Senders::Anybody,
+        Some(who) if who.eq_ignore_ascii_case("me") => Senders::OneOf(vec![me.to_string()]),
         // The name is looked up here, because the node would also match the names that people have in other rooms.
-        Some(who) => called(&room.members(SEARCHED_MEMBERS).await?, who),
+        Some(who) => Senders::OneOf(called(&room.members(SEARCHED_MEMBERS).await?, who)),
     };
-    let results = by_authors(room.client(), &query, authors).await?;
+    let results = by_senders(room.client(), &query, senders).await?;
     match foreign_filter(text, &results) {
         Some(why) => Err(Problem::new("usage", why)),
         None => Ok(results),
@@ -91,40 +95,37 @@ pub fn matches(search: &str, line: &str) -> Vec<Range<usize>> {
 /// Searches all rooms. Also returns a complaint about the first filter that names an unknown room or person.
 async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(Results, Option<String>), Problem> {
     let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
-    let mut unknown = None;
+    let mut complaint = None;
     query.before = before;
     for typed in std::mem::take(&mut query.rooms) {
-        let room = node.resolve(&typed, Vec::new()).await?;
+        let room = node.resolve(&typed).await?;
         let stored: Vec<RoomName> = node.stored_rooms().await?.into_iter().map(|stored| stored.name).collect();
         if !stored.contains(&room) {
             let meant: Vec<RoomName> = stored.into_iter().filter(|name| is_short_for(&typed, name)).collect();
-            if meant.is_empty() && unknown.is_none() {
-                unknown = Some(format!("in:{typed}: you have no room of this name"));
+            if meant.is_empty() && complaint.is_none() {
+                complaint = Some(format!("in:{typed}: you have no room of this name"));
             }
             query.rooms.extend(meant);
         }
         // An unknown room is kept, too: an empty list would search all rooms.
         query.rooms.push(room);
     }
-    let authors = match &query.author {
-        None => vec![ANY_AUTHOR],
+    let senders = match &query.author {
+        None => Senders::Anybody,
         // Somebody else may be called "me", so the word is also searched as a name.
-        Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(node.author().to_string()), Some(who.clone())],
+        Some(who) if who.eq_ignore_ascii_case("me") => Senders::OneOf(vec![node.author().to_string(), who.clone()]),
         Some(who) => {
             let authors = authors(node, who).await?;
-            if authors.is_empty() && unknown.is_none() {
-                unknown = Some(format!("from:{who}: nobody has this name"));
+            if authors.is_empty() && complaint.is_none() {
+                complaint = Some(format!("from:{who}: nobody has this name"));
             }
-            // A guest's messages are searched only if the member with the same name has no hit.
-            let has_namesake = authors.len() > 1 && authors.contains(&query.author);
-            if has_namesake && !node.find(query.clone(), 1).await?.hits.is_empty() {
-                vec![query.author.clone()]
-            } else {
-                authors
-            }
+            // If a member and a guest have this name, the guest's messages are searched only if the member has no hit.
+            let has_namesake = authors.len() > 1 && authors.contains(who);
+            let means_member = has_namesake && !node.find(query.clone(), 1).await?.hits.is_empty();
+            Senders::OneOf(if means_member { vec![who.clone()] } else { authors })
         }
     };
-    Ok((by_authors(node, &query, authors).await?, unknown))
+    Ok((by_senders(node, &query, senders).await?, complaint))
 }
 
 /// Whether a user means a room by its name as lists show it: with a `#`, or without its team.
@@ -138,16 +139,16 @@ fn is_short_for(typed: &RoomName, room: &RoomName) -> bool {
 }
 
 /// Returns the values of [`Query::author`] that a user means by a name.
-async fn authors(node: &Client, who: &str) -> Result<Vec<Option<String>>, Problem> {
+async fn authors(node: &Client, who: &str) -> Result<Vec<String>, Problem> {
     let mut found = Vec::new();
     // People call a guest by the name alone.
     for name in [who.to_owned(), format!("{who}{GUEST_MARK}")] {
         let mut query = Query::default();
-        query.author = Some(name);
-        let written = node.find(query.clone(), 1).await?;
+        query.author = Some(name.clone());
+        let written = node.find(query, 1).await?;
         let may_have_written = !written.hits.is_empty() || written.indexing.is_some();
         if may_have_written {
-            found.push(query.author);
+            found.push(name);
         }
     }
     if !found.is_empty() {
@@ -163,20 +164,24 @@ async fn authors(node: &Client, who: &str) -> Result<Vec<Option<String>>, Proble
 }
 
 /// Returns the keys of the members who have this name, or else have it as a first or last name.
-fn called(members: &[Member], who: &str) -> Vec<Option<String>> {
+fn called(members: &[Member], who: &str) -> Vec<String> {
     let is_exact = members.iter().any(|member| is_called(member, who));
     let has_word =
         |member: &Member| member.nick.to_lowercase().split_whitespace().any(|word| word == who.to_lowercase());
     let meant = members.iter().filter(|member| if is_exact { is_called(member, who) } else { has_word(member) });
     let keys: BTreeSet<String> = meant.map(|member| member.author.to_string()).collect();
-    keys.into_iter().map(Some).collect()
+    keys.into_iter().collect()
 }
 
-/// Runs a query once for each of these values of [`Query::author`], and merges the hits into one page.
-async fn by_authors(node: &Client, query: &Query, authors: Vec<Option<String>>) -> Result<Results, Problem> {
+/// Runs a query once for each sender, and merges the hits into one page. An extra hit shows whether there are more.
+async fn by_senders(node: &Client, query: &Query, senders: Senders) -> Result<Results, Problem> {
+    let author_filters = match senders {
+        Senders::Anybody => vec![None],
+        Senders::OneOf(names) => names.into_iter().map(Some).collect(),
+    };
     let mut found = Found { hits: Vec::new(), indexing: None };
     let mut query = query.clone();
-    for author in authors {
+    for author in author_filters {
         query.author = author;
         let Found { hits, indexing } = node.find(query.clone(), HITS_PER_PAGE + 1).await?;
         // A node of an older release ignores `before`.

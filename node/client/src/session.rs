@@ -16,7 +16,7 @@ const DELIVERY_POLL: Duration = Duration::from_millis(50);
 /// How many rooms are asked about their messages at once.
 const ASKED_AT_ONCE: usize = 64;
 
-/// How long a direct message may take to reach its addressee before it is sealed at the end.
+/// How long an ending program waits for the addressee of a direct message, before it seals the message in an envelope.
 const DIRECT_DELIVERY_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The options that all chats have.
@@ -50,7 +50,7 @@ impl SessionOptions {
 pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
     let mut outcome = Outcome::default();
     for name in rooms {
-        // There is no event for a room that another program has already opened.
+        // A room that another program has already opened sends no event, so it is reported here.
         outcome.reports.extend(node.room_info(&name).map(Report::Switched));
         match node.open_room(&name).await {
             Ok(_) => {
@@ -62,6 +62,7 @@ pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_p
             }
         }
     }
+    // It is a failure only if no room at all has opened.
     if outcome.current.is_some() {
         outcome.failure = None;
     }
@@ -98,7 +99,7 @@ pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
             tokio::time::sleep(DELIVERY_POLL).await;
         }
     };
-    // Either way, the messages are on disk, and are sent when this profile runs again.
+    // A timeout is no error: the messages are on disk, and are sent when this profile runs again.
     let _ = tokio::time::timeout(time, handing_over(&node, time, delivered)).await;
 }
 
@@ -114,6 +115,7 @@ pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl
         {
             tracing::warn!(%problem, "direct messages stay here until the next start");
         }
+        // Only `waiting` ends the `select!`.
         std::future::pending().await
     };
     tokio::select! {
@@ -153,6 +155,7 @@ pub async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
     let mut all = true;
     // Asking the rooms one by one would wake a thread for each. But through a socket, a batch would hold up other requests.
     let batch_size = if node.is_attached() { 1 } else { ASKED_AT_ONCE };
+    // There is no early exit, so that every room asks for its receipts.
     for batch in rooms.chunks(batch_size) {
         let open: Vec<_> = batch.iter().filter_map(|info| node.room(&info.name)).collect();
         let asking: Vec<_> = open.iter().map(|room| room.delivered()).collect();

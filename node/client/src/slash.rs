@@ -41,7 +41,7 @@ const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash 
 pub const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
         let text = arg.required("the name of a room")?;
-        // A damaged invitation counts, too: `accept` says what is wrong with it.
+        // `/join` also takes an invitation. A damaged one counts, too: `accept` says what is wrong with it.
         let is_to_team = matches!(via::invitation::to_team(text), Ok(Some(_)) | Err(_));
         let is_invitation = is_to_team || via::invitation::names_relay(text) || room(text)?.is_secret();
         if is_invitation {
@@ -328,7 +328,8 @@ fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), Stri
     let mut words = option_words(text);
     let is_via = |word: &&str| is_option(word, "via");
     // A first word `via` without hyphens is the room's label.
-    let is_label = |at: usize| at == 0 && text.starts_with(['v', 'V']);
+    let begins_without_hyphen = text.starts_with(['v', 'V']);
+    let is_label = |at: usize| at == 0 && begins_without_hyphen;
     let Some(at) = words.iter().rposition(is_via).filter(|at| !is_label(*at)) else {
         return Ok((text.to_owned(), None));
     };
@@ -345,7 +346,7 @@ fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
     let (label, time) = match &words[..] {
         [label, keep, time @ ..] if is_keep(keep) => (*label, time),
         [keep, time @ .., label] if is_keep(keep) && !time.is_empty() => (*label, time),
-        // Without hyphens, `keep` may be the room's label.
+        // `--keep` lacks its time or the label. A bare `keep` is no error, because it may be the label.
         [keep, ..] if is_keep(keep) && !keep.eq_ignore_ascii_case("keep") => {
             return Err("--keep needs a time, and a label".to_owned());
         }
@@ -430,7 +431,8 @@ fn parse(text: &str) -> Result<Command, Problem> {
     })
 }
 
-/// Whether a line has an invitation, a relay's address or a link code in it, perhaps with a typo. Such a line is not remembered.
+/// Whether a line has an invitation, a relay's address or a link code in it, perhaps with a typo. Such a line is kept
+/// out of the input history.
 pub fn has_secret(line: &str) -> bool {
     let is_accept = line.to_ascii_lowercase().starts_with("/accept") && secret::is_meant(line);
     is_accept
@@ -440,7 +442,7 @@ pub fn has_secret(line: &str) -> bool {
         || LinkCode::find(line).is_some()
 }
 
-/// Replaces each `:name:` in a post that was not typed as one line.
+/// Replaces each `:name:` in a post's text by its emoji. For posts that a front end builds without parsing a line.
 pub fn with_emoji(mut post: Post) -> Post {
     if let Post::Text { text }
     | Post::Action { text }

@@ -82,8 +82,8 @@ impl TextView {
     /// Returns what has become due: hidden messages whose time has come, and news about hidden ones.
     pub fn tick(&mut self, now_millis: u64) -> Vec<OutputLine> {
         let mut lines = Vec::new();
-        let now = now_millis.saturating_add_signed(self.ahead_ms.saturating_neg());
-        for (room, line) in self.future.due(now) {
+        let now_for_others = now_millis.saturating_add_signed(self.ahead_ms.saturating_neg());
+        for (room, line) in self.future.due(now_for_others) {
             self.show_once(&room, &line, &mut lines);
         }
         lines.extend(self.future.news().into_iter().map(|news| notice(&news)));
@@ -164,7 +164,7 @@ impl TextView {
             }
             // The user knows what they have just sent.
             Report::Posted { .. } => {}
-            // It becomes a progress bar.
+            // The command in the shell shows this as a progress bar.
             Report::Indexing { .. } => {}
             Report::OnDisks { receipt, .. } => {
                 let on = receipt.on.len();
@@ -361,6 +361,7 @@ impl TextView {
             }
             Event::Forked { room, author } => lines.push(notice(&report::forked(room, &self.who(*author)))),
             Event::Lagged { missed } => lines.push(error(&report::lagged(*missed))),
+            // That a relay works again comes as a warning, but is no error.
             Event::Warning { code, message } if code == "relay-back" => lines.push(notice(message)),
             Event::Warning { message, .. } => lines.push(error(message)),
         }
@@ -368,6 +369,7 @@ impl TextView {
 
     fn room_event(&mut self, room: &RoomName, state: &RoomState, lines: &mut Vec<OutputLine>) {
         match state {
+            // The node opens all private rooms and conversations by itself, which is no news.
             RoomState::Open if room.is_alias() => {}
             RoomState::Open => {
                 let is_new = self.rooms.insert(room.clone());
@@ -406,7 +408,7 @@ impl TextView {
                 let after = line.earlier.as_ref();
                 lines.extend(divider(before, after).map(|text| notice(&text)));
                 before = after;
-                // The user asked for it, so it is shown again.
+                // The user asked for this line, so it is shown even if it was before. Noting it keeps its event from repeating it.
                 self.shown.insert(line.key.id);
                 lines.push(self.timed(room, line));
             } else {
@@ -480,7 +482,8 @@ impl TextView {
     }
 }
 
-/// Whether a message was written in the last minute. A history that arrives has many changes that are no news.
+/// Whether a message was written in the last minute. Older edits, names and topics come with a synced history, and
+/// are not announced.
 fn is_recent(key: Key) -> bool {
     key.time.millis().abs_diff(clock::now_millis()) < RECENT_MS
 }
@@ -495,9 +498,10 @@ fn author_and_text(line: &Line, wording: Wording) -> String {
     [said, marks(line, wording)].concat()
 }
 
-/// Puts the sender before a text. For a pipe, the text must have passed [`visible`], which may drop characters.
+/// Puts the sender before a text.
 ///
 /// Scripts take what follows `> ` for a person's words, so a bot's line in a pipe never contains these two characters in a row.
+/// There, `text` must have passed [`visible`] already: dropping an invisible character later could join the two.
 pub(crate) fn attributed(line: &Line, author: String, text: &str, wording: Wording) -> String {
     if line.bot.is_none() {
         return format!("{author} {text}");
@@ -528,10 +532,12 @@ pub fn with_bot(line: &Line, author: String) -> String {
 ///
 /// Each argument is the earlier room in which the line was written, or `None` for the current room.
 pub fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Option<String> {
-    match (before, after) {
-        _ if before == after => None,
-        (_, Some(room)) => Some(format!("written in {room}")),
-        (room, None) => room.map(|room| format!("moved here from {room}")),
+    if before == after {
+        return None;
+    }
+    match after {
+        Some(room) => Some(format!("written in {room}")),
+        None => before.map(|room| format!("moved here from {room}")),
     }
 }
 
@@ -579,7 +585,7 @@ fn row(row: &Row, wording: Wording) -> String {
 }
 
 fn imported(room: &RoomName, imported: &Imported, wording: Wording) -> String {
-    // The numbers include reactions, edits and changes of name, which people do not count.
+    // The numbers include reactions, edits and changes of name. They would puzzle people, so only a pipe gets them.
     let released = format!("{} new, {} known", imported.new, imported.known);
     let result = wording.pick(if imported.new > 0 { "imported" } else { "nothing new" }, &released);
     let mut line = format!("{}: {result}", visible(room.as_str()));

@@ -125,11 +125,14 @@ pub fn asking(name: &str, host: &str) -> String {
 
 /// Describes a device. The text is not escaped.
 pub fn row(device: &Device, clock: &Clock) -> String {
-    let seen = match device.seen_ms {
-        _ if device.kind == DeviceKind::This => "this device".to_owned(),
-        _ if device.online => "connected".to_owned(),
-        Some(seen) => format!("last seen {}", clock.date_time(seen)),
-        None => "not met yet".to_owned(),
+    let seen = if device.kind == DeviceKind::This {
+        "this device".to_owned()
+    } else if device.online {
+        "connected".to_owned()
+    } else if let Some(seen_ms) = device.seen_ms {
+        format!("last seen {}", clock.date_time(seen_ms))
+    } else {
+        "not met yet".to_owned()
     };
     let id = device.id.map(|id| format!(" ({})", id.short())).unwrap_or_default();
     format!("{}{id}: {}{seen}", device.name, if device.kind == DeviceKind::Clone { "NOT LINKED, a copy, " } else { "" })

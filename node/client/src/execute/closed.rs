@@ -1,7 +1,7 @@
 //! A team's rooms that a person has closed.
 //!
 //! Colleagues expect to reach every member in every room of a team. So such a room only leaves the person's list, while the node
-//! goes on receiving it.
+//! goes on receiving it. A room that is *left*, in contrast, is not received.
 
 use distchat_node::{DeviceKind, NotifyLevel, RoomName, StateChange, TeamStanding};
 
@@ -9,7 +9,7 @@ use super::run::Run;
 use crate::report::Report;
 use crate::rpc::{Client, Problem};
 
-/// Takes a room off the user's list. Returns false if the node is too old to remember that.
+/// Takes a room off the user's list. Returns false if the node is too old for that: the caller must then leave the room.
 pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<bool, Problem> {
     let node = run.node();
     let is_remembered = match node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await {
@@ -39,23 +39,25 @@ pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem
     if left.is_empty() {
         return Ok(None);
     }
-    // The person may have forgotten the room on another device, which would fetch it again if this one joined.
+    // A visit ends with this program, while `open_room` joins for good. That is left out in two cases:
+    // - A linked device would join, too, and fetch a room that the person may have forgotten there.
+    // - A node in another process decides for itself which rooms it keeps.
     let has_linked_devices = node.devices().await?.iter().any(|device| device.kind == DeviceKind::Linked);
-    // Another process decides for itself which rooms it keeps.
-    let is_attached = node.is_attached();
+    let joins_for_good = !has_linked_devices && !node.is_attached();
     for room in &left {
         match visit_closed(node, room).await {
             Err(problem) if problem.code == "node-too-old" => return Ok(Some(left_notice(&left))),
             visited => visited?,
         }
-        if !has_linked_devices && !is_attached {
+        if joins_for_good {
             node.open_room(room).await?;
         }
     }
     Ok(None)
 }
 
-/// Like [`receive_left_rooms`], but only while this program runs. So a daemon does not undo that a script has left a room.
+/// Like [`receive_left_rooms`], but only while this program runs. A daemon uses this, so that a room which a script
+/// has left is not joined again.
 pub async fn visit_left_rooms(node: &Client) -> Result<(), Problem> {
     for room in left_rooms(node).await? {
         visit_closed(node, &room).await?;

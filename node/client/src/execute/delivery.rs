@@ -9,7 +9,7 @@ use super::run::Run;
 use super::waiting::POLL_INTERVAL;
 use super::warnings;
 use crate::command::DeliveryWait;
-use crate::nearby::{self, SEEN};
+use crate::nearby::{self, MAX_SEEN_ROOMS};
 use crate::policy::WaitPolicy;
 use crate::private::report::PrivateReport;
 use crate::private::via::mailbox;
@@ -98,17 +98,18 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
         return Ok(false);
     }
     if name.is_conversation() {
-        // A node that keeps running seals the direct message for the relay later, by itself.
+        // A relay takes a direct message only in an envelope, which `hand_over` seals. A node that keeps running does
+        // that later by itself, and a delivered message needs none.
         if node_keeps_running || room.delivered().await? {
             return Ok(false);
         }
         node.hand_over().await?;
     }
-    // Once a member has the message, a relay that is not connected is not waited for.
+    // A relay that is not connected is waited for only if no member has the message.
     if relays.iter().any(mailbox::is_connected) || !room.delivered().await? {
         relays = mailbox::exchange(node, name).await;
     }
-    let lacks_carrier = name.is_conversation() && !is_carried(node, name, Some(last)).await;
+    let is_uncarried_direct_message = name.is_conversation() && !is_carried(node, name, Some(last)).await;
     // It is not known which of several rooms has the envelope, so the relays of all must be up to date.
     if let Some(lacking) = relays.iter().find(|relay| !relay.is_deposited) {
         let state = RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()) };
@@ -117,7 +118,7 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
         run.notice(format!("the relay does not have it yet; {when}")).await;
         return Ok(false);
     }
-    if lacks_carrier {
+    if is_uncarried_direct_message {
         return Ok(false);
     }
     let Some(first) = relays.first() else { return Ok(false) };
@@ -152,7 +153,7 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
 async fn warn_if_alone(run: &mut Run, room: &Room) -> Result<(), Problem> {
     let node = room.client();
     let name = room.name();
-    let seen = node.seen_rooms(SEEN).await?;
+    let seen = node.seen_rooms(MAX_SEEN_ROOMS).await?;
     let has_others = seen.iter().any(|seen| seen.name.as_ref() == Some(name));
     if has_others || room.delivered().await? {
         return Ok(());

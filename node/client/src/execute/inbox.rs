@@ -61,14 +61,15 @@ pub(super) async fn thread(run: &mut Run, id: Option<String>) -> Result<(), Prob
     Ok(())
 }
 
-/// Returns the thread of the line `key`. Reads older replies until it has all that come after `place`.
-pub async fn thread_back_to(room: &Room, key: Key, place: Key) -> Result<Thread, Problem> {
+/// Returns the thread of the line `key`. Reads older replies until it has all that come after `back_to`.
+pub async fn thread_back_to(room: &Room, key: Key, back_to: Key) -> Result<Thread, Problem> {
     let mut thread = room.thread(key, None, LOOK_BACK).await?;
     while thread.earlier > 0
         && let Some(first) = thread.replies.first()
-        && first.key > place
+        && first.key > back_to
     {
         let page = room.thread(key, Some(first.key), LOOK_BACK).await?;
+        // An empty page ends the loop, even if the node counts further replies.
         thread.earlier = if page.replies.is_empty() { 0 } else { page.earlier };
         thread.replies.splice(..0, page.replies);
     }

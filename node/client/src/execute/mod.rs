@@ -41,13 +41,13 @@ pub struct ExecutionContext {
     /// The room that lines go to.
     pub current: Option<RoomName>,
     pub policy: Policy,
-    /// The name that a script has chosen, for the rooms that it opens later. The node keeps a person's.
+    /// The name that a script has chosen, for the rooms that it opens later. A person's name is kept by the node instead.
     pub nick: Option<String>,
     /// Whether the options or the configuration give the user a name.
     pub has_name: bool,
     /// Who posts, if it is not the user.
     pub guest: Option<GuestId>,
-    /// Lets the caller repeat a post.
+    /// Lets the caller retry a post: with the same token, it is stored only once.
     pub token: Option<PostToken>,
 }
 
@@ -83,7 +83,7 @@ pub struct Outcome {
     pub behind: Option<Problem>,
     /// Whether the user wants to leave.
     pub quit: bool,
-    /// Why it makes no sense to go on.
+    /// Why the front end must end, for example because no room could be opened.
     pub failure: Option<String>,
 }
 

@@ -9,7 +9,7 @@ use super::people::MAX_LISTED_MEMBERS;
 use super::rooms;
 use super::run::Run;
 use super::waiting::POLL_INTERVAL;
-use crate::nearby::SEEN;
+use crate::nearby::MAX_SEEN_ROOMS;
 use crate::question::alert;
 use crate::report::Report;
 use crate::rpc::{Client, Problem};
@@ -22,7 +22,7 @@ pub(super) async fn peers(run: &mut Run, rooms: Option<Vec<RoomName>>) -> Result
     let node = run.node();
     let waiting = run.policy().waiting;
     waiting.find_peers(&node).await;
-    // A node that was running before has the rooms open that its user wants.
+    // A node that was running before has met its peers already.
     if let Some(patience) = waiting.for_own_node(&node) {
         meet(run, rooms, patience).await?;
     }
@@ -44,21 +44,21 @@ async fn meet(run: &mut Run, rooms: Option<Vec<RoomName>>, patience: Duration) -
     };
     let mut by_topic: BTreeMap<String, RoomName> =
         rooms.into_iter().map(|name| (RoomId::of(&name).topic().short(), name)).collect();
-    let mut expected = Vec::new();
-    for seen in node.seen_rooms(SEEN).await? {
+    let mut expected_peer_counts = Vec::new();
+    for seen in node.seen_rooms(MAX_SEEN_ROOMS).await? {
         let Some(name) = by_topic.remove(&seen.topic) else { continue };
         match node.visit_room(&name).await {
-            Ok(_) => expected.push((name, seen.peers)),
+            Ok(_) => expected_peer_counts.push((name, seen.peers)),
             Err(problem) => run.tell(problem.into()).await,
         }
     }
     let has_met = |(name, peers): &(RoomName, usize)| node.room_info(name).is_some_and(|info| info.peers >= *peers);
     let meeting = async {
-        while !expected.iter().all(has_met) {
+        while !expected_peer_counts.iter().all(has_met) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
-    // Somebody may only pretend to be in a room.
+    // A timeout is no error: a peer may only pretend to be in a room, and then never enters it.
     let _ = tokio::time::timeout(patience, meeting).await;
     Ok(())
 }
@@ -66,7 +66,7 @@ async fn meet(run: &mut Run, rooms: Option<Vec<RoomName>>, patience: Duration) -
 /// Returns the names that peers have in the rooms.
 async fn names_of(node: &Client, peers: &[PeerInfo]) -> BTreeMap<AuthorId, String> {
     let mut nicks = BTreeMap::new();
-    let mut asked = BTreeSet::new();
+    let mut searched_rooms = BTreeSet::new();
     for peer in peers {
         let Some(author) = peer.author else { continue };
         for name in peer.rooms.iter().take(ROOMS_SEARCHED_FOR_NAME) {
@@ -74,7 +74,7 @@ async fn names_of(node: &Client, peers: &[PeerInfo]) -> BTreeMap<AuthorId, Strin
                 break;
             }
             let Some(room) = node.room(name) else { continue };
-            let is_first_time = asked.insert(name);
+            let is_first_time = searched_rooms.insert(name);
             if is_first_time {
                 // A room that cannot answer now leaves people with the digits of their keys.
                 let members = room.members(MAX_LISTED_MEMBERS).await.unwrap_or_default();
@@ -113,6 +113,7 @@ pub(super) async fn forget(run: &mut Run, address: Multiaddr) -> Result<(), Prob
 
 pub(super) async fn home(run: &mut Run, mut action: homes::HomeAction) -> Result<(), Problem> {
     let node = run.node();
+    // Only `Guard` works without a room. For the other actions, `homes::run` then fails.
     if run.context.current.is_some() {
         let room = rooms::stored(run).await?;
         find_held_peers(run, &room, &action).await?;

@@ -57,6 +57,7 @@ pub(super) async fn name_before_writing(run: &Run) -> Result<(), Problem> {
     let is_user_in_chat = run.policy().is_person_in_chat() && run.context.guest.is_none();
     match run.room() {
         Ok(room) if is_user_in_chat => profile::take_login_name(&room).await,
+        // Scripts and guests get no login name, and without an open room there is no name to check.
         _ => Ok(()),
     }
 }
@@ -72,7 +73,7 @@ pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
 
 async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
-    // Another profile goes by its own name.
+    // In any other profile, the profile's name serves as the user's.
     let is_default_profile = node.profile() == Config::default().profile;
     if run.context.has_name || !is_default_profile {
         return Ok(());

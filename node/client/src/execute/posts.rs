@@ -72,6 +72,7 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
     let name = room.name();
     let successions = if name.is_private() { node.successions().await.unwrap_or_default() } else { Vec::new() };
     let is_earlier_room = successions.iter().any(|succession| succession.earlier == *name);
+    // Members have moved on from an earlier room, so a change there may not reach them soon.
     let is_alone = node.room_info(name).is_none_or(|info| info.peers == 0);
     if is_earlier_room && is_alone && !room.delivered().await? {
         let notice = format!("nobody else is in {name} now: the others keep the message until you are online together");
@@ -88,7 +89,7 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
         run.notices(warnings::of_text(room.name(), text)).await;
     }
     let mut confirmation_text = None;
-    let needs_target = target::open_target(&mut post).is_some();
+    let needs_target = target::unchosen_target(&mut post).is_some();
     if needs_target {
         let line = target::find(room, &post, id, run.policy().is_person_in_chat()).await?;
         if let Some(target) = post.target_mut() {
@@ -102,7 +103,7 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
     Ok(())
 }
 
-/// Returns the key of the post, if it is a line.
+/// Stores a post as the guest or as the user. Returns its key, if it is a line.
 async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Problem> {
     let token = run.context.token;
     if let Some(guest) = run.context.guest {
@@ -145,9 +146,9 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     Ok(())
 }
 
-/// Says what a post has done to its target.
+/// Says what a post has done to its target. Replies and reactions need no confirmation.
 fn confirmation(post: &Post, target: &Line) -> Option<String> {
-    let done = DefaultTarget::of(post).done?;
+    let done = DefaultTarget::of(post).past_participle?;
     let id = target.key.id.short();
     if post.is_revision() {
         return Some(format!(

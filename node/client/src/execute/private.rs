@@ -90,13 +90,14 @@ async fn create(
 async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<(), Problem> {
     let node = run.node();
     let room = match named {
-        Some(named) => Some(node.resolve(&named, Vec::new()).await?),
+        Some(named) => Some(node.resolve(&named).await?),
         None => run.context.current.clone(),
     };
     let room = require_private(room.as_ref())?;
     fetch_proposals(run, &room, &choice).await?;
-    let is_posted = matches!(choice, Via::Set(_));
+    let is_proposal = matches!(choice, Via::Set(_));
     let mut reports = choice.run(&node, room).await?;
+    // On the page, another member's proposal becomes a question, in place of its report.
     if run.policy().has_buttons()
         && let Some(PrivateReport::Relay(RelayReport::Proposed(proposal))) = reports.last()
     {
@@ -106,18 +107,18 @@ async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<()
         return run.ask(question).await;
     }
     conclude(run, reports).await?;
-    if is_posted {
+    if is_proposal {
         // A member must get the proposal directly, because none looks into the new relay's mailbox yet.
         run.policy().waiting.linger_for(&node, Keeper::Member).await;
     }
     Ok(())
 }
 
-/// A proposal or a move may have come while the node was not running.
+/// Lets a node that has just started catch up: a member may have proposed a relay, or moved on, meanwhile.
 async fn fetch_proposals(run: &Run, room: &RoomName, choice: &Via) -> Result<(), Problem> {
     let node = run.node();
     let Some(patience) = run.policy().waiting.for_own_node(&node) else { return Ok(()) };
-    // An answer is meant for the proposal that the user has seen, and not for one that comes now.
+    // An answer is meant for the proposal that the user has seen, so no newer one is fetched.
     if matches!(choice, Via::Answer { .. }) {
         let proposals = node.relay_proposals().await?;
         if proposals.iter().any(|proposal| proposal.room == *room) {
@@ -138,7 +139,8 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
         && run.policy().asks_in_doubt()
         && let Some(question) = addressee::check_invitees(&node, &room, text).await
     {
-        // A typed line gets only one question, and the one about a room that others have moved on from comes first.
+        // If others have moved on from this room, the user was asked about that already, and a line gets only one question.
+        // `invitees::resolve` then refuses the doubtful names.
         let moves = alert::of_moves(&node).await;
         let has_moved = moves.iter().any(|alert| alert.room.as_ref() == Some(&room));
         if !has_moved {
@@ -174,6 +176,7 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
     }
     let reports = match which {
         Some(text) if secret::is_meant(text.expose()) => {
+            // A damaged invitation fails below, and must not leave the user with a new name.
             if via::invitation::is_whole(text.expose()) {
                 people::name_before_meeting(run).await?;
             }
@@ -200,8 +203,9 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
     let waiting = run.policy().waiting;
     if let Some(patience) = waiting.for_own_node(&node) {
         fetch_from_devices(&node, patience).await;
-        // Without a name, the user means the invitation that they have seen, and not one that comes now.
-        if which.is_some() || node.invitations().await?.is_empty() {
+        // Without a name, the user means the invitation that they have seen, so no newer one is fetched.
+        let means_known_invitation = which.is_none() && !node.invitations().await?.is_empty();
+        if !means_known_invitation {
             waiting.fetch_mail(&node).await;
         }
     }

@@ -138,12 +138,12 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
 /// A node that keeps running completes the index by itself. That may take long while much is written, so it is not awaited.
 async fn find_when_indexed(run: &mut Run, query: &Query, newest: usize) -> Result<Found, Problem> {
     let node = run.node();
-    let waits = run.policy().waiting.ends_node(&node);
+    let awaits_index = run.policy().waiting.ends_node(&node);
     let mut done = 0;
     let mut last_progress = Instant::now();
     loop {
         let found = node.find(query.clone(), newest).await?;
-        if !waits {
+        if !awaits_index {
             return Ok(found);
         }
         let Some(indexing) = found.indexing else { return Ok(found) };

@@ -7,7 +7,7 @@ use distchat_node::{RoomName, RoomRef, StateChange};
 use super::closed;
 use super::run::Run;
 use crate::homes::new_room;
-use crate::nearby::SEEN;
+use crate::nearby::MAX_SEEN_ROOMS;
 use crate::private::{self, roll, secret};
 use crate::question::switch;
 use crate::report::{Report, Row};
@@ -44,7 +44,7 @@ async fn resolve(run: &mut Run, typed: RoomName) -> Result<RoomName, Problem> {
             secret::check_room(&node, &typed).await?;
             Ok(typed)
         }
-        RoomRef::Private(_) => node.resolve(&typed, Vec::new()).await,
+        RoomRef::Private(_) => node.resolve(&typed).await,
         RoomRef::Direct(_) => conversation(run, &typed).await,
     }
 }
@@ -91,15 +91,15 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
     let keeps_receiving = if can_close { closed::close(run, &name).await? } else { false };
     if !keeps_receiving {
         match node.leave_room(name.clone()).await {
-            // Another program has left it, or it has not been opened yet.
+            // Another program has left the room, or it was never opened. This chat still has to switch away from it.
             Err(problem) if problem.code == "room-not-open" && is_current => {}
             left => left?,
         }
         warn_of_hooks(run, &name).await;
     }
     if is_current {
-        // What is typed next must not pass between a private room and a public one unasked. So only a public room is
-        // followed by another room, and that is public, too.
+        // The next typed line must not reach unexpected readers. So after a private room or a conversation, no room is
+        // current. After a public room, another public one is.
         let next = if name.is_alias() { None } else { node.rooms().into_iter().rfind(|room| !room.name.is_alias()) };
         run.outcome.current = next.map(|room| room.name);
     }
@@ -140,7 +140,7 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
             None => Row { room: Some(stored.name), messages: stored.messages, ..closed.clone() },
         });
     }
-    for seen in node.seen_rooms(SEEN).await? {
+    for seen in node.seen_rooms(MAX_SEEN_ROOMS).await? {
         let stored_row = rows.iter_mut().find(|row| row.room.is_some() && row.room == seen.name);
         match stored_row {
             Some(row) => row.peers = seen.peers,
@@ -196,6 +196,7 @@ pub(super) async fn stored(run: &mut Run) -> Result<RoomName, Problem> {
         return Ok(name);
     }
     let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");
+    // This is a report, so that `--json` gets it on stdout. A shell prints a returned problem only on stderr.
     run.tell(Report::Error { code: "no-such-room".into(), message }).await;
     Err(Problem::already_told("no-such-room"))
 }

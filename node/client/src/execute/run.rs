@@ -62,7 +62,7 @@ impl Run {
         Ok(room.with_earlier(self.policy().is_for_people()))
     }
 
-    /// Takes a chat to a room that the command has made or joined.
+    /// Makes a room the current one. For a chat, this also opens it; a command in a shell ends here, and needs no open room.
     pub(super) async fn enter(&mut self, room: &RoomName, nick: Option<&str>) -> Result<(), Problem> {
         if !self.policy().is_shell() {
             profile::open_as(&self.context.node, room, nick).await?;
@@ -94,6 +94,7 @@ impl Run {
     }
 
     pub(super) async fn notices(&mut self, texts: impl IntoIterator<Item = String>) {
+        // The iterator need not be `Send`, so it is not held across an `await`.
         let texts: Vec<String> = texts.into_iter().collect();
         for text in texts {
             self.notice(text).await;
@@ -120,6 +121,7 @@ impl Run {
     async fn counted_for_reader(&self, mut report: Report) -> Report {
         let ResultReader::People(wording) = self.policy().reader else { return report };
         Box::pin(counts::count_lines(&self.context.node, &mut report)).await;
+        // In a pipe, the remaining reports keep the numbers that scripts expect.
         if wording == Wording::Released {
             return report;
         }

@@ -1,4 +1,6 @@
 //! Continuing a room as a new private one, without somebody or with chosen people.
+//!
+//! A [`Roll`] lists who is invited to the new room.
 
 use distchat_node::RoomName;
 
@@ -25,7 +27,8 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
     let roll = match Roll::without(&node, &room, &who).await {
         Ok(roll) => roll,
         Err(problem) => {
-            // At its start, the node may have finished an interrupted removal, whose invitations must still go out.
+            // At its start, the node may have finished an interrupted removal, so that the person is gone already.
+            // The invitations of that removal must still go out before the node ends.
             waiting.linger(&node).await;
             return Err(problem);
         }
@@ -70,6 +73,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
         return run.ask(question).await;
     }
     run.tell_private(roll.reports(|members| PrivateReport::Moving { room: room.clone(), members })).await;
+    // A script in a chat confirms by repeating the command with `yes`. A shell asks.
     if run.policy().asking == Asking::Never {
         return Ok(());
     }
@@ -98,12 +102,13 @@ pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
     node.dismiss_moves(room.clone()).await?;
     let successions = node.successions().await.unwrap_or_default();
     let is_earlier_room = successions.iter().any(|succession| succession.earlier == room);
+    // If the user has moved on from this room, dismissing ends their wait for the others. Otherwise it means staying.
     let report = if is_earlier_room { PrivateReport::Unawaited(room) } else { PrivateReport::Dismissed(room) };
     run.tell(Report::Private(report)).await;
     Ok(())
 }
 
-/// Somebody else may have made a successor already. A chat has that on its screen.
+/// Warns a shell's user, for example if somebody else has made a successor already. A chat shows such alerts by itself.
 async fn tell_alerts(run: &mut Run, room: &RoomName) {
     if run.policy().is_shell() {
         let alerts = warnings::of_alerts(&run.node(), room).await;

@@ -9,7 +9,7 @@ use crate::rpc::{Problem, Room};
 pub const LOOK_BACK: usize = 200;
 
 /// Returns the target of a post, if it has yet to be chosen.
-pub fn open_target(post: &mut Post) -> Option<&mut Key> {
+pub fn unchosen_target(post: &mut Post) -> Option<&mut Key> {
     post.target_mut().filter(|target| **target == KEY_CHOSEN_LATER)
 }
 
@@ -29,8 +29,8 @@ pub struct DefaultTarget {
     pub wanted: &'static str,
     /// The code of that error.
     pub(crate) error_code: &'static str,
-    /// What the user is told of that line afterwards, if the post has no line of its own to show it.
-    pub done: Option<&'static str>,
+    /// The word for the confirmation, such as "pinned". `None` if the post needs no confirmation.
+    pub past_participle: Option<&'static str>,
 }
 
 impl DefaultTarget {
@@ -42,7 +42,7 @@ impl DefaultTarget {
             fits: |line| !line.is_by_user() && !line.future,
             wanted: "recent message by others",
             error_code: "nothing-to-answer",
-            done: None,
+            past_participle: None,
         };
         match post {
             Post::Edit { .. } | Post::Retraction { .. } => Self {
@@ -50,7 +50,7 @@ impl DefaultTarget {
                 fits: |line| line.is_by_user() && !line.body.is_deleted(),
                 wanted: "message of yours that is not deleted",
                 error_code: "nothing-to-change",
-                done: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
+                past_participle: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
                 ..for_reply
             },
             Post::Pin { pinned: true, .. } => Self {
@@ -58,7 +58,7 @@ impl DefaultTarget {
                 fits: |line| !line.body.is_deleted() && !line.future,
                 wanted: "message that can be pinned",
                 error_code: "nothing-to-change",
-                done: Some("pinned"),
+                past_participle: Some("pinned"),
                 ..for_reply
             },
             Post::Pin { pinned: false, .. } => Self {
@@ -66,14 +66,14 @@ impl DefaultTarget {
                 fits: |line| line.pinned,
                 wanted: "message that is pinned",
                 error_code: "nothing-to-change",
-                done: Some("unpinned"),
+                past_participle: Some("unpinned"),
                 ..for_reply
             },
             _ => for_reply,
         }
     }
 
-    /// A script may be the bot itself, so it must not skip a bot's line and change an earlier one.
+    /// Returns the default for a script. The script may have written a bot's line itself, so such lines fit, too.
     fn of_script(post: &Post) -> Self {
         let of_person = Self::of(post);
         if post.is_revision() { Self { fits: is_revisable, ..of_person } } else { of_person }

@@ -16,7 +16,7 @@ use crate::{catch_up, question};
 
 /// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
 pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
-    learn_news(run, &action).await?;
+    catch_up_for(run, &action).await?;
     let Some(question) = question::team::before(&run.node(), &mut action).await? else {
         return perform(run, action).await;
     };
@@ -37,8 +37,8 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     run.ask(question).await
 }
 
-/// Learns what the action depends on.
-async fn learn_news(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
+/// Fetches what the action depends on: the newest roster, the history that is brought along, or the people to invite.
+async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     let patience = waiting.for_members();
@@ -49,8 +49,9 @@ async fn learn_news(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
         try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
     }
     if let Some(team) = action.team() {
-        let is_revocation = action.revokes() && node.team(team.to_owned()).await.is_ok_and(|team| team.role.is_some());
-        if is_new_node || is_revocation {
+        let revokes_as_member =
+            action.revokes() && node.team(team.to_owned()).await.is_ok_and(|team| team.role.is_some());
+        if is_new_node || revokes_as_member {
             catch_up_team(run, team, action).await?;
         }
     }
@@ -86,7 +87,7 @@ async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(),
 /// Fetches the newest messages of a room whose history comes into a team.
 async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem> {
     let node = run.node();
-    let resolved = node.resolve(source, Vec::new()).await?;
+    let resolved = node.resolve(source).await?;
     node.visit_room(&resolved).await?;
     if let Err(why) = catch_up::wait(&node, source, run.policy().waiting.for_members()).await {
         run.notice(format!("{why}: the new room may lack its newest messages")).await;
@@ -111,11 +112,12 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     if action == TeamAction::List {
         closed::list(run).await?;
     }
-    // A chat gets the node's warning if the relay does not answer.
+    // A shell tests the relay now. A chat need not: it gets the node's warning if the relay does not answer.
     if let TeamAction::Via { team, .. } = &action
         && run.policy().is_shell()
     {
-        let relays = node.exchange_mail(Vec::new()).await?;
+        let all_rooms = Vec::new();
+        let relays = node.exchange_mail(all_rooms).await?;
         let relay = relays.iter().find(|relay| relay.room.team() == Some(team));
         run.notices(relay.map(via::report::state)).await;
     }

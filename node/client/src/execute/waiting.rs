@@ -15,7 +15,7 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const FIND_MEMBERS: Duration = Duration::from_secs(3);
 /// How long a chat waits for a relay, or for the members to take a change. The node warns of a later failure.
 const ANSWER_IN_CHAT: Duration = Duration::from_millis(1500);
-/// How long members who are connected may take, whatever `--linger` says. A silent one is disconnected before that.
+/// How long connected members get to answer, even if `--linger` is shorter. The node disconnects a silent one sooner.
 pub(super) const ANSWER_OF_MEMBERS: Duration = Duration::from_secs(3);
 /// How long after the first peer the others are expected. They answer at about the same time.
 const FURTHER_PEERS: Duration = Duration::from_secs(1);

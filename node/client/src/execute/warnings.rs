@@ -35,14 +35,16 @@ pub async fn lookalikes(node: &Client, mut rooms: Vec<RoomName>) -> Result<Vec<L
     let mut found = Vec::new();
     for room in rooms {
         let is_new = !stored.iter().any(|stored| stored.name == room && stored.messages > 0);
-        let hint = match switch::namesake(&room, stored.iter().map(|stored| &stored.name)) {
-            // `secret::check_room` refuses most such names. It lets a stored room pass, and the digits alone.
-            _ if has_invitation(room.as_str()) => {
-                Some("if it is an invitation, it has a typo: `accept` checks one".to_owned())
-            }
-            Some(alias) => Some(point_to(alias)),
-            None if is_new => Box::pin(unopened_namesake(node, &room)).await,
-            None => None,
+        let namesake = switch::namesake(&room, stored.iter().map(|stored| &stored.name));
+        let hint = if has_invitation(room.as_str()) {
+            // `secret::check_room` has refused most such names, but not a stored room, nor a secret without its label.
+            Some("if it is an invitation, it has a typo: `accept` checks one".to_owned())
+        } else if let Some(alias) = namesake {
+            Some(point_to(alias))
+        } else if is_new {
+            Box::pin(unopened_namesake(node, &room)).await
+        } else {
+            None
         };
         if let Some(hint) = hint {
             let warning = format!("{room} is a public room, which anybody on the network can read; {hint}");
@@ -64,7 +66,7 @@ fn point_to(alias: &RoomName) -> String {
     }
 }
 
-/// Points to a team's room or a person of this name, with whom nothing is stored yet. A node of an older release knows of none.
+/// Points to a team's room or a person of this name, even if nothing is stored for them yet.
 async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
     let teams = node.teams().await.unwrap_or_default();
     if let Some(alias) = switch::namesake(room, teams.iter().flat_map(|team| &team.rooms)) {
@@ -154,6 +156,7 @@ async fn undecided_in(node: &Client, room: &RoomName) -> Vec<PrivateReport> {
 /// Fails if the user is no longer in the room's team. A node that has just started may hear of that only after a post.
 pub async fn check_membership(node: &Client, room: &RoomName) -> Result<(), Problem> {
     let Some(team) = room.team() else { return Ok(()) };
+    // A node that was running before knows of a removal, and has refused the post itself.
     if node.is_attached() {
         return Ok(());
     }

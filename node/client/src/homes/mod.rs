@@ -8,7 +8,7 @@ pub mod report;
 
 use std::collections::BTreeSet;
 
-use distchat_node::{AuthorId, HeldPeer, HomeError, PrivateError, RoomName};
+use distchat_node::{AuthorId, HeldPeer, HomeError, Homes, PrivateError, RoomName};
 
 use self::report::HomeReport;
 use super::private::MIN_KEY_DIGITS;
@@ -57,14 +57,14 @@ pub async fn run(node: &Client, current: Option<&RoomName>, action: HomeAction) 
         HomeAction::Add { .. } => HomeReport::Added(node.add_home(room()?).await?),
         HomeAction::List => list(node, room()?).await?,
         HomeAction::Drop(number) => {
-            let homes = node.homes(room()?).await?;
+            let Homes { room: name, homes, here, .. } = node.homes(room()?).await?;
             let home = match number {
-                Some(number) => number.checked_sub(1).and_then(|at| homes.homes.get(at)),
-                None => homes.homes.iter().find(|home| homes.here.iter().any(|here| here.matches(home))),
+                Some(number) => number.checked_sub(1).and_then(|at| homes.get(at)),
+                None => homes.iter().find(|home| here.iter().any(|network| network.matches(home))),
             };
-            let home = home.ok_or(HomeError::NoSuchHome(homes.room.clone()))?.clone();
+            let home = home.ok_or(HomeError::NoSuchHome(name.clone()))?.clone();
             node.remove_home(room()?, home.clone()).await?;
-            HomeReport::Dropped { room: homes.room, home }
+            HomeReport::Dropped { room: name, home }
         }
         HomeAction::Admit(who) => {
             let room = room()?;

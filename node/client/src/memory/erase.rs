@@ -37,7 +37,7 @@ pub(crate) async fn forget_room(directory: PathBuf, room: String) -> Result<(), 
 
 async fn edit(directory: PathBuf, edit: impl FnOnce(&mut Memory) + Send + 'static) -> Result<(), String> {
     let editing = tokio::task::spawn_blocking(move || {
-        // If the memory cannot be read, the next chat begins a new one.
+        // An unreadable file is left alone: the next chat replaces it.
         let before = Memory::read(&directory).unwrap_or_default();
         let mut after = before.clone();
         edit(&mut after);

@@ -56,9 +56,9 @@ impl MemoryWriter {
 
     /// Returns the lines that another program has erased from the file. Blocks.
     pub fn erased(&self, directory: &Path) -> Vec<String> {
-        let kept = self.last_written.lock().unwrap_or_else(PoisonError::into_inner);
+        let last_written = self.last_written.lock().unwrap_or_else(PoisonError::into_inner);
         let Ok(file) = Memory::read(directory) else { return Vec::new() };
-        kept.typed.iter().filter(|line| !file.typed.contains(line)).cloned().collect()
+        last_written.typed.iter().filter(|line| !file.typed.contains(line)).cloned().collect()
     }
 
     /// Writes what has changed since the last time. Blocks.
@@ -67,10 +67,10 @@ impl MemoryWriter {
     /// Of several failures in a row, only the first is returned, so that the user is told once.
     pub fn write(&self, memory: &Memory, directory: &Path) -> Result<(), String> {
         // A poisoned value can be used: it changes only after everything that may fail.
-        let mut kept = self.last_written.lock().unwrap_or_else(PoisonError::into_inner);
-        let written = memory.write(&kept, directory);
+        let mut last_written = self.last_written.lock().unwrap_or_else(PoisonError::into_inner);
+        let written = memory.write(&last_written, directory);
         if written.is_ok() {
-            kept.clone_from(memory);
+            last_written.clone_from(memory);
         }
         let had_failed = self.has_failed.swap(written.is_err(), Ordering::Relaxed);
         if had_failed { Ok(()) } else { written }
@@ -113,7 +113,7 @@ impl Memory {
         }
     }
 
-    /// Release 0.4 knows a private room by its full name, which must not be shown.
+    /// Replaces the full names that release 0.4 has stored, which must not be shown. A full name displays as its alias.
     fn with_aliases(mut self) -> Self {
         let alias = |name: String| match RoomName::parse(&name) {
             Ok(room) if room.is_secret() => room.to_string(),
@@ -136,7 +136,7 @@ impl Memory {
         let lock = create_private(&directory.join(LOCK_FILE))?;
         lock.lock()?;
         let memory = match Self::read(directory) {
-            Ok(kept) => self.apply_changes_since(before, kept),
+            Ok(in_file) => self.apply_changes_since(before, in_file),
             // If the file cannot be read, the user was told when the chat began. Everything known here replaces it.
             Err(_) => self.clone(),
         };
@@ -157,33 +157,33 @@ impl Memory {
         written
     }
 
-    /// Returns `kept`, which is what the file has now, with the changes that this chat has made since `before`.
-    fn apply_changes_since(&self, before: &Self, mut kept: Self) -> Self {
+    /// Returns what the file has now, with the changes that this chat has made since `before`.
+    fn apply_changes_since(&self, before: &Self, mut in_file: Self) -> Self {
         let (staying, erased): (Vec<_>, Vec<_>) =
             before.typed.iter().cloned().partition(|line| self.typed.contains(line));
-        kept.typed.retain(|line| !erased.contains(line));
-        kept.typed.extend_from_slice(typed_since(&self.typed, &staying));
-        let too_many = kept.typed.len().saturating_sub(MOST_TYPED);
-        kept.typed.drain(..too_many);
+        in_file.typed.retain(|line| !erased.contains(line));
+        in_file.typed.extend_from_slice(typed_since(&self.typed, &staying));
+        let too_many = in_file.typed.len().saturating_sub(MOST_TYPED);
+        in_file.typed.drain(..too_many);
         if self.current != before.current {
-            kept.current.clone_from(&self.current);
+            in_file.current.clone_from(&self.current);
         }
         let was_removed_here = |name: &String| before.rooms.contains_key(name) && !self.rooms.contains_key(name);
-        kept.rooms.retain(|name, _| !was_removed_here(name));
+        in_file.rooms.retain(|name, _| !was_removed_here(name));
         let nothing = RoomMemory::default();
         for (name, room) in &self.rooms {
             let before = before.rooms.get(name).unwrap_or(&nothing);
             if room != before {
-                let kept = kept.rooms.entry(name.clone()).or_default();
+                let room_in_file = in_file.rooms.entry(name.clone()).or_default();
                 if room.draft != before.draft {
-                    kept.draft.clone_from(&room.draft);
+                    room_in_file.draft.clone_from(&room.draft);
                 }
                 if room.selected != before.selected {
-                    kept.selected = room.selected;
+                    room_in_file.selected = room.selected;
                 }
             }
         }
-        kept
+        in_file
     }
 }
 

@@ -28,9 +28,9 @@ fn run_blocking(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
     // The path of a program is run without a shell, which would split it at its spaces.
     let mut command =
         if Path::new(line).is_absolute() && Path::new(line).is_file() { Command::new(line) } else { shell(line) };
-    // A chat owns the terminal, and a script reads stdout.
+    // The command's output is discarded: it would garble a chat's screen, or the data that a script reads.
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
-    // A command need not read the event.
+    // A command need not read its input, so a failed write is no error.
     if let Some(mut stdin) = child.stdin.take() {
         let _ = stdin.write_all(input.as_bytes());
     }
@@ -41,6 +41,7 @@ fn run_blocking(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
         }
         std::thread::sleep(POLL_INTERVAL);
     }
+    // Only a shell has a process group of its own. For any other program this fails, and `kill` ends it.
     #[cfg(unix)]
     rustix::process::kill_process_group(rustix::process::Pid::from_child(&child), rustix::process::Signal::KILL).ok();
     child.kill()?;

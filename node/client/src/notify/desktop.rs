@@ -1,4 +1,4 @@
-//! Calls users who are not looking at the chat.
+//! Shows notifications on the desktop, with the program that each system has for that.
 
 use std::io::ErrorKind;
 use std::process::{Command, Stdio};
@@ -23,7 +23,7 @@ pub enum Notify {
 /// GNOME removes the notifications of an installed application when their sender exits, which `notify-send` does at once.
 pub const APP_NAME_OPTION: &str = "--app-name=DistributedChat";
 
-/// How many notifications may be on their way. This is more than one author causes; further ones would tell the user nothing.
+/// How many notifications may be on their way. One author is throttled to fewer, and so cannot take all places.
 const MAX_PENDING: usize = 5;
 
 /// Shows desktop notifications.
@@ -85,7 +85,7 @@ pub(super) fn advice(system: System) -> Option<&'static str> {
     }
 }
 
-/// Stands for the text where that would be on a command line, which every user of the machine can read.
+/// Replaces the message's text on Linux and macOS. There it would be on a command line, which every local user can read.
 pub const PLACEHOLDER_BODY: &str = "Open the chat to read it.";
 
 const APPLESCRIPT: [&str; 3] =

@@ -8,7 +8,7 @@ use crate::escape::{visible, visible_start};
 use crate::private::secret;
 use crate::text::with_bot;
 
-/// How many characters of a text a command gets. So the event fits into a pipe that nobody reads.
+/// How many characters of a text a command gets. The event then fits into a pipe's buffer, so writing it cannot block.
 const MAX_TEXT: usize = 1000;
 const EXCERPT_CHARS: usize = 200;
 

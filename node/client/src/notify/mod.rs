@@ -1,4 +1,7 @@
 //! Notifications that need no window: on the [`desktop`], and by the user's own [`command`].
+//!
+//! Several programs may share a node. Each *claims* a notification there, and only the first delivers it. If the node
+//! cannot answer, the program delivers it anyway.
 
 mod command;
 pub mod desktop;
@@ -51,12 +54,14 @@ pub struct NotifyOptions {
 struct Notifier {
     node: Client,
     options: NotifyOptions,
+    /// Limits how many notifications wait for the desktop.
     desktop_places: Semaphore,
     /// Notifications take turns, so that only one keeps trying a desktop that is not ready.
     desktop_turn: Semaphore,
     throttle: Mutex<Throttle>,
     spool: Spool,
-    running: Semaphore,
+    /// Limits how many commands run at once.
+    command_places: Semaphore,
 }
 
 /// Notifies while a front end runs.
@@ -79,7 +84,7 @@ pub async fn beside<T>(node: Client, options: NotifyOptions, mut front_end: impl
         desktop_places: Semaphore::new(MAX_WAITING_FOR_DESKTOP),
         desktop_turn: Semaphore::new(1),
         throttle: Mutex::default(),
-        running: Semaphore::new(MAX_RUNNING),
+        command_places: Semaphore::new(MAX_RUNNING),
     };
     tokio::select! {
         result = &mut front_end => result,
@@ -166,7 +171,8 @@ impl Notifier {
             return pending.is_ok_and(|pending| !pending.iter().any(|invitation| invitation.key == *key));
         }
         let Some(open) = self.node.room(room) else { return false };
-        // This comes first, because it waits for the names of a room that has just opened. Mentions depend on them.
+        // `is_unread` must come first. In a room that has just opened, it waits until the names are loaded, without which
+        // `line.notifies` would miss a mention.
         if open.is_unread(*key).await == Ok(false) {
             return true;
         }
@@ -190,8 +196,8 @@ impl Notifier {
         let shown = Box::pin(self.show_when_ready(event)).await;
         self.spool.remove(event.key).await;
         let Err(failure) = shown else { return };
-        let is_server = failure.is_permanent && !self.options.expects_desktop;
-        if !is_server {
+        let has_no_desktop_by_design = failure.is_permanent && !self.options.expects_desktop;
+        if !has_no_desktop_by_design {
             tracing::warn!("{failure}; giving up on it: see the inbox");
         }
     }
@@ -228,7 +234,7 @@ impl Notifier {
         let Some(line) = &self.options.command else { return };
         let is_first = self.node.claim_notification(event.key, Some(line.clone())).await.unwrap_or(true);
         if is_first {
-            let _place = self.running.acquire().await;
+            let _place = self.command_places.acquire().await;
             if let Err(why) = command::run(line.clone(), event.json(self.options.with_text)).await {
                 tracing::warn!("a notification was not delivered: --notify-command {why}");
             }

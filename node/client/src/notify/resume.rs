@@ -64,7 +64,9 @@ impl Search {
             }
             self.searched.insert(info.name);
         }
-        if self.searched.len() > searched_before {
+        // Invitations come in conversations, so a room that has opened may bring more.
+        let has_new_room = self.searched.len() > searched_before;
+        if has_new_room {
             for invitation in node.invitations().await.unwrap_or_default() {
                 updates.push(Update::Invited(Box::new(invitation)));
             }

@@ -70,7 +70,7 @@ impl Throttle {
     pub fn poll(&mut self, key: Key, now: u64) -> Turn {
         let Some(index) = self.queued.iter().position(|queued| queued.key == key) else { return Turn::Superseded };
         let queued = self.queued.swap_remove(index);
-        let is_admitted = self.admits(queued.source.author, queued.source.is_bot, now);
+        let is_admitted = self.try_admit(queued.source.author, queued.source.is_bot, now);
         if is_admitted {
             return Turn::Show(queued.title);
         }
@@ -79,8 +79,8 @@ impl Throttle {
     }
 
     /// Whether an author may notify the user at this time. If so, counts that. Their bots share a limit of their own.
-    fn admits(&mut self, author: AuthorId, is_bot: bool, now: u64) -> bool {
-        // The clock may have been set back.
+    fn try_admit(&mut self, author: AuthorId, is_bot: bool, now: u64) -> bool {
+        // With `abs_diff`, entries also expire after the clock was set back.
         self.recent.retain(|shown| shown.time.abs_diff(now) < WINDOW_MS);
         let of_sender = self.recent.iter().filter(|shown| shown.author == author && shown.is_bot == is_bot);
         let is_admitted = of_sender.count() < BURST;
@@ -125,11 +125,11 @@ mod tests {
         let bot = AuthorId([1; 32]);
         let mut admitted = Vec::<u64>::new();
         for second in 0..100 {
-            if throttle.admits(bot, true, second * 1000) {
+            if throttle.try_admit(bot, true, second * 1000) {
                 admitted.push(second);
             }
         }
         assert_eq!(admitted, [0, 1, 2, 60, 61, 62]);
-        assert!(throttle.admits(bot, false, 99_000), "a bot does not silence its owner");
+        assert!(throttle.try_admit(bot, false, 99_000), "a bot does not silence its owner");
     }
 }

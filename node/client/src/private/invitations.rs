@@ -50,6 +50,7 @@ pub(crate) async fn accept_several(
     which: Option<&Secret<String>>,
 ) -> Result<Vec<PrivateReport>, Problem> {
     let word = which.map_or("", |which| which.expose().trim());
+    // If this accepts nothing, or the node is too old for it, `accept` below tries the other meanings of `which`.
     let joined = match accept_undisputed(node, |invitation| word == super::ALL || replaces(invitation, word)).await {
         Err(problem) if problem.code == "node-too-old" && word != super::ALL => Vec::new(),
         joined => joined?,
@@ -102,6 +103,7 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
         }
     }
     let Some(mut problem) = failure else { return Ok(joined) };
+    // The error must not hide that other invitations were accepted.
     problem.message.extend(joined.iter().map(|room| format!("; you are in {room} now")));
     Err(problem)
 }
@@ -111,8 +113,12 @@ fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
     let mut of_same_room = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
     of_same_room.any(|moved| {
         let is_this_move = moved.invitation == Some(invitation.key);
-        let removes_sender = moved.left_out.contains(&invitation.from);
-        if is_this_move { moved.is_rival } else { removes_sender && !moved.is_rival }
+        if is_this_move {
+            // A rival competes with the successor that the user is in already.
+            return moved.is_rival;
+        }
+        // Somebody else has continued the user's room without the sender.
+        !moved.is_rival && moved.left_out.contains(&invitation.from)
     })
 }
 
@@ -167,12 +173,14 @@ async fn select(
             requests.clear();
             None
         }
+        // The alias of a private room cannot be a person.
         Some(which) if RoomName::parse_local(which).is_ok_and(|name| name.is_alias() && name.is_private()) => {
             let why = "you have no invitation to this room: it has not come yet, you have accepted or declined it, or you \
                  have blocked its sender. `contacts` lists your invitations, and a member can `invite` you again";
             return Err(Problem::new(PrivateError::Invitation.code(), why));
         }
         Some(which) => Some(match (sender(node, which).await, which.rsplit_once(' ')) {
+            // The whole text is no person, so its last word may be a label.
             (Err(_), Some((who, label))) => {
                 invitations.retain(|invitation| is_called(invitation, label));
                 requests.clear();

@@ -27,7 +27,7 @@ pub(crate) struct Invitee {
     author: AuthorId,
 }
 
-/// Finds each person once, or fails if one of the names is wrong. Only an older node makes a contact by that.
+/// Finds each person once, or fails if one of the names is wrong. This adds no contact, except on an older node.
 pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Invitee>, Problem> {
     let names = match invitees {
         Invitees::Listed(names) => names,
@@ -67,6 +67,7 @@ pub(super) async fn invite(
     let mut reports = Vec::new();
     for Invitee { name, author } in invitees {
         node.invite(room.clone(), author).await?;
+        // This gets the contact for the report, and warns if somebody else has the same name.
         let to = addressee(node, &name, &mut reports).await?;
         reports.push(PrivateReport::InvitationSent { room: room.clone(), to });
     }
@@ -97,21 +98,23 @@ async fn interpret(node: &Client, text: &str) -> Result<Interpretation, Problem>
     for part in &parts {
         found.push(node.find_person(part.clone()).await);
     }
-    let is_unknown =
-        |found: &Result<Person, Problem>| found.as_ref().is_err_and(|problem| problem.code == "unknown-person");
+    let has_unknown_part =
+        found.iter().any(|person| person.as_ref().is_err_and(|problem| problem.code == "unknown-person"));
     let is_marked = |part: &String| part.starts_with('@') || is_key(part);
     match node.find_person(text.to_owned()).await {
         // A node of an older release takes only one name.
         Err(problem) if problem.code == "node-too-old" && !text.contains(',') => Ok(whole),
         Err(problem) if problem.code == "node-too-old" => Err(refusal(problem)),
         Err(problem) if problem.code == "unknown-person" => {
-            if text.contains(',') || parts[1..].iter().all(is_marked) {
+            let are_set_apart = text.contains(',') || parts[1..].iter().all(is_marked);
+            if are_set_apart {
                 return Ok(Interpretation::Certain(parts));
             }
             let people: Result<Vec<Person>, Problem> = found.into_iter().collect();
             people.map(Interpretation::Words).map_err(refusal)
         }
-        _ if found.iter().any(is_unknown) => Ok(whole),
+        // From here on, somebody has the whole text as their name, or the lookup has failed.
+        Ok(_) | Err(_) if has_unknown_part => Ok(whole),
         Err(problem) => Err(refusal(problem)),
         Ok(one) => {
             let marked: Vec<String> = parts.iter().map(|part| format!("@{}", part.replace(' ', "-"))).collect();

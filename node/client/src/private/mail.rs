@@ -37,7 +37,8 @@ pub(super) fn decoded(text: &str) -> impl Iterator<Item = (char, Range<usize>)> 
 
 /// Returns what a text may have been before it was sent, without spaces.
 ///
-/// A character such as `>` may come from the mail program or from the original, so the text is tried after several steps.
+/// A character such as `>` may come from the mail program or from the original, so the result of each step
+/// of cleaning is a candidate.
 pub(super) fn originals(text: &str) -> Vec<String> {
     let decoded: String = decoded(text).map(|(c, _)| c).collect();
     let unquoted = decoded.replace(['>', '|', '\\'], "");
@@ -47,6 +48,7 @@ pub(super) fn originals(text: &str) -> Vec<String> {
     let mut all = vec![text.to_owned(), decoded];
     for text in [unquoted, unwrapped] {
         let plain = text.replace(['‘', '’'], "'").replace(['“', '”'], "\"").replace('…', "...");
+        // Autocorrection makes a dash of one hyphen or of two.
         let dashed = ["-", "--"].map(|dash| plain.replace(|c| is_dash(c) && c != '-', dash));
         all.push(text);
         all.extend(dashed);

@@ -78,7 +78,7 @@ pub(crate) async fn invite(
         invitees::invite(node, room, who).await?
     } else {
         node.visit_room(room).await?;
-        // This also works while the alias passes to a successor, and the room is not open.
+        // `full_name` is only the fallback: it lacks the relay, and fails while the alias passes to a successor.
         let text = match node.invitation(room.clone()).await {
             Err(problem) if problem.code == "node-too-old" => node.full_name(room).await?.as_str().to_owned().into(),
             text => text?,
@@ -108,26 +108,33 @@ async fn allow(node: &Client, author: AuthorId) -> Result<PrivateReport, Problem
 pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<PrivateReport, Problem> {
     let contacts = node.contacts().await?;
     let alias = RoomName::direct(&name.replace(' ', "-")).ok();
-    let old = contacts.iter().find(|contact| Some(&contact.room) == alias.as_ref());
-    if let Some(old) = old.filter(|old| !report::has_plain_name(old)) {
-        let command = format!("rebind {} {}", report::nick(old), old.author.short());
+    let former_holder = contacts.iter().find(|contact| Some(&contact.room) == alias.as_ref());
+    // A name such as `ana-KEY` belongs to its key. The user probably wants `ana` to stand for that key.
+    if let Some(named) = former_holder.filter(|contact| !report::has_plain_name(contact)) {
+        let command = format!("rebind {} {}", report::nick(named), named.author.short());
         return Err(Problem::new("usage", format!("the plain name comes first, and then the key: `{command}`")));
     }
-    // Anybody can take a nick, so only digits count, alone or at the end of an alias.
-    let digits = key.rsplit(['-', '/', '@']).next().unwrap_or_default().to_ascii_lowercase();
-    let new = if is_key(&digits) { Some(node.find_person(key).await?) } else { None };
-    let Some(new) = new.filter(|new| new.author.to_string().starts_with(&digits)) else {
-        return Err(Problem::new(
-            "usage",
-            "this needs a key, not a name: give at least the first 8 digits of the new key",
-        ));
-    };
-    let contact = node.rebind(name, new.author).await?;
-    let was = contacts.iter().find(|known| known.author == new.author).unwrap_or(&contact).room.clone();
-    // The earlier conversation has got another alias by now.
-    let is_old = |known: &Contact| known.author != new.author && old.is_some_and(|old| old.author == known.author);
-    let old = node.contacts().await?.into_iter().find(is_old).map(|old| old.room);
-    Ok(PrivateReport::Rebound { contact, was, old })
+    let new_key = find_by_key(node, key).await?;
+    let contact = node.rebind(name, new_key).await?;
+    let was = contacts.iter().find(|known| known.author == new_key).unwrap_or(&contact).room.clone();
+
+    // The conversation with the old key has got another alias by now, so the contacts are read again.
+    let old_key = former_holder.map(|holder| holder.author).filter(|author| *author != new_key);
+    let old_contact = node.contacts().await?.into_iter().find(|known| Some(known.author) == old_key);
+    Ok(PrivateReport::Rebound { contact, was, old: old_contact.map(|old| old.room) })
+}
+
+/// Finds a person by the digits of their key, alone or at the end of an alias. A name does not count: anybody can take it.
+async fn find_by_key(node: &Client, typed: String) -> Result<AuthorId, Problem> {
+    let digits = typed.rsplit(['-', '/', '@']).next().unwrap_or_default().to_ascii_lowercase();
+    if is_key(&digits) {
+        let author = node.find_person(typed).await?.author;
+        // The node also finds somebody whose name only looks like these digits.
+        if author.to_string().starts_with(&digits) {
+            return Ok(author);
+        }
+    }
+    Err(Problem::new("usage", "this needs a key, not a name: give at least the first 8 digits of the new key"))
 }
 
 /// Whether a text has enough digits to stand for a key.

@@ -34,7 +34,8 @@ impl Moving {
         Ok(Self { label: RoomName::parse_local(label).map_err(|error| error.to_string())?, with, without, confirmed })
     }
 
-    /// Checks both names, and lets the room catch up, so that its newest members are known. Returns a warning if it cannot.
+    /// Checks that `room` can be moved, and that the new label is valid. Then lets the room catch up, so that its newest
+    /// members are known. Returns a warning if it cannot.
     pub async fn catch_up(
         &self,
         node: &Client,
@@ -57,6 +58,7 @@ impl Moving {
         Ok(if is_paused || are_members_named { None } else { super::catch_up(node, room, first_peer_timeout).await })
     }
 
+    /// Returns who is invited to the new room.
     pub async fn roll(&self, node: &Client, room: &RoomName) -> Result<Roll, Problem> {
         node.check_move(room.clone(), self.label.clone()).await?;
         match &self.with {

@@ -66,7 +66,7 @@ pub enum PrivateReport {
         room: RoomName,
         members: Vec<Member>,
     },
-    /// The same for a move, where the members' messages tell who has filled the room.
+    /// Like `Remaining`, for `move`. It also shows each member's number of messages, which reveals who has filled the room.
     Moving {
         room: RoomName,
         members: Vec<Member>,
@@ -208,6 +208,7 @@ impl PrivateReport {
                 "you have no contacts yet".to_owned()
             }
             Self::Contact(_) | Self::Contacts { .. } => return None,
+            // Only a plain name can be rebound, so there is nothing to offer.
             Self::Retired { contact, .. } if !has_plain_name(contact) => {
                 format!("the key of {} was replaced, and gets no more messages", contact.room)
             }
@@ -435,18 +436,19 @@ pub fn moved_on(moved: &Move) -> String {
         );
     }
     let without = if moved.left_out.is_empty() { via } else { format!(" without {removed}{via}") };
+    // From here on, there are two rival successors. `kept` are those whom the user's room has removed, and the other has not.
     let is_by_removed_member = moved.kept.contains(&moved.by);
     if is_by_removed_member {
         return format!("{by}, who was removed from {room}, has made another new room{without}, and reads all of that");
     }
-    let first = if moved.is_earlier {
+    let advice = if moved.is_earlier {
         "Theirs is older, so everybody should go there"
     } else {
         "This one is older, so everybody should come here"
     };
     let kept = (!moved.kept.is_empty()).then(|| format!(". Theirs still has {}", list(moved.kept.iter().map(person))));
     format!(
-        "the members of {room} are split: {by} has made another new room{without}. {first}, and then repeat any \
+        "the members of {room} are split: {by} has made another new room{without}. {advice}, and then repeat any \
          removal that is missing{}",
         kept.unwrap_or_default()
     )

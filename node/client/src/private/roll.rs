@@ -30,13 +30,14 @@ impl Roll {
     /// Everybody but those with these names or keys.
     pub(crate) async fn without(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
         let removed = find(node, room, names).await?;
-        Ok(node.candidates(room, &removed, &[]).await?.into_iter().collect())
+        let added = [];
+        Ok(node.candidates(room, &removed, &added).await?.into_iter().collect())
     }
 
     /// Lists only the members with these names or keys. A named person is listed even if another member has removed them.
     pub async fn with_only(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
         let chosen = find(node, room, names).await?;
-        let all = node.candidates(room, &[], &[]).await?;
+        let all = all_candidates(node, room).await?;
         let named = all.into_iter().filter(|(member, _)| chosen.contains(&member.author));
         let mut roll = Self::default();
         for (member, exclusion) in named {
@@ -67,9 +68,14 @@ impl Roll {
     }
 }
 
+/// Returns everybody who could move on, if the user removes and adds nobody.
+async fn all_candidates(node: &Client, room: &RoomName) -> Result<Vec<(Member, Option<Exclusion>)>, Problem> {
+    node.candidates(room, &[], &[]).await
+}
+
 async fn find(node: &Client, room: &RoomName, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
     node.open_room(room).await?;
-    let candidates = node.candidates(room, &[], &[]).await?;
+    let candidates = all_candidates(node, room).await?;
     let members: Vec<Member> = candidates.into_iter().map(|(member, _)| member).collect();
     let mut authors = Vec::new();
     for who in names {

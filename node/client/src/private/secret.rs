@@ -16,10 +16,11 @@ const DIGITS: usize = 32;
 pub(super) const LABEL: usize = 31;
 /// How many characters follow `~team~`.
 pub(super) const TEAM_DIGITS: usize = 80;
-/// How many characters an encoding or a quotation may make of one.
+/// Into how many characters a mail program may turn a single one, by encoding or quoting.
 const MAX_ENCODED_CHARS: usize = 16;
 
-/// How many gaps the digits may have if another character stands in place of the `~`. Prose has more, and is not tried.
+/// How many *gaps*, such as line breaks, may interrupt the digits if another character stands in place of the `~`.
+/// The limit saves computing a checksum at every hyphen of ordinary prose.
 const MAX_GAPS_WITHOUT_TILDE: usize = 2;
 /// How many mistyped digits may be missing, and how many may be outside of base 32.
 const MAX_TYPOS: usize = 2;
@@ -31,7 +32,7 @@ const MAX_GAP_CHARS: usize = 8;
 /// An invitation in a text.
 #[derive(Debug, PartialEq, Eq)]
 pub struct InvitationMatch {
-    /// The room's full name, unless there is a typo.
+    /// The room's full name. `None` if there is a typo, or the invitation is to a team.
     pub room: Option<RoomName>,
     /// Where the secret part stands.
     digits: Range<usize>,
@@ -39,6 +40,7 @@ pub struct InvitationMatch {
 
 /// Finds the first invitation whose checksum holds, or else the first with a typo.
 pub fn find(text: &str) -> Option<InvitationMatch> {
+    // `false` sorts first, and of equal ones the first is taken.
     all(text).min_by_key(|found| found.room.is_none())
 }
 
@@ -69,6 +71,7 @@ fn all(text: &str) -> impl Iterator<Item = InvitationMatch> {
 fn around_separator(text: &str, separator: char, at: Range<usize>) -> Option<InvitationMatch> {
     let before = text.get(..at.start)?;
     let after = text.get(at.end..)?;
+    // A team's invitation reads `LABEL~team~DIGITS`. It is only located here, unless it is really one to a room.
     if is_tilde(separator)
         && let Some(length) = team_digits_len(before, after)
         && read_valid(before, after, DIGITS).is_none()
@@ -96,7 +99,8 @@ fn team_digits_len(before: &str, after: &str) -> Option<usize> {
     // A line break may follow the first digits.
     let digits =
         after.char_indices().filter(|(_, c)| !c.is_whitespace()).take_while(|(_, c)| c.is_ascii_alphanumeric());
-    let (last, _) = digits.take(TEAM_DIGITS).skip(DIGITS).last()?;
+    let beyond_room_digits = digits.take(TEAM_DIGITS).skip(DIGITS);
+    let (last, _) = beyond_room_digits.last()?;
     Some(last + 1)
 }
 
@@ -138,6 +142,7 @@ pub fn hide(text: &str) -> String {
     let mut hidden = String::new();
     let mut done = 0;
     for InvitationMatch { digits, .. } in all(text) {
+        // There is nothing between two matches that overlap, so they share one `…`.
         if let Some(between) = text.get(done..digits.start) {
             hidden.push_str(between);
             hidden.push('…');
@@ -189,7 +194,10 @@ fn read_valid(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, u
             digits.push(c);
             length = at.end;
         } else if !is_in_gap {
-            gaps = gaps.checked_sub(1)?;
+            if gaps == 0 {
+                return None;
+            }
+            gaps -= 1;
         }
         is_in_gap = !is_base32_digit(c);
     }
@@ -199,7 +207,8 @@ fn read_valid(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, u
     let start = before.char_indices().rev().nth(MAX_ENCODED_CHARS * LABEL).map_or(0, |(at, _)| at);
     for original in mail::originals(before.get(start..)?) {
         let mut name = format!("~{digits}");
-        // Only the checksum tells where the label begins. An accent may be a character of its own.
+        // Only the checksum tells where the label begins, so ever longer ones are tried. With accents as characters of
+        // their own, a label may be twice as long.
         for c in original.chars().rev().take(2 * LABEL) {
             name.insert(0, c);
             if let Ok(room) = RoomName::parse(&name)
@@ -214,10 +223,14 @@ fn read_valid(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, u
 
 /// Returns the length of what looks like digits with a typo, in one or two pieces, or like their first half.
 fn mangled_len(after: &str) -> Option<usize> {
-    let ascii = |c: char| match c {
-        _ if c.is_ascii() => c,
-        _ if is_dash(c) || c.is_whitespace() => ' ',
-        _ => '?',
+    let ascii = |c: char| {
+        if c.is_ascii() {
+            c
+        } else if is_dash(c) || c.is_whitespace() {
+            ' '
+        } else {
+            '?'
+        }
     };
     let (text, ends): (String, Vec<usize>) =
         mail::decoded(after).take(2 * DIGITS).map(|(c, at)| (ascii(c), at.end)).unzip();

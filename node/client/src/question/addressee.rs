@@ -53,6 +53,7 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
     }
     question.text =
         format!("This may be meant for {}. A key in place of the name leaves no doubt.", meanings.join(" or "));
+    // If only the first word is a name, there is no doubt.
     has_longer_name.then(|| question.holding(format!("/msg {first} {text}")))
 }
 
@@ -69,10 +70,13 @@ pub(crate) async fn check_invitees(node: &Client, room: &RoomName, text: &str) -
     Some(Question::new("invite", doubt).answer(label, invite).holding(format!("/invite {text}")))
 }
 
-/// Returns the others by their names as `/msg` takes them. What cannot be read now is left out: sending has its own errors.
+/// Maps each name as `/msg` takes it, such as `ana-lopez`, to the people who have it, with their names as shown.
+///
+/// Rooms that cannot be read now are skipped.
 pub async fn people(node: &Client, current: Option<&RoomName>) -> BTreeMap<String, BTreeMap<AuthorId, String>> {
     let mut rooms = node.rooms();
     rooms.retain(|info| !info.name.is_conversation());
+    // The current room comes first, and then those with the most peers.
     rooms.sort_by_key(|info| Reverse((Some(&info.name) == current, info.peers)));
     let mut people = BTreeMap::<_, BTreeMap<_, _>>::new();
     for room in rooms.iter().take(SEARCHED_ROOMS).filter_map(|info| node.room(&info.name)) {

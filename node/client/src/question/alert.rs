@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use distchat_node::{
-    AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, LinkState, Move, RelayProposal, RoomName,
+    AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, Homes, LinkState, Move, RelayProposal, RoomName,
 };
 
 use super::Question;
@@ -28,7 +28,7 @@ pub const HELD: &str = "somebody new";
 pub const LINK: &str = "new device";
 pub const RELAY: &str = "relay";
 const MOVED: &str = "new room";
-/// The answer about held peers that gives nothing away.
+/// The answer about held peers that shares no history with them.
 const NEW_ROOM: &str = "chat with them in a new room";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,7 +87,8 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     let mut alerts = of_moves(node).await;
     alerts.extend(held.iter().map(|(room, peers)| of_held(room, peers)));
     alerts.extend(kept_out);
-    // A retired reader is mentioned only if the room has no other alert: where somebody has moved on, that is the remedy.
+    // A retired key that can read the room is mentioned only if the room has no other alert. If somebody has moved on,
+    // following them is the remedy already.
     if let Some(room) = current
         && !alerts.iter().any(|alert| alert.room.as_ref() == Some(room))
     {
@@ -124,15 +125,18 @@ pub(crate) async fn before_accepting(node: &Client) -> Option<Question> {
 
 /// Returns the question for a person who has typed `/here`, or `None` if there is nobody to admit and no network to add.
 pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result<Option<Question>, Problem> {
-    let homes = node.homes(room.clone()).await?;
+    let Homes { homes, here, .. } = node.homes(room.clone()).await?;
     let held = homes::held_in(node, room).await?;
-    let is_home = homes.here.iter().all(|here| homes.homes.iter().any(|home| home.matches(here)));
     if !held.is_empty() {
         return Ok(Some(before_admitting(room, &held)));
     }
-    let text = format!("This network is {}.\n{}", networks(&homes.here), merge_warning(room));
+    let is_home = here.iter().all(|network| homes.iter().any(|home| home.matches(network)));
+    if is_home {
+        return Ok(None);
+    }
+    let text = format!("This network is {}.\n{}", networks(&here), merge_warning(room));
     let question = with_trust_answer(Question::new("trust this network?", text), room);
-    Ok((!is_home).then_some(question))
+    Ok(Some(question))
 }
 
 fn before_admitting(room: &RoomName, peers: &[HeldPeer]) -> Question {
@@ -170,7 +174,8 @@ fn merge_warning(room: &RoomName) -> String {
     )
 }
 
-/// No answer here gives anything away. Letting somebody in does, so that leads to [`before_admitting`].
+/// This alert opens by itself, so none of its answers shares the room's history. `/here` only leads to a second
+/// question, [`before_admitting`].
 fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
     let mut answers = Vec::new();
     let mut text =
@@ -194,9 +199,11 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
             .push("These are separate rooms. The first is the oldest: if all choose it, you stay together.".to_owned());
     }
     let follow = |moved: &Move| {
-        Some((format!("join the new room of {}", person(&moved.by)), format!("/accept {}", moved.invitation?.id)))
+        let invitation = moved.invitation?;
+        Some((format!("join the new room of {}", person(&moved.by)), format!("/accept {}", invitation.id)))
     };
     let mut answers: Vec<_> = named().filter_map(follow).collect();
+    // Of two rival successors, everybody should choose the one that was made earlier.
     let is_worth_joining = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
     let hint = if moves.iter().any(is_worth_joining) { "/accept or /dismiss" } else { "/dismiss" };
     answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));

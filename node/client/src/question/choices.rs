@@ -1,4 +1,4 @@
-//! The questions for results that a terminal's user answers by typing another command.
+//! Questions that only the page asks. In a terminal, the user gets a report instead, and answers with another command.
 
 use distchat_node::{Contact, RelayProposal, Trust};
 

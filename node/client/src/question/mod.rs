@@ -40,8 +40,8 @@ pub struct Prompt {
 
 /// Who is asked in a shell, and what it means if they do not answer.
 ///
-/// A script can look exactly like a person, and one written for release 0.5 does not expect newer questions. So these
-/// have a time limit. `fallback` says what happens when it is up, such as "nothing is changed".
+/// A script can look exactly like a person, and would hang at a question that was added after release 0.5. So all
+/// variants but `Required` have a time limit. `fallback` tells the user what happens then, such as "nothing is changed".
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consent {
     /// It takes a yes, from the terminal or from a script's stdin.
@@ -150,7 +150,8 @@ pub fn audience(room: &RoomName) -> String {
         RoomRef::Public(_) => format!("{room}, which is open to this network"),
         RoomRef::Private(_) if room.team().is_some() => format!("{room}, which the whole team can read"),
         RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
-        // An older release may have given this alias to a contact, so nothing is said about its readers.
+        // `dm/me` has the user's notes. But an older release may have given that alias to a contact called "me", so no
+        // privacy is promised.
         RoomRef::Direct(_) if room.is_notes() => room.to_string(),
         RoomRef::Direct(_) => format!("{room}, which the two of you can read"),
     }

@@ -57,7 +57,7 @@ pub fn meant(line: &str, known: &[RoomName]) -> Option<String> {
     let is_meant_as_typed = match slash::read(line.to_owned()).command() {
         // `#general` is a valid name, which may be in use.
         Ok(Some(Command::Join(room) | Command::Leave(Some(room)))) if known.contains(&room) => true,
-        // A valid line may have options that pass for a part of the name.
+        // Any other valid line is corrected only for a `#`. Its spaces may separate options, and not words of a name.
         Ok(_) => !line.contains('#'),
         Err(_) => false,
     };
@@ -66,7 +66,7 @@ pub fn meant(line: &str, known: &[RoomName]) -> Option<String> {
 }
 
 /// Whether a part of the name may be an option that lacks its keyword: `/private plans 7d`, or `/move team bot yes`.
-/// What such a line does cannot be undone, so its error only suggests the name.
+/// What such a line does cannot be undone, so it is not corrected. It fails, and the error suggests the name.
 fn has_stray_option(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
     let is_confirmed = words.iter().any(|word| ["yes", "-y", "--yes"].contains(&&*word.to_lowercase()));

@@ -18,7 +18,8 @@ pub(crate) fn invite_listed(room: &RoomName, step: Agreed) -> Question {
     question.unchanged(format!("{room} stays as it is")).answer("invite these people", Command::Agreed(step))
 }
 
-/// The answer names the keys, so that nobody who enters while the terminal chat asks is invited unseen.
+/// Asks whether to move on with the people in `roll`. The answer lists their keys, so that somebody who enters the room
+/// meanwhile is not invited unseen.
 pub(crate) async fn moving(node: &Client, room: &RoomName, label: RoomName, mut roll: Roll) -> Question {
     counts::of_members(node, room, &mut roll.members).await;
     let names: Vec<String> = roll.members.iter().map(member).collect();
@@ -58,8 +59,9 @@ pub(crate) async fn removal(node: &Client, room: &RoomName, who: &[String], roll
          place.\n{others}"
     );
     let command = Command::Agreed(Agreed::Removal(roll));
-    // Somebody else may have replaced the room already, which has answers of its own.
-    match super::about_moved_room(node, "", &command, room).await {
+    let no_typed_line = "";
+    // If somebody else has replaced the room already, the answers are to follow them, to stay, or to remove all the same.
+    match super::about_moved_room(node, no_typed_line, &command, room).await {
         Some(moved) => Question { text: format!("{text}\n{}", moved.text), ..moved },
         None => Question::new("remove", text).answer(format!("Remove {removed}"), command),
     }

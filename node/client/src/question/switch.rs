@@ -32,7 +32,7 @@ pub fn is_attempt(line: &str, current: Option<&RoomName>, origin: LineOrigin) ->
         |target: &str| current.is_none_or(|room| room.as_str() != target && !is_typo(target, room.as_str()));
     match Slash::named(&name).map(Slash::name).or_else(corrected) {
         Some("/private") => true,
-        // A bot may accept everybody who writes, whether or not a request waits.
+        // A bot may send `/accept` for everybody who writes, and expects failures. So for it, only an invitation counts.
         Some("/accept") => origin != LineOrigin::Script || secret::is_meant(line),
         // A confirmed removal enters the successor.
         Some("/remove") => origin != LineOrigin::Script && words.next_back().is_some_and(|last| last == "yes"),
@@ -41,7 +41,7 @@ pub fn is_attempt(line: &str, current: Option<&RoomName>, origin: LineOrigin) ->
             let enters_conversation = origin == LineOrigin::Screen || !has_text;
             enters_conversation && is_elsewhere(&format!("dm/{target}"))
         }
-        // No public room has a slash in its name, or a space.
+        // No public room has a slash or a space in its name, so `/join p/x` and `/join p x` both mean a private one.
         Some("/join") if target.contains('/') => is_elsewhere(&target),
         Some("/join") if ["p", "dm"].contains(&&*target) => words.next().is_some(),
         Some("/join") => secret::find(line).is_some(),
@@ -49,7 +49,7 @@ pub fn is_attempt(line: &str, current: Option<&RoomName>, origin: LineOrigin) ->
     }
 }
 
-/// Returns the question about a line behind a failed attempt.
+/// Returns the question about a line that follows a failed attempt, if the line would change the current room.
 pub fn check(line: &str, command: &Command, room: &RoomName) -> Option<Question> {
     let text = format!("The other room did not open, so you are still in {room}.");
     let question = Question::new("another room", text).holding(line);
@@ -90,11 +90,19 @@ fn is_typo(typed: &str, meant: &str) -> bool {
     let typed: Vec<char> = typed.chars().collect();
     let meant: Vec<char> = meant.chars().collect();
     let same = typed.iter().zip(&meant).take_while(|(one, other)| one == other).count();
-    match (&typed[same..], &meant[same..]) {
-        ([a, b, rest @ ..], [c, d, other @ ..]) if (a, b, rest) == (d, c, other) => a.is_alphabetic(),
-        ([extra, rest @ ..], other) | (other, [extra, rest @ ..]) if rest == other => extra.is_alphabetic(),
-        _ => false,
-    }
+    let typed = &typed[same..];
+    let meant = &meant[same..];
+    begins_with_swap(typed, meant) || begins_with_extra_letter(typed, meant) || begins_with_extra_letter(meant, typed)
+}
+
+/// Whether the two differ only in the order of their first two characters, and `typed` begins with a letter.
+fn begins_with_swap(typed: &[char], meant: &[char]) -> bool {
+    let [first, second, rest @ ..] = typed else { return false };
+    first.is_alphabetic() && meant.strip_prefix(&[*second, *first]) == Some(rest)
+}
+
+fn begins_with_extra_letter(longer: &[char], shorter: &[char]) -> bool {
+    longer.split_first().is_some_and(|(extra, rest)| extra.is_alphabetic() && rest == shorter)
 }
 
 #[cfg(test)]

@@ -17,7 +17,8 @@ struct Warning {
 
 /// Returns the question about an action, if it needs one. Fails if the user may not do it anyway.
 ///
-/// The action then names people by their keys, so that nobody who takes a name meanwhile is meant.
+/// With a question, this replaces the names in `action` by keys. So the answer cannot hit somebody who takes such a
+/// name meanwhile.
 pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Option<Question>, Problem> {
     let warning = match action {
         TeamAction::Create { from: Some(source), .. } => Some(history_warning(node, source, None).await?),
@@ -123,7 +124,7 @@ async fn history_warning(node: &Client, source: &mut RoomName, team: Option<&Tea
     if source.is_conversation() || source.is_secret() {
         return Err(TeamError::Source(source.clone()).into());
     }
-    *source = node.resolve(source, Vec::new()).await?;
+    *source = node.resolve(source).await?;
     let text = if source.is_public() {
         format!(
             "{source} is public, and stays open. Members see its history in the new room once they have joined {source}, \
@@ -137,6 +138,7 @@ async fn history_warning(node: &Client, source: &mut RoomName, team: Option<&Tea
 
 /// Says who will read a private room that is brought into a team, and who stays behind.
 async fn new_readers(node: &Client, source: &RoomName, team: Option<&Team>) -> Result<String, Problem> {
+    // Only an admin may take a room's history out of its team.
     if let Some(old_team) = source.team()
         && node.team(old_team.to_owned()).await?.role == Some(Role::Member)
     {

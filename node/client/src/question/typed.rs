@@ -101,7 +101,7 @@ fn link_code(line: &str, command: &Command) -> Option<Question> {
     (is_sent && LinkCode::find(line).is_some()).then(|| Question::new("link code", text))
 }
 
-/// `/dm/bob hi` and `/msg, bob hi` pass for paths, and so are texts.
+/// Asks about a line such as `/dm/bob hi` or `/msg, bob hi`. The parser takes it for a file path, so it would be posted.
 fn garbled_command(line: &str, command: &Command) -> Option<Question> {
     let (word, _) = line.strip_prefix('/')?.split_once(|c: char| !c.is_ascii_alphabetic())?;
     let is_private = ["p", "dm", "msg", "query", "join"].iter().any(|name| name.eq_ignore_ascii_case(word));
@@ -123,8 +123,8 @@ fn stray_command(command: &Command) -> Option<Question> {
     Some(Question::new(title, text).answer(label, meant))
 }
 
-/// Asks about a private command behind the first line of a draft, where it counts as text. That happens when unsent
-/// lines come back as one draft.
+/// Asks about a private command behind the first line of a draft, where it counts as text. Such a draft arises when
+/// several lines could not be sent, and the chat puts them back into the input together.
 fn later_command(line: &str, command: &Command) -> Option<Question> {
     let title = line.lines().skip(1).find_map(private_command)?.title;
     let fate = match command {
@@ -136,7 +136,7 @@ fn later_command(line: &str, command: &Command) -> Option<Question> {
     Some(Question::new(title, format!("{text} All these lines would {fate}.\nSend them one at a time.")))
 }
 
-/// When unsent lines come back as one draft, the lines behind a `/msg` may be meant for the room.
+/// Asks about a `/msg` of several lines. In a draft of unsent lines, the later ones may be meant for the room.
 fn later_lines(command: &Command) -> Option<Question> {
     let Command::Private(PrivateAction::Message { to, text }) = command else { return None };
     if !text.trim().contains('\n') {

@@ -45,9 +45,10 @@ struct ClientState {
     server: Mutex<Option<RpcServer>>,
     /// The task that maintains the connection to another process's node.
     connection_task: Mutex<Option<JoinHandle<()>>>,
-    /// See [`Client::keep_events`].
+    /// An early subscription, which the next reader gets in place of a new one: see [`Client::keep_events`].
     kept_events: Mutex<Option<Events>>,
-    /// See [`Client::events_from_start`]. The socket brings these only once, whichever reader asks first.
+    /// A subscription that [`Client::follow`] reserves for [`Client::events_from_start`]. A node sends its earliest
+    /// events only once, at the first `watch`, and another reader may send that request sooner.
     first_events: Mutex<Option<Events>>,
 }
 
@@ -55,7 +56,7 @@ struct ClientState {
 #[derive(Clone, Debug)]
 pub(super) enum NodeLocation {
     Here(Arc<ClientSession>),
-    /// Behind the socket, also if this process is a stand-in.
+    /// Behind the socket. A [stand-in](holder) reaches even its own node in this way.
     There(Remote),
     /// There is no node any more, and this is why.
     Nowhere(Cow<'static, str>),
@@ -138,8 +139,8 @@ impl Client {
         }));
         let inner = Arc::clone(&client.0);
         let connection_task = tokio::spawn(async move {
-            let serve = |server| *lock(&inner.server) = Some(server);
-            if let Err(problem) = holder::keep(attached, config, front_end, serve).await {
+            let keep_server = |server| *lock(&inner.server) = Some(server);
+            if let Err(problem) = holder::keep(attached, config, front_end, keep_server).await {
                 inner.location.send_replace(NodeLocation::Nowhere(problem.message.into()));
             }
         });
@@ -237,7 +238,12 @@ impl Client {
     }
 
     /// Returns the name under which the node reports a room: see [`Node::resolve`].
-    pub async fn resolve(&self, name: &RoomName, authors: Vec<AuthorId>) -> Result<RoomName, Problem> {
+    pub async fn resolve(&self, name: &RoomName) -> Result<RoomName, Problem> {
+        self.resolve_among(name, Vec::new()).await
+    }
+
+    /// Like [`Client::resolve`]. The other author of a conversation may also be one of `authors`, whom the profile need not know.
+    pub async fn resolve_among(&self, name: &RoomName, authors: Vec<AuthorId>) -> Result<RoomName, Problem> {
         if name.is_public() {
             return Ok(name.clone());
         }
@@ -249,7 +255,8 @@ impl Client {
         if name.is_alias() { self.full_name_of_alias(name.clone()).await } else { Ok(name.clone()) }
     }
 
-    /// Returns the session with a node in this process. Stubs call it directly, without JSON.
+    /// Returns the session with a node in this process. The *stubs*, which are the methods that `operations!`
+    /// generates, call it directly, without JSON.
     pub(super) fn local_session(&self) -> Option<Arc<ClientSession>> {
         if let NodeLocation::Here(session) = &*self.0.location.borrow() { Some(Arc::clone(session)) } else { None }
     }
@@ -319,6 +326,7 @@ impl Client {
 
     /// Returns the events from now on.
     pub async fn events(&self) -> Events {
+        // The caller does not want the earliest events, so their reserved subscription ends.
         *lock(&self.0.first_events) = None;
         self.events_by(Node::subscribe).await
     }
@@ -360,8 +368,8 @@ impl Client {
     /// another process's node running.
     pub async fn shutdown(&self) {
         if matches!(&*self.0.location.borrow(), NodeLocation::There(_)) {
-            // Requests are taken up in order. So once this one is answered, all earlier ones have been taken up, and
-            // the node completes them even though this program leaves.
+            // `watch` only serves as a harmless last request. Once it is answered, all earlier ones have been started,
+            // and the node completes them even though this program leaves.
             let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.watch()).await;
         }
         let connection_task = lock(&self.0.connection_task).take();
@@ -387,7 +395,7 @@ impl Client {
 /// Carries out a request that is JSON already.
 async fn perform(session: &ClientSession, request: &RpcRequest) -> Result<String, Problem> {
     let fields = request.fields();
-    // The caller is of this release, so today's operations come first. On the socket, the released forms do.
+    // Some verbs also have a form for clients of earlier releases. This caller is of this release, so today's form wins.
     let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
     let operation = operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?;
     let call = operation.call(&fields)?;

@@ -110,7 +110,7 @@ async fn invite(node: &Client, team: String, who: &[String]) -> Result<Vec<TeamR
     Ok(reports)
 }
 
-/// Whether an action shows the user to new people. One with a wrong name in it does not, because it fails.
+/// Whether an action shows the user to new people. An action that will fail for a wrong name does not.
 pub(crate) async fn introduces_user(node: &Client, action: &TeamAction) -> bool {
     match action {
         TeamAction::Create { team, .. } => name::check(team).is_ok(),
@@ -162,12 +162,13 @@ async fn remove(node: &Client, team: String, who: Vec<String>) -> Result<Vec<Tea
         node.change_team(before.name.clone(), TeamChange::Remove(author)).await?;
     }
 
-    let all = node.teams().await?;
+    // A removal may take others along. So whoever was a member before, and is none now, is reported.
+    let teams_after = node.teams().await?;
     let mut reports = Vec::new();
     for person in before.members.into_iter().map(|member| member.person) {
-        let shared = all.iter().filter(|team| team.members.iter().any(|member| member.person.author == person.author));
+        let shared =
+            teams_after.iter().filter(|team| team.members.iter().any(|member| member.person.author == person.author));
         let teams: Vec<String> = shared.map(|team| team.name.clone()).collect();
-        // A removal may take others along, so this looks at every former member.
         let was_removed = !teams.contains(&before.name);
         if was_removed {
             reports.push(TeamReport::Removed {

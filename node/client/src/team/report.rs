@@ -17,6 +17,7 @@ pub enum TeamReport {
     Relay(Team),
     Invitation {
         team: String,
+        /// An invitation has a key pair of its own, whose public key identifies it.
         id: Option<AuthorId>,
         text: Secret<String>,
     },
@@ -41,7 +42,7 @@ pub enum TeamReport {
         team: String,
         text: String,
     },
-    /// Anybody has changed something.
+    /// A change in the team's log, by any member.
     Event {
         team: String,
         event: TeamEvent,

@@ -9,7 +9,7 @@ use super::{TeamAction, TeamReport, report::names};
 use crate::rpc::{Client, Problem};
 
 const POLL: Duration = Duration::from_millis(40);
-/// Peers are found at about the same time, and a later one may know more.
+/// How long to wait for further members after the first. They are found at about the same time, and may know more.
 const LATE_PEER_WAIT: Duration = Duration::from_millis(400);
 
 fn is_other_member_online(team: &Team) -> bool {
@@ -19,10 +19,10 @@ fn is_other_member_online(team: &Team) -> bool {
 /// Returns the team once it is in sync, there is nobody to wait for, or the time is up.
 pub async fn wait(node: &Client, name: &str, patience: Duration) -> Result<Team, Problem> {
     let until = Instant::now() + patience;
-    let has_devices = node.devices().await?.len() > 1;
+    let has_other_devices = node.devices().await?.len() > 1;
     loop {
         let team = node.team(name.to_owned()).await?;
-        let is_alone = team.members.len() == 1 && team.relay.is_none() && !has_devices;
+        let is_alone = team.members.len() == 1 && team.relay.is_none() && !has_other_devices;
         let is_out = matches!(team.standing, TeamStanding::Removed | TeamStanding::Refused(_));
         let is_up_to_date = team.is_in_sync && team.standing != TeamStanding::Joining;
         if is_up_to_date || is_alone || is_out || Instant::now() >= until {
@@ -32,14 +32,15 @@ pub async fn wait(node: &Client, name: &str, patience: Duration) -> Result<Team,
     }
 }
 
-/// Lets a node that was started for a command learn what has changed meanwhile. Returns whether the team is in sync.
-/// A node that was running before is taken to be.
+/// Lets a node that was started for a command learn what has changed meanwhile. Returns whether it has got in sync with
+/// the first members that it met. A node that was running before counts as in sync.
 pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<bool, Problem> {
     if node.is_attached() {
         return Ok(true);
     }
     let team = wait(node, name, patience).await?;
     if team.is_in_sync && !team.members.iter().all(|member| member.online) {
+        // This only fetches what further members know. The result stays true if they are slow.
         sleep(LATE_PEER_WAIT.min(patience)).await;
         wait(node, name, patience).await?;
     }
@@ -76,23 +77,26 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
     }
     let Some(name) = action.team() else { return Ok(None) };
     let team = match node.team(name.to_owned()).await {
-        // The user has given up an invitation.
+        // The user has left a team that they were still joining, so it is gone from this profile.
         Err(problem) if problem.code == "no-such-team" => return Ok(None),
         team => team?,
     };
     let has_just_left =
         team.log.last().is_some_and(|event| event.kind == TeamEventKind::Left && event.by.author == node.author());
     let is_outside = team.role.is_none();
-    // The last member has nobody to tell.
+    // Outside of a team, the only change to spread is a departure in its log. The last member leaves without one.
     if is_outside && !has_just_left {
         return Ok(None);
     }
+    // Whoever has left no longer sees who is online, and so waits in any case.
     let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || is_outside;
     let team = wait(node, name, if may_be_heard { patience } else { Duration::ZERO }).await?;
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
+    let is_only_member = team.members.len() == 1;
+    let has_reached_others = team.is_in_sync || is_other_member_online(&team);
     let text = match action {
         TeamAction::Remove { .. } if !unaware.is_empty() => {
-            let how = if team.is_in_sync || is_other_member_online(&team) {
+            let how = if has_reached_others {
                 "when they are online again"
             } else {
                 "only while distchat runs here, so leave it running"
@@ -102,10 +106,10 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
                  write; they hear of it {how}"
             )
         }
-        TeamAction::Invite { .. } if team.members.len() == 1 || !team.is_in_sync => {
+        TeamAction::Invite { .. } if is_only_member || !team.is_in_sync => {
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
         }
-        _ if team.is_in_sync || team.members.len() == 1 || is_other_member_online(&team) => return Ok(None),
+        _ if has_reached_others || is_only_member => return Ok(None),
         _ => {
             "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
              here"

@@ -14,7 +14,7 @@ const MAX_NAMED: usize = 4;
 /// How many of the messages that were shown are remembered.
 const REMEMBERED: usize = 1024;
 
-/// Future-dated messages: anybody can write them, so they are hidden until their time comes, and only counted.
+/// Future-dated messages, which would otherwise stay the newest. They are hidden until their time comes, and only counted.
 #[derive(Debug, Default)]
 pub(crate) struct FutureLines {
     rooms: BTreeMap<RoomName, HiddenLines>,

@@ -53,10 +53,12 @@ pub(super) fn own_addresses(listen: &[Multiaddr]) -> Option<String> {
     Some(format!("your address: {}", shown.join(" or ")))
 }
 
-/// The address of a circuit begins with the IP address of its relay, which does not count.
+/// Returns the host's IP address. A relayed address has none: it begins with that of the relay.
 fn ip(address: &Multiaddr) -> Option<IpAddr> {
+    if is_relayed(address) {
+        return None;
+    }
     match address.iter().next()? {
-        _ if is_relayed(address) => None,
         Protocol::Ip4(ip) => Some(ip.into()),
         Protocol::Ip6(ip) => Some(ip.into()),
         _ => None,

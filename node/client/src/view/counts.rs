@@ -17,7 +17,7 @@ const ROOMS_PER_ROUND: usize = 16;
 const GATHER_PAUSE: Duration = Duration::from_millis(200);
 /// A round that takes longer than this is followed by a pause, so that the rooms keep most of their time.
 const SLOW_ROUND: Duration = Duration::from_millis(5);
-/// How many times longer the pause is than the time by which a round was too slow.
+/// The pause is this multiple of the time beyond [`SLOW_ROUND`], so slow counting takes about a tenth of the time.
 const PAUSE_FACTOR: u32 = 9;
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 

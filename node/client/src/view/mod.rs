@@ -1,5 +1,5 @@
-//! What the terminal chat and the page both show beside the messages, and what no single update of the node tells: unread counts
-//! and alerts.
+//! Unread counts and alerts, for the terminal chat and the page. The node's updates do not carry them, so they are read again
+//! whenever they may have changed.
 //!
 //! A front end passes the node's updates to [`View::follow`], and gets what has changed from [`View::changed`].
 

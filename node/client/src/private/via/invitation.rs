@@ -1,4 +1,4 @@
-//! Reads the relay's address behind an invitation's `@`.
+//! Reads and accepts a pasted invitation to a room or a team, with the relay's address behind its `@`.
 //!
 //! The invariant: an invitation that shows any trace of a relay is accepted with that relay, or not at all. Without it, the
 //! user would wait in an empty room.
@@ -9,7 +9,7 @@ use distchat_node::{RelayAddress, RoomName, Secret};
 use crate::private::{mail, secret};
 use crate::rpc::{Client, Problem};
 
-/// How many characters end a relay's address.
+/// How many characters follow the last colon of a relay's address.
 const RELAY_CODE_LEN: usize = 80;
 /// How many characters behind the room's secret are searched.
 const SEARCHED_CHARS: usize = 2_000;
@@ -18,14 +18,14 @@ const TEAM_MARK: &str = "~team~";
 /// Joins the room whose invitation is in this text.
 pub(crate) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomName, Problem> {
     if let Some(invitation) = to_team(text.expose())? {
-        // On an older node, this call fails with the real reason. `accept` would call the invitation invalid.
+        // This call only checks that the node is new enough. Its `accept` would call the invitation invalid instead.
         node.teams().await?;
         return node.accept(invitation.expose().into()).await;
     }
     // If no valid invitation is found, the node says what is wrong with the text.
     let Some(room) = secret::find(text.expose()).and_then(|found| found.room) else { return node.accept(text).await };
     let Some(relay) = relay(text.expose(), &room)? else { return node.accept(room.as_str().to_owned().into()).await };
-    // On an older node, this call fails with the real reason. `accept` would call the invitation invalid.
+    // This call only checks that the node is new enough. Its `accept` would call the invitation invalid instead.
     node.relays().await?;
     node.accept(format!("{}@{}", room.as_str(), relay.expose()).into()).await
 }
@@ -42,11 +42,11 @@ pub(crate) fn is_whole(text: &str) -> bool {
 pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
     let originals = mail::originals(text);
     let found = originals.iter().find_map(|original| find_team_invitation(original));
-    let is_private = secret::find(text).is_some_and(|found| found.room.is_some());
+    let is_to_private_room = secret::find(text).is_some_and(|found| found.room.is_some());
     // A short text with `~team~` in it may be the name of a public room.
     let is_meant = text.chars().count() > distchat_crdt::MAX_ROOM_NAME
         && originals.iter().any(|original| Invitation::is_meant(original));
-    if found.is_none() && is_meant && !is_private {
+    if found.is_none() && is_meant && !is_to_private_room {
         Err(distchat_node::TeamError::Invitation.into())
     } else {
         Ok(found)
@@ -56,7 +56,7 @@ pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
 fn find_team_invitation(text: &str) -> Option<Invitation> {
     text.to_ascii_lowercase().match_indices(TEAM_MARK).find_map(|(at, _)| {
         let end = at + TEAM_MARK.len() + secret::TEAM_DIGITS;
-        // Only the checksum tells where the label begins.
+        // Only the checksum tells where the label begins. With accents as characters of their own, it may be twice as long.
         let mut starts = text.get(..at)?.char_indices().rev().take(2 * secret::LABEL);
         let invitation = starts.find_map(|(start, _)| Invitation::read(text.get(start..end)?))?;
         let rest = text.get(end..)?;
@@ -90,7 +90,7 @@ fn leading_relay(text: &str) -> Option<RelayAddress> {
     let text = text.strip_prefix('@')?;
     text.match_indices(':').find_map(|(colon, _)| {
         let word = text.get(..=colon + RELAY_CODE_LEN)?;
-        // The parser would also take another address that stands further on.
+        // The parser finds an address anywhere in a text, so this checks that it is all of `word`.
         word.parse().ok().filter(|address: &RelayAddress| address.expose().eq_ignore_ascii_case(word))
     })
 }

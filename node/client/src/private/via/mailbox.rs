@@ -33,15 +33,16 @@ pub async fn exchange(node: &Client, room: &RoomName) -> Vec<RoomRelay> {
     if rooms.is_empty() {
         return Vec::new();
     }
-    // The relays' states tell what has failed.
+    // An error is ignored, because the returned states tell what has failed.
     let _ = node.exchange_mail(rooms).await;
     of(node, room).await
 }
 
 /// Deposits and fetches the mail of all rooms. The node gives up by itself after some seconds.
 pub(crate) async fn exchange_within(node: &Client, patience: Duration) {
-    // The relays' states tell what has failed, and the node warns of it.
-    let _ = tokio::time::timeout(patience, node.exchange_mail(Vec::new())).await;
+    let all_rooms = Vec::new();
+    // An error is ignored: the relays' states tell what has failed, and the node warns of it.
+    let _ = tokio::time::timeout(patience, node.exchange_mail(all_rooms)).await;
 }
 
 /// Fetches the mail if a conversation is with somebody unknown, who may have joined while this profile was away.

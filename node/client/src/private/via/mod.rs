@@ -89,7 +89,7 @@ pub async fn probe_new_relay(node: &Client, reports: &[PrivateReport], patience:
         return None;
     }
     if matches!(report, PrivateReport::Relay(RelayReport::Set(_))) {
-        // This covers all relays, because the members look for the proposal at the former one.
+        // This exchanges mail with all relays: the members look for the proposal at the room's former relay.
         mailbox::exchange_within(node, patience).await;
     } else {
         // After a timeout, the relay's state below tells how far the exchange came.
@@ -108,7 +108,9 @@ pub(super) async fn doubts(node: &Client, room: &RoomName) -> Option<PrivateRepo
     let why = if open_proposals(node).await.iter().any(|proposal| proposal.room == *room) {
         format!("a member has changed the room's relay; answer that (`via {room}`), and invite again")
     } else {
-        mailbox::of(node, room).await.pop()?.problem?
+        // Without a relay, or with one that works, there is no doubt.
+        let relay = mailbox::of(node, room).await.pop()?;
+        relay.problem?
     };
     Some(PrivateReport::Relay(RelayReport::Doubt { room: room.clone(), why }))
 }

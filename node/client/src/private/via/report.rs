@@ -114,6 +114,7 @@ pub fn proposed(proposal: &RelayProposal) -> String {
         (None, _) => format!("{by} has stopped using a relay for {room}"),
         (Some(relay), _) if proposal.is_new_token => format!("{by} has a new address for {relay}, the relay of {room}"),
         (Some(relay), None) => format!("{by} proposes the relay {relay} for {room}"),
+        // Host and port are the same, but the relay there has another key.
         (Some(relay), Some(old)) if relay == old => {
             format!("{by} proposes a different relay at {relay} for {room}")
         }
