@@ -447,7 +447,7 @@ async fn watch_disk(shared: Arc<RoomContext>, rooms: OpenRooms, poller: Poller, 
             let disk_works = disk_error.borrow_and_update().is_none();
             if disk_works {
                 for slot in rooms.slots() {
-                    slot.disk_works(&shared.events);
+                    slot.note_disk_recovered(&shared.events);
                 }
             }
         }

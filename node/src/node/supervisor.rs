@@ -248,9 +248,9 @@ impl Children {
         let description = failure.to_string();
         // While the disk fails, it is blamed for any error: the data that it returns may look damaged when it is not.
         if failure.is_of_disk() || self.is_disk_failing() {
-            let has_loaded = !matches!(failure, RoomFailure::Loading(_));
+            let has_loaded = !matches!(failure, RoomFailure::WhileLoading(_));
             let may_load_at_once = has_loaded && failure.is_of_disk();
-            let (RoomFailure::Store(error) | RoomFailure::Loading(error)) = failure;
+            let (RoomFailure::WhileRunning(error) | RoomFailure::WhileLoading(error)) = failure;
             return ExitReason::DiskFailure(DiskFailure { error, description, may_load_at_once });
         }
         let cause = if failure.is_permanent() { CrashCause::DamagedHistory } else { CrashCause::Other };

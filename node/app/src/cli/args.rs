@@ -325,12 +325,12 @@ impl Args {
             // The other person of a conversation may be known only from mail that waits at a relay.
             mailbox::look_for(node, room).await;
             if let Some(team) = room.team()
-                && node.resolve(room, Vec::new()).await.is_err()
+                && node.resolve(room).await.is_err()
             {
                 // Another member may have created the room while this node was away.
                 distchat_client::team::sync::catch_up(node, team, self.linger).await?;
             }
-            *room = node.resolve(room, Vec::new()).await?;
+            *room = node.resolve(room).await?;
         }
         Ok(())
     }

@@ -121,8 +121,8 @@ fn can_concern(line: &Line) -> bool {
     !(line.is_by_user() || line.muted || line.after_removal || line.body.is_deleted())
 }
 
-/// Keeps a line of the inbox a concern when its reason is gone: a namesake has come, a name has changed, or its thread has
-/// expired. An edited line is not kept, because its author may have taken the mention out.
+/// Gives a line of the inbox its likely concern back if the reason is gone: a namesake has come, a name has changed, or its thread has
+/// expired. An edited line gets none, because its author may have taken the mention out.
 pub(crate) fn uphold(line: &mut Line) {
     if line.concern.is_none() && can_concern(line) && !line.edited {
         let likely_reason = if line.quote.is_some() { Concern::Thread } else { Concern::Mention };

@@ -11,7 +11,7 @@ use super::{
     quoted::{is_in_word, quoted},
 };
 
-/// An `@` with a word joiner, which a hook writes where it means nobody.
+/// An `@` with an invisible word joiner. A webhook writes it for an `@` that must not notify anybody.
 pub(crate) const SILENT_AT: &str = "@\u{2060}";
 /// Names that are often plain words, even with a capital: "Will it rain?"
 const EVERYDAY_WORDS: &str = "will may can hope an do he so me you";
@@ -70,7 +70,7 @@ fn is_address(text: &str, place: &Range<usize>) -> bool {
         let is_mail_address = before.trim_end_matches('@').ends_with(is_in_word);
         return !is_mail_address;
     }
-    // Without spaces, only the grammar could tell.
+    // In a script without spaces, only the grammar could tell an address. So every occurrence counts.
     if name.contains(is_unspaced) || before.ends_with(is_unspaced) || after.starts_with(is_unspaced) {
         return true;
     }

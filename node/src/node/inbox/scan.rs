@@ -28,7 +28,7 @@ use crate::{
         },
         update::{EventHub, Update},
     },
-    node::{state::UserState, wiring::Wiring},
+    node::{account_file::AccountFile, state::UserState, wiring::Wiring},
     room::{Room, RoomPart},
     store::arrivals::{
         Logged, Position,
@@ -60,6 +60,7 @@ pub(super) struct Scanner {
     /// How far the scans have come, by room and part. The lock is held during a scan, so that nothing notifies twice.
     progress: Mutex<BTreeMap<Topic, BTreeMap<Topic, ScanProgress>>>,
     user: AuthorId,
+    account: Arc<AccountFile>,
     state: Arc<UserState>,
     events: Arc<EventHub>,
 }
@@ -80,6 +81,7 @@ impl Scanner {
             started_ms: now_ms(),
             progress: Mutex::default(),
             user: wiring.account.me(),
+            account: wiring.account.clone(),
             state: wiring.state.clone(),
             events: wiring.shared.events.clone(),
         }
@@ -286,7 +288,7 @@ impl Scan<'_> {
         for line in unread {
             let was_in_inbox = line.concern.is_some() && !added.contains(&line.key);
             if !was_in_inbox && self.should_notify(&line) {
-                if self.is_closed() {
+                if self.is_closed() && !self.is_left() {
                     self.reopen();
                 }
                 self.queue_notification(line);
@@ -388,6 +390,11 @@ impl Scan<'_> {
     /// Whether the user has taken the room off their list. The node still has it open.
     fn is_closed(&self) -> bool {
         self.scanner.state.read().state.is_closed(self.room.name())
+    }
+
+    /// Whether the room is open only for a visit. Joining it would bring it back to a device that has forgotten it.
+    fn is_left(&self) -> bool {
+        self.scanner.account.read().rooms.is_left(self.room.slot().access.lineage.topic)
     }
 
     /// Puts a closed room back on the user's list.

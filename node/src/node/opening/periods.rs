@@ -181,7 +181,7 @@ impl Periods {
         }
         let works = slot.store.try_disk().await.is_ok();
         if works {
-            slot.disk_works(&self.events);
+            slot.note_disk_recovered(&self.events);
         }
     }
 

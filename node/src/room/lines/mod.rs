@@ -139,7 +139,7 @@ impl Room {
         let until_left = updates.take_while(move |update| {
             let may_be_left = match update {
                 Update::Event(Event::Room { room, state: RoomState::Left, .. }) => *room == name,
-                // That event may be among the missed ones.
+                // The event that the room was left may be among the missed ones.
                 Update::Event(Event::Lagged { .. }) => true,
                 _ => false,
             };
@@ -255,7 +255,7 @@ impl Room {
         Ok(letters.into_iter().map(|letter| letter.key).collect())
     }
 
-    /// Those of these own messages that the room's relay has.
+    /// Returns those of these own messages that are *deposited*: the room's relay has them.
     async fn deposited(&self, own: &[Key]) -> Result<Vec<Key>, RoomError> {
         if !self.name().is_private() {
             return Ok(Vec::new());

@@ -1,4 +1,7 @@
 //! Shows the node's alerts: as a row below the transcript, and once as a question. Notifies a user who is not looking.
+//!
+//! A notification may wait twice. It is *deferred* while another device may still report its line as read, and *throttled* if
+//! its author has just caused several.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -68,9 +71,10 @@ impl Alerts {
 /// Whether a question is about an alert that has gone.
 fn is_obsolete(question: &Question, alerts: &[Alert]) -> bool {
     if question.title == alert::RELAY {
-        // One proposal may replace another, so these are compared as a whole.
+        // A proposed relay may replace another under the same title and room, so the whole question is compared.
         return alerts.iter().all(|alert| alert.question() != *question);
     }
+    // Any other question stays until the user answers it.
     let ends_with_its_alert = [alert::HOME, alert::HELD, alert::LINK].contains(&question.title);
     ends_with_its_alert && !alerts.iter().any(|alert| alert.title == question.title && alert.room == question.room)
 }
@@ -95,7 +99,7 @@ impl App {
         } else {
             self.effects.push(Effect::WillNotify(key));
             self.alerts.throttled.push(notification);
-            // This forgets the one that it supersedes.
+            // The new notification supersedes a waiting one from the same source, which this call drops.
             self.notify_of_throttled();
         }
     }
@@ -105,7 +109,7 @@ impl App {
             match self.alerts.throttle.poll(notification.key, self.now) {
                 Turn::Show(title) => {
                     let ThrottledNotification { key, line } = notification;
-                    // The message may have been edited or deleted meanwhile.
+                    // The text is not shown, because the message may have been edited or deleted meanwhile.
                     let text = PLACEHOLDER_BODY.to_owned();
                     if line.is_none_or(|(room, line)| self.is_still_unread(&room, &line)) {
                         self.effects.push(Effect::Notify { key, title, text });
@@ -131,6 +135,7 @@ impl App {
         deferred.push_back(DeferredNotification { due_ms: self.now + DEFERRAL_MS, room: room.clone(), line });
     }
 
+    /// Shows the deferred and the throttled notifications whose time has come.
     pub(super) fn notify_of_deferred(&mut self) {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
@@ -141,17 +146,23 @@ impl App {
         self.notify_of_throttled();
     }
 
+    /// The inbox decides if it has the line. Otherwise the room's reading position does, and a closed room counts as unread.
     fn is_still_unread(&mut self, name: &RoomName, line: &Line) -> bool {
         let is_unread_in_room = self.rooms.named_mut(name).is_some_and(|room| {
             let is_late_and_unread = line.delay.is_some() && room.unread > 0;
             room.read < Some(line.key) || is_late_and_unread
         });
-        self.inbox.is_unread(line.key).unwrap_or(is_unread_in_room)
+        self.inbox.is_unread(line.key).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
     }
 
     fn notify_of_now(&mut self, name: &RoomName, line: Arc<Line>) {
-        let Some(room) = self.rooms.named_mut(name) else { return };
-        let title = format!("{} in {}", room.names.called(&line), visible(name.as_str()));
+        let place = visible(name.as_str());
+        let title = match self.rooms.named_mut(name) {
+            Some(room) => format!("{} in {place}", room.names.called(&line)),
+            // A room that was left stays off the list in spite of a mention.
+            None if self.node.state.is_closed(name) => format!("{} in {place}", visible(&line.nick)),
+            None => return,
+        };
         let text = visible_start(&line.display_text(), NOTIFICATION_CHARS);
         let source = Source { author: line.author, is_bot: line.bot.is_some(), room: Some(name.clone()) };
         let key = line.key;
@@ -162,6 +173,7 @@ impl App {
         let before = std::mem::replace(&mut self.alerts.present, alerts.clone());
         self.questions.retain(|open| !is_obsolete(&open.question, &alerts));
 
+        // A proposed relay is asked about at once, whichever room is on the screen.
         let (proposals, alerts): (Vec<_>, Vec<_>) = alerts.into_iter().partition(|alert| alert.title == alert::RELAY);
         for proposal in proposals.iter().filter(|proposal| !before.contains(proposal)) {
             // The answers name their room, which need not be listed.
@@ -173,6 +185,7 @@ impl App {
     /// Asks once about each new alert, when its room is on the screen. So a peer who is held back from several rooms does
     /// not cause several questions at once.
     fn ask_about_new_alerts(&mut self, alerts: &[Alert]) {
+        // `asked` is built anew, so that an alert which has gone and comes back is asked about again.
         let asked_before = std::mem::take(&mut self.alerts.asked);
         for alert in alerts.iter().filter(|alert| alert.is_new) {
             let subject = (alert.title, alert.room.clone());
@@ -181,6 +194,7 @@ impl App {
                 self.alerts.asked.push(subject);
             } else if is_on_screen {
                 self.alerts.asked.push(subject);
+                // A new alert with a room is about peers who wait for approval. The node notes that the user was asked.
                 if let Some(room) = &alert.room {
                     self.request(IoRequest::KeepHeld(room.clone()));
                 }

@@ -235,7 +235,7 @@ impl App {
             return true;
         }
         // The outbox also finds a line that is not loaded. That is safe only if its result tells the user which line it chose.
-        let result_names_the_line = !post.is_revision() && DefaultTarget::of(post).done.is_some();
+        let result_names_the_line = !post.is_revision() && DefaultTarget::of(post).past_participle.is_some();
         let is_at_newest = room.thread.is_none() && room.transcript.is_up_to_date();
         result_names_the_line && is_at_newest
     }

@@ -73,6 +73,21 @@ fn old_mention_waits_for_other_devices_after_a_partial_update_of_rooms() {
 }
 
 #[test]
+fn mentions_beyond_the_limit_are_summarised_after_a_minute() {
+    let mut scene = Scene::new(80, 24);
+    scene.open("rust");
+    for second in 10..15 {
+        scene.arrives_in("rust", message(second, 2, "me: look"));
+    }
+    let shown = scene.effects.iter().filter(|effect| matches!(effect, Effect::Notify { .. }));
+    assert_eq!(shown.count(), 3);
+    scene.effects.clear();
+    scene.now += 60_000;
+    scene.settle();
+    assert!(matches!(&scene.effects[..], [Effect::Notify { title, .. }] if title.ends_with("rust (several messages)")));
+}
+
+#[test]
 fn wrapped_link_is_shown_whole() {
     let link = format!("https://example.org/{}", "long/".repeat(30));
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, &format!("see {link}."))]);

@@ -274,5 +274,5 @@ pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
 
 /// Whether a post is about a line that has yet to be chosen, as with a typed `/react`.
 fn lacks_target(post: &Post) -> bool {
-    target::open_target(&mut post.clone()).is_some()
+    target::unchosen_target(&mut post.clone()).is_some()
 }

@@ -109,7 +109,7 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Impor
                     authors.extend(messages.iter().filter_map(|bytes| author_of(bytes)));
                 }
                 let authors: Vec<_> = authors.into_iter().collect();
-                let alias = context.client.resolve(&name, authors).await?;
+                let alias = context.client.resolve_among(&name, authors).await?;
                 let room = context.client.open_room(&alias).await?;
                 opened.insert(name, room.clone());
                 room
