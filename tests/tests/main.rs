@@ -24,6 +24,7 @@
 //! | `snapshots` | what every command prints and returns: on a pipe, with `--json`, and at a terminal |
 //! | `state` | the name, rooms, reading positions and mutes that all front ends share |
 //! | `team` | teams: joining, roles, and that a removal holds |
+//! | `tenure` | a team through the years: former members, replaced keys, titles, hidden lines, exports |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
 //! | `via` | the relay's command, and choosing a relay in every front end |
 //! | `web` | the web page in Chromium, and its routes |
@@ -90,6 +91,8 @@ mod snapshots;
 mod state;
 #[cfg(target_os = "linux")]
 mod team;
+#[cfg(target_os = "linux")]
+mod tenure;
 #[cfg(unix)]
 mod tui;
 #[cfg(target_os = "linux")]
@@ -102,4 +105,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, tenure, via, web, years);
