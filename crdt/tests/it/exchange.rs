@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use distchat_crdt::{Draft, Key, Keypair, Message, Signer, Timestamp, kind, sync::MAX_PAGE};
+use distchat_crdt::{
+    Draft, Key, Keypair, Message, Signer, Timestamp, kind,
+    sync::{MAX_PAGE, Refusal, Request, Response},
+};
 
 use crate::world::{START_MS, World, room_id};
 
@@ -165,6 +168,21 @@ fn transfer_survives_the_death_of_its_sources() {
         assert!(dies == 1 || told == 5000, "{told} without {dies}: people are told of what a lost helper brought, too");
         world.assert_no_offences();
     }
+}
+
+#[test]
+fn idle_leader_takes_over_from_a_helper_that_has_left_the_room() {
+    let mut world = joiner_and_three();
+    // Host 3 leaves when it is asked to help. Its refusal arrives after the others have delivered their shares.
+    world.liars = vec![3];
+    world.liar_delay = SECOND / 2;
+    let mut has_left = false;
+    world.falsify = Some(Box::new(move |request: &Request, response: Response| {
+        has_left |= matches!(request, Request::Fetch(_));
+        if has_left { Response::Refused(Refusal::Unknown) } else { response }
+    }));
+    world.run_until_equal(SECOND * 2);
+    world.assert_no_offences();
 }
 
 #[test]

@@ -224,7 +224,10 @@ impl Replica {
                 self.put_off(peer);
                 return self.advance_transfer();
             }
-            (_, Some(Response::Refused(Refusal::Unknown))) => return self.enter_again(peer),
+            (_, Some(Response::Refused(Refusal::Unknown))) => {
+                self.enter_again(peer);
+                Ok(())
+            }
             (_, Some(_)) => Err(Abort::Offence("an answer of another kind than the question")),
         };
         match result {
