@@ -185,6 +185,7 @@ impl Supervised {
             gate.retain(|_| false);
         }
         for (peer, address) in self.out.peers.send_replace(Vec::new()) {
+            self.entered.remove_peer(&peer);
             self.members().disconnected(&peer);
             task.rooms.deliver_all(|| NetInput::PeerDown { peer });
             self.out.event(NetEvent::Disconnected { peer, address });
