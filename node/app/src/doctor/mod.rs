@@ -160,6 +160,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         findings.push(Finding::ok("held", title).cause(cause).fix(remedy).with_peer(&peer.address));
     }
     findings.extend(judge::permissions::untested(System::CURRENT));
+    findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     findings
 }
 
