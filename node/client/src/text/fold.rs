@@ -105,6 +105,10 @@ impl FutureLines {
             }
             held.news = false;
             let count = u64::try_from(held.messages.len()).unwrap_or(u64::MAX).saturating_add(held.more);
+            // They may all have been shown since they were hidden.
+            if count == 0 {
+                continue;
+            }
             let from = held.describe_authors();
             let room = escape::visible(room.as_str());
             let (messages, their) = if count == 1 { ("message", "its") } else { ("messages", "their") };
@@ -181,6 +185,14 @@ mod tests {
             future.news(),
             ["1 message in r dated in the future, hidden until its time comes: 1 from ann (07070707)"]
         );
+    }
+
+    #[test]
+    fn message_whose_time_has_come_is_not_reported() {
+        let mut future = FutureLines::default();
+        future.hold(&room_name("r"), &line(1, "ann", "x"));
+        assert_eq!(future.due(NOON + 1).len(), 1);
+        assert!(future.news().is_empty());
     }
 
     #[test]
