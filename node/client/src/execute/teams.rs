@@ -89,7 +89,7 @@ async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem
     let node = run.node();
     let resolved = node.resolve(source).await?;
     node.visit_room(&resolved).await?;
-    if let Err(why) = catch_up::wait(&node, source, run.policy().waiting.for_members()).await {
+    if let Err(why) = catch_up::wait(&node, &resolved, run.policy().waiting.for_members()).await {
         run.notice(format!("{why}: the new room may lack its newest messages")).await;
     }
     Ok(())
