@@ -53,7 +53,7 @@ pub(crate) struct Tail {
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     since: Option<Moment>,
 
-    /// Keep printing new messages as they arrive; the room need not exist yet
+    /// Keep printing new messages as they arrive, even if --sync fails; the room need not exist yet
     #[arg(short, long)]
     pub(crate) follow: bool,
 
@@ -121,13 +121,17 @@ impl Tail {
         Ok(())
     }
 
-    /// Opens the room. The inner result says whether `--sync` succeeded. Without `--follow`, it becomes the command's result
-    /// once the messages are printed.
+    /// Opens the room. The inner result becomes the command's result once the messages are printed. It is an error if
+    /// `--sync` has failed, except with `--follow`, which only warns.
     async fn open(&self, context: &mut Context) -> Result<(Room, Result<(), Failure>), Failure> {
         // A room that is followed need not be stored here yet: somebody may begin to write in it.
         let only_follows = self.follow && !self.catch_up.sync;
         let sync_problem = if only_follows { None } else { self.sync_or_check_stored(context).await? };
         let caught_up = match sync_problem {
+            Some(problem) if self.follow => {
+                context.notice(problem.message).await?;
+                Ok(())
+            }
             Some(problem) => Err(Failure::from(problem)),
             None => Ok(()),
         };
