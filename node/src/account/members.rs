@@ -114,6 +114,7 @@ pub(crate) fn candidates(
         None => Vec::new(),
     };
     let removed_before = removed_by(&moves, account.me, removed);
+    // Until a move has arrived, nobody is presumed: it may have left out any of the earlier members.
     let presumed = presumed(account, seen, room).unwrap_or_default();
     let members = all(account, seen, room).into_iter().chain(presumed).chain(others.iter().copied());
     let remaining = members.filter(|author| *author != account.me && !removed.contains(author));

@@ -18,6 +18,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Whether there is anything to test. A node is not started on damaged files, which it would repair. Blocks.
 pub(super) fn can_be_tested(files: &Files) -> bool {
+    // A node would also change the mode of an exposed key, and so outdate the finding about it.
     let is_sound = files.key == KeyFile::Good && matches!(files.history, History::Sound | History::Unfinished);
     is_sound && distchat_node::inspect::has_relays(&files.dir)
 }

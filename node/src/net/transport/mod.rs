@@ -120,7 +120,7 @@ fn direct(
     let both = OrTransport::new(quic, tcp).map(move |output, _| match output {
         Either::Left((peer, quic)) => (peer, StreamMuxerBox::new(Watched::new(quic, Arc::clone(&counting)))),
         // Each stream of a relay link is a circuit. `Watched` ends a connection when one stream stalls, which would end
-        // all other circuits.
+        // all other circuits. A QUIC connection with a relay carries none.
         Either::Right((peer, yamux)) if is_relay_link(&peer) => (peer, StreamMuxerBox::new(yamux)),
         Either::Right((peer, yamux)) => (peer, StreamMuxerBox::new(Watched::new(yamux, Arc::clone(&counting)))),
     });

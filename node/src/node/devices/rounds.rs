@@ -212,6 +212,7 @@ impl Decisions {
     }
 
     async fn note_connected(&self) -> Result<(), RoomError> {
+        // Clones do not count: the account ignores ids that are not those of its other devices.
         let connected = self.own_peers.all().values().map(|peer| peer.id).collect();
         self.account.note(AccountInput::Device(DeviceInput::Saw(connected))).await
     }

@@ -118,6 +118,7 @@ impl RoomTask {
 
     /// Merges a guest's message like an import. It is published once it is on disk.
     pub(super) async fn take_from_guest(&mut self, message: &Message, poster: Poster) -> Result<(), RoomFailure> {
+        // No team's clearance is awaited, because guests write only in public rooms.
         self.posts.of_guests.insert(message.key());
         let import = Input::Import { ticket: self.tickets.next(), messages: vec![message.bytes().to_vec()] };
         let outputs = self.replica.handle(self.shared.now(), import);
