@@ -86,11 +86,14 @@ impl Room {
     /// Returns which of these lines were edited or deleted, in the transcript's order. Messages that are read from the
     /// room have their current text already.
     pub async fn revisions(&self, of: &[Key]) -> Result<Vec<Revision>, RoomError> {
-        let mut found = BTreeMap::new();
+        let mut found = BTreeMap::<Key, Revision>::new();
         for slot in self.message_slots()? {
             let kept = of.iter().copied().filter(|key| *key > slot.access.expired_through()).collect();
             found.extend(slot.store.revisions(slot.number, kept, self.info().horizon).await?);
         }
+        let revised = found.keys().copied().collect();
+        let hidden = self.hidden_among(&revised).await?;
+        found.retain(|line, revision| revision.deleted || !hidden.contains(*line));
         Ok(found.into_values().collect())
     }
 

@@ -91,13 +91,26 @@ impl Files {
         Upload::begin(self.service.clone(), self.room.clone(), name, caption, expected_size).await
     }
 
-    /// Returns up to `limit` files, the newest first. With `before`, only those that are older than this key. Deleted files
-    /// are left out.
+    /// Returns up to `limit` files, the newest first. With `before`, only those that are older than this key. Deleted and
+    /// hidden files are left out.
     ///
     /// # Errors
     /// If the room was left, or the history cannot be read.
     pub async fn list(&self, before: Option<Key>, limit: usize) -> Result<Vec<FileStatus>, FileError> {
-        self.select(Selection::Before(before, limit)).await
+        let mut listed = Vec::new();
+        let mut page_end = before;
+        loop {
+            let wanted = limit - listed.len();
+            let mut page = self.stored(Selection::Before(page_end, wanted)).await?;
+            // Each part of the room returns up to `wanted` files, so the merged list is cut again.
+            page.truncate(wanted);
+            let is_last_page = page.len() < wanted;
+            page_end = page.last().map(|oldest| oldest.stored.file.key);
+            listed.extend(self.without_hidden(page).await?);
+            if is_last_page || listed.len() == limit {
+                return Ok(self.with_states(listed));
+            }
+        }
     }
 
     /// Returns the files among these lines.
@@ -105,7 +118,9 @@ impl Files {
     /// # Errors
     /// As for [`Files::list`].
     pub async fn among(&self, lines: &[Key]) -> Result<Vec<FileStatus>, FileError> {
-        self.select(Selection::Keys(lines.to_vec())).await
+        let stored = self.stored(Selection::Keys(lines.to_vec())).await?;
+        let shown = self.without_hidden(stored).await?;
+        Ok(self.with_states(shown))
     }
 
     /// Begins to fetch a file. The fetch waits for holders, and goes on after a restart once the room is open.
@@ -229,7 +244,8 @@ impl Files {
 
     /// Returns the room in which a file is fetched, if that room is open, and the file.
     async fn source(&self, key: Key) -> Result<(Option<Arc<Slot>>, SharedFile), FileError> {
-        let found = self.stored(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
+        let stored = self.stored(Selection::Keys(vec![key])).await?;
+        let found = self.without_hidden(stored).await?.pop().ok_or(FileError::Unknown)?;
         let current = self.room.slot();
         let slot = if current.id.topic() == found.source {
             Some(Arc::clone(current))
@@ -239,15 +255,20 @@ impl Files {
         Ok((slot, found.stored.file))
     }
 
-    async fn select(&self, selection: Selection) -> Result<Vec<FileStatus>, FileError> {
-        let most = if let Selection::Before(_, count) = selection { count } else { usize::MAX };
+    fn with_states(&self, files: Vec<FileInPart>) -> Vec<FileStatus> {
         let status = |FileInPart { stored: StoredFile { file, .. }, earlier, .. }| FileStatus {
             state: self.service.state(self.room.slot(), &file),
             file,
             earlier,
         };
-        // Each part of the room returns up to `most` files, so the merged list is cut again.
-        Ok(self.stored(selection).await?.into_iter().take(most).map(status).collect())
+        files.into_iter().map(status).collect()
+    }
+
+    async fn without_hidden(&self, mut files: Vec<FileInPart>) -> Result<Vec<FileInPart>, FileError> {
+        let keys: BTreeSet<Key> = files.iter().map(|found| found.stored.file.key).collect();
+        let hidden = self.room.hidden_among(&keys).await?;
+        files.retain(|found| !hidden.contains(found.stored.file.key));
+        Ok(files)
     }
 
     async fn stored(&self, selection: Selection) -> Result<Vec<FileInPart>, FileError> {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use distchat_crdt::Topic;
+use distchat_crdt::{Key, Topic};
 
 use super::{
     FileService,
@@ -11,8 +11,8 @@ use super::{
     wants::{FetchCause, FetchJob},
 };
 use crate::{
-    model::{file::FileError, private::Standing},
-    room::{FileChange, Slot},
+    model::{error::RoomError, file::FileError, private::Standing},
+    room::{FileChange, HiddenLines, Slot},
     store::{Selection, StoredFile},
     util::time::now_ms,
 };
@@ -118,7 +118,12 @@ async fn fetch_unasked(service: &Arc<FileService>, slot: &Arc<Slot>) -> Result<(
         let page = service.stored(slot, Selection::Before(before, NEWEST_FILES)).await?;
         let Some(last) = page.last() else { return Ok(()) };
         before = Some(last.file.key);
+        let keys: BTreeSet<Key> = page.iter().map(|stored| stored.file.key).collect();
+        let hidden = HiddenLines::in_slot(slot, &service.shared, &keys).await.map_err(RoomError::from)?;
         for StoredFile { file, .. } in page.into_iter().filter(|stored| !stored.is_deleted) {
+            if hidden.contains(file.key) {
+                continue;
+            }
             // A date in the future must not protect a copy from eviction.
             let rank_ms = file.key.time.millis().min(now_ms());
             let job = FetchJob::new(slot, file, rank_ms);

@@ -110,6 +110,8 @@ pub(crate) enum PostError {
     TargetInEarlierRoom { room: RoomName },
     #[error("this message has disappeared, or is not on this computer")]
     TargetGone,
+    #[error("only an admin of the room's team can hide a message, or show it again")]
+    MayNotHide,
 }
 
 impl From<PostError> for RoomError {

@@ -27,6 +27,11 @@ pub(crate) const CUT: u32 = 16;
 /// The body has the ids of the last revocations that its author knew.
 pub(crate) const REVOCATIONS: u32 = 17;
 
+/// The body is the key of a line, followed by [`HIDDEN`] if an admin hides it from here on.
+pub(crate) const HIDE: u32 = 19;
+pub(crate) const HIDDEN: &str = "1";
+const SHOWN: &str = "0";
+
 /// A message that no other one of its author refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AuthorTip {
@@ -53,6 +58,7 @@ pub(crate) const KINDS: &[(u32, KindRole)] = &[
     (kind::RETIRED, KindRole::Retirement),
     (kind::VIA, KindRole::Mail),
     (CUT, KindRole::Mail),
+    (HIDE, KindRole::Hide),
 ];
 
 /// What the messages of a kind are for.
@@ -68,6 +74,8 @@ pub(crate) enum KindRole {
     Retraction,
     /// Adds something to its target, which may be anybody's line. The function folds all such messages into that line.
     Annotation(fn(&mut Line, &[Annotation])),
+    /// Hides its target, which may be anybody's line, or shows it again. Only a team's admins can.
+    Hide,
     /// The author's display name.
     Name,
     Topic,
@@ -105,7 +113,7 @@ impl KindRole {
 
     /// Whether the body begins with the key of a line: its *target*.
     pub(crate) fn has_target(self) -> bool {
-        matches!(self, Self::Reply | Self::Edit | Self::Retraction | Self::Annotation(_))
+        matches!(self, Self::Reply | Self::Edit | Self::Retraction | Self::Annotation(_) | Self::Hide)
     }
 }
 
@@ -144,6 +152,8 @@ pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
         Post::Retraction { to } => (kind::RETRACTION, with_target(to, b"")),
         Post::Pin { to, pinned: true } => (PIN, with_target(to, PINNED.as_bytes())),
         Post::Pin { to, pinned: false } => (PIN, with_target(to, UNPINNED.as_bytes())),
+        Post::Hide { to, hidden: true } => (HIDE, with_target(to, HIDDEN.as_bytes())),
+        Post::Hide { to, hidden: false } => (HIDE, with_target(to, SHOWN.as_bytes())),
         Post::Record { kind, body } => (record(*kind), body.clone()),
     })
 }

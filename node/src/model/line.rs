@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     file::{ByteSize, FileState, FileStatus},
     inbox::{Concern, Mention},
+    person::Person,
     serial::{is_default, shared},
     text::{address::addressed, bot::BotName},
 };
@@ -42,6 +43,10 @@ pub struct Line {
     /// Whether a member has pinned it. A deleted line is not pinned.
     #[serde(default, skip_serializing_if = "is_default")]
     pub pinned: bool,
+    /// The admin who has [hidden](crate::Post::Hide) it. Its body is then [`Body::Deleted`]. `None` once its author has
+    /// deleted it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub hidden_by: Option<Person>,
     /// The line that it replies to.
     #[serde(default, skip_serializing_if = "is_default")]
     pub quote: Option<Quote>,
@@ -116,6 +121,7 @@ impl PartialEq for Line {
             && self.nick_shared == other.nick_shared
             && self.edited == other.edited
             && self.pinned == other.pinned
+            && self.hidden_by == other.hidden_by
             && self.own == other.own
             && self.muted == other.muted
             && self.late == other.late
@@ -140,6 +146,7 @@ impl Line {
             body,
             edited: false,
             pinned: false,
+            hidden_by: None,
             quote: None,
             reactions: Vec::new(),
             delivery: None,
@@ -166,6 +173,11 @@ impl Line {
         self.own && self.bot.is_none()
     }
 
+    /// Whether its author has deleted it. Unlike a [hidden](Self::hidden_by) line, it is never shown again.
+    pub fn is_retracted(&self) -> bool {
+        self.body.is_deleted() && self.hidden_by.is_none()
+    }
+
     /// [`Body::text`] without a bot's prefix.
     pub fn text(&self) -> &str {
         let text = self.body.text();
@@ -177,8 +189,12 @@ impl Line {
         text
     }
 
-    /// The body as its `Display` gives it, without a bot's prefix.
+    /// The body as its `Display` gives it, without a bot's prefix. Of a hidden line, this says who has hidden it.
     pub fn display_text(&self) -> Cow<'_, str> {
+        if let Some(admin) = &self.hidden_by {
+            let name = admin.nick.clone().unwrap_or_else(|| admin.author.short());
+            return format!("(hidden by {name})").into();
+        }
         if let Body::Text(_) = self.body { self.text().into() } else { self.body.to_string().into() }
     }
 
@@ -222,7 +238,7 @@ pub enum Body {
     Action(String),
     /// A shared file, and how far this node has its content.
     File(Box<FileStatus>),
-    /// Its author has taken it back.
+    /// Its author has taken it back, or an admin has [hidden](Line::hidden_by) it.
     Deleted {
         /// Whether it was an action.
         action: bool,
@@ -260,7 +276,7 @@ impl Body {
         matches!(self, Self::Action(_) | Self::Deleted { action: true })
     }
 
-    /// Whether the author has taken it back.
+    /// Whether the author has taken it back, or an admin has hidden it.
     pub fn is_deleted(&self) -> bool {
         matches!(self, Self::Deleted { .. })
     }

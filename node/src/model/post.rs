@@ -86,6 +86,15 @@ pub enum Post {
         /// Any bytes.
         body: Vec<u8>,
     },
+    /// Hides anybody's line in a team's room for all members, or shows it again. Only an admin can post this, and the last
+    /// one in the room's order holds. Nothing is erased, and release 0.6 goes on showing the line.
+    #[serde(rename = "hide")]
+    Hide {
+        /// The line.
+        to: Key,
+        /// Whether it is hidden from now on.
+        hidden: bool,
+    },
 }
 
 impl Post {
@@ -111,7 +120,8 @@ impl Post {
             | Self::Reaction { to, .. }
             | Self::Edit { to, .. }
             | Self::Retraction { to }
-            | Self::Pin { to, .. } => Some(to),
+            | Self::Pin { to, .. }
+            | Self::Hide { to, .. } => Some(to),
             _ => None,
         }
     }

@@ -1,8 +1,11 @@
 //! Searching the history.
 
-use std::cmp::Reverse;
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
-use distchat_crdt::{AuthorId, RoomName, Timestamp, Topic, clock::Clocks};
+use distchat_crdt::{AuthorId, Key, RoomName, Timestamp, Topic, clock::Clocks};
 
 use super::{Node, rooms::stored::StoredPeriod};
 use crate::{
@@ -11,7 +14,7 @@ use crate::{
         error::SearchError,
         search::{Found, Hit, Indexing, Query},
     },
-    room::{self, Lineage, RoomContext, RoomPart},
+    room::{self, HiddenLines, Lineage, RoomContext, RoomPart},
     store::{ParsedQuery, StoredHit},
     util::time::now_ms,
 };
@@ -68,11 +71,22 @@ impl Node {
         let mut search =
             Search { query, limit, shared, account_rooms, named, earlier, hits: Vec::new(), indexing: None };
 
-        search.search_history().await?;
-        let periods = self.inner.stored.periods(|room| search.covers(room)).await;
-        for period in periods {
-            search.search_period(period).await?;
+        // The index has hidden lines, too. If they use up the limit, the search is repeated with a greater one.
+        loop {
+            search.search_history().await?;
+            let periods = self.inner.stored.periods(|room| search.covers(room)).await;
+            for period in periods {
+                search.search_period(period).await?;
+            }
+            search.keep_newest(search.limit);
+            let has_found_all = search.hits.len() < search.limit;
+            Box::pin(search.drop_hidden()).await?;
+            if has_found_all || search.hits.len() >= limit {
+                break;
+            }
+            search.limit = search.limit.saturating_mul(2);
         }
+        search.keep_newest(limit);
         Ok(search.finish(self.inner.author))
     }
 }
@@ -147,10 +161,38 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Returns the newest hits as the user sees them.
-    fn finish(mut self, me: AuthorId) -> Found {
+    fn keep_newest(&mut self, count: usize) {
         self.hits.sort_by_key(|hit| Reverse(hit.message.key));
-        self.hits.truncate(self.limit);
+        self.hits.truncate(count);
+    }
+
+    async fn drop_hidden(&mut self) -> Result<(), SearchError> {
+        let mut keys_by_room = BTreeMap::<Topic, BTreeSet<Key>>::new();
+        for hit in &self.hits {
+            if let Some(room) = self.private_room_of(hit) {
+                keys_by_room.entry(room).or_default().insert(hit.message.key);
+            }
+        }
+        for (room, keys) in keys_by_room {
+            let read = HiddenLines::in_room(room, self.shared, &keys).await;
+            let hidden = read.map_err(|error| SearchError::Failed(error.to_string()))?;
+            self.hits.retain(|hit| !hidden.contains(hit.message.key));
+        }
+        Ok(())
+    }
+
+    /// Returns the room of a hit, unless that is public. If a public room was searched as an earlier room, returns its successor.
+    fn private_room_of(&self, hit: &StoredHit) -> Option<Topic> {
+        if let Some(entry) = self.account_rooms.find(&hit.room) {
+            return Some(entry.topic());
+        }
+        let mut earlier_rooms = self.earlier.iter().filter_map(|part| part.earlier.as_ref());
+        let earlier = earlier_rooms.find(|earlier| earlier.name == hit.room)?;
+        Some(earlier.successor.topic)
+    }
+
+    /// Returns the hits as the user sees them.
+    fn finish(self, me: AuthorId) -> Found {
         let horizon = Clocks::default().read(self.shared.now()).horizon;
         let mut hits = Vec::new();
         for hit in &self.hits {

@@ -51,7 +51,7 @@ pub(crate) use lineage::{Lineage, RoomPart};
 #[cfg(test)]
 pub(crate) use lines::view::{CRASHES, CRASHES_OTHERS};
 pub(crate) use lines::{Detail, Overlay};
-pub(crate) use lines::{span::Span, team::filter, view::shown};
+pub(crate) use lines::{hidden::HiddenLines, span::Span, team::filter, view::shown};
 pub(crate) use opening::read_summary;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::refuse_commands_for;

@@ -121,6 +121,9 @@ impl Room {
         if self.needs_write_access(kind) {
             self.check_writable()?;
         }
+        if kind == kinds::HIDE {
+            self.check_may_hide()?;
+        }
         let messages = self.post_for_user(kind, vec![body.clone()], token).await?;
         same_post(self.only(messages)?, kind, &body)
     }

@@ -143,7 +143,7 @@ impl Room {
         is_off()
     }
 
-    /// Returns the part for an edit, a retraction, a reaction or a pin.
+    /// Returns the part for an edit, a retraction, a reaction, a pin or a hide.
     async fn part_for(&self, target: Key, role: KindRole) -> Result<Self, RoomError> {
         let span = self.span().await?;
         let part = span.part_of(target).await?;
@@ -151,6 +151,8 @@ impl Room {
             Some(RoomPart { earlier: Some(earlier), .. }) if role.is_revision() => {
                 Err(PostError::TargetInEarlierRoom { room: earlier.name.clone() }.into())
             }
+            // In a period, the hide could expire before its line.
+            Some(RoomPart { earlier: Some(_), .. }) if matches!(role, KindRole::Hide) => Ok(self.clone()),
             Some(RoomPart { earlier: None, period: Some(period), .. }) => {
                 self.period_if_open(*period).ok_or_else(expired)
             }

@@ -52,6 +52,37 @@ impl Store {
         .await
     }
 
+    /// Like [`Self::about`], but returns for each key only the last message that `counts` accepts.
+    pub(crate) async fn last_about(
+        &self,
+        room: RoomNo,
+        kind: u32,
+        keys: BTreeSet<Key>,
+        horizon: Timestamp,
+        counts: impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static,
+    ) -> Result<Vec<Annotation>, StoreError> {
+        let Some(&first) = keys.first() else { return Ok(Vec::new()) };
+        let Some(&last) = keys.last() else { return Ok(Vec::new()) };
+        self.read_room(room, move |reader| {
+            let mut found: Vec<Annotation> = Vec::new();
+            // Without a limit on rows, or messages that do not count could bury the one that does.
+            let scan = Scan { kind, keys: first..=last, horizon, max_bytes: EMOJI_BYTES, max_rows: None };
+            scan.run(reader, |message| {
+                let Annotation { key, author, seq, to, text } = message;
+                let is_decided = found.last().is_some_and(|newer| newer.to == to);
+                if is_decided || !keys.contains(&to) || !counts(&message) {
+                    return Ok(());
+                }
+                if let Some(text) = text_start(text, EMOJI_BYTES) {
+                    found.push(Annotation { key, author, seq, to, text: text.to_owned() });
+                }
+                Ok(())
+            })?;
+            Ok(found)
+        })
+        .await
+    }
+
     /// Returns the greatest key that any message is about.
     pub(crate) async fn newest_referred_key(&self, room: RoomNo) -> Result<Option<Key>, StoreError> {
         self.on_reader(move |conn| {

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use distchat_crdt::{AuthorId, team::Role};
 use tokio::{sync::Notify, time::sleep};
 
 use super::bookkeeping::Bookkeeper;
@@ -23,6 +24,11 @@ use crate::{
 /// The pause between two rounds, and after one that has failed.
 const PAUSE: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(5);
+
+fn admins(record: &TeamRecord) -> Vec<AuthorId> {
+    let members = record.team().members.iter();
+    members.filter(|(_, member)| member.role >= Role::Admin).map(|(author, _)| *author).collect()
+}
 
 pub(super) struct News {
     bookkeeper: Arc<Bookkeeper>,
@@ -149,8 +155,8 @@ impl News {
                 self.events.warn("team-alert", format!("{}: {alert}", team.alias));
             }
         }
-        // Lines show whether their author is still a member.
-        if before.team().former != team.team().former {
+        // Lines show whether their author is still a member, and only admins can hide them.
+        if before.team().former != team.team().former || admins(before) != admins(team) {
             for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
                 self.events.emit(Update::Line { room: entry.alias.name(), change: Change::Reload });
             }

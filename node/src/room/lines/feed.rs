@@ -68,7 +68,9 @@ impl Feed {
         let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
         let membership = RosterView::of(slot, shared);
         let has_non_member = messages.iter().any(|message| !membership.has(message.author()));
-        let needs_reload = has_non_member
+        // A hide also changes quotes in other parts, lists and counts. It is rare, so all of them are read again.
+        let needs_reload = has_hide(&messages)
+            || has_non_member
             || retires_key
             || moves_cut(slot, &messages)
             || renames_lines(commit, self.view.newest_shown);
@@ -192,8 +194,11 @@ impl CommitReport {
         let LineReader { slot, shared, .. } = *reader;
         if self.has_deletion {
             shared.changed_files.mark(slot.id.topic(), FileChange::Any);
-        } else if self.has_non_member || self.new.lines.iter().any(|line| matches!(line.body, Body::File(_))) {
-            // A non-member's file is not among the reported lines.
+        } else if self.has_non_member
+            || has_hide(messages)
+            || self.new.lines.iter().any(|line| matches!(line.body, Body::File(_)))
+        {
+            // A non-member's file is not among the reported lines, nor is one that is shown again.
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
         }
         if slot.access.partner().is_some()
@@ -278,6 +283,10 @@ fn targets(messages: &[&Message], wanted: fn(KindRole) -> bool) -> BTreeSet<Key>
     chosen.filter_map(|message| kinds::target(message)).collect()
 }
 
+fn has_hide(messages: &[&Message]) -> bool {
+    messages.iter().any(|message| message.kind() == kinds::HIDE)
+}
+
 /// Adds to `changed` the replies that quote one of the `revised` lines.
 async fn add_replies(
     reader: &LineReader<'_>,
@@ -300,6 +309,10 @@ async fn add_replies(
 fn has_expired(message: &Message, expired_through: Key) -> bool {
     let role = KindRole::of(message.kind());
     if matches!(role, KindRole::Name | KindRole::Mail | KindRole::Retirement) {
+        return false;
+    }
+    // An anchor has the hides for the lines of earlier rooms.
+    if matches!(role, KindRole::Hide) {
         return false;
     }
     let place = if role.is_line() { message.key() } else { kinds::target(message).unwrap_or(message.key()) };

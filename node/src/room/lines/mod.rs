@@ -7,6 +7,7 @@
 mod attention;
 pub(super) mod cuts;
 pub(super) mod feed;
+pub(super) mod hidden;
 pub(super) mod reader;
 pub(super) mod span;
 pub(super) mod team;
@@ -56,7 +57,7 @@ enum EarlierRooms {
 /// How much is folded into lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
-    /// Only edits and retractions.
+    /// Only edits, retractions and hides.
     Bare,
     Full,
 }

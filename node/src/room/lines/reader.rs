@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, Timestamp};
 
-use super::{Detail, span::Span, view::View};
+use super::{Detail, hidden::HiddenLines, span::Span, view::View};
 use crate::{
     model::{
         kinds::{self, Annotation, KINDS, KindRole},
@@ -50,7 +50,7 @@ impl<'a> LineReader<'a> {
         Ok(lines)
     }
 
-    /// Reads lines with only their edits and retractions.
+    /// Reads lines with only their edits, retractions and hides.
     async fn bare_lines(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
         let mut stored = self.slot.store.lines(self.slot.number, page, self.horizon).await?;
         let expired = self.slot.access.expired_through();
@@ -61,18 +61,22 @@ impl<'a> LineReader<'a> {
         Ok(lines)
     }
 
-    /// Reads the revisions that hold for these keys, and applies them to the lines.
+    /// Reads the revisions and hides that hold for these keys, and applies them to the lines. Returns the revisions, except
+    /// for the edits of hidden lines.
     pub(super) async fn revise(
         &self,
         view: &View,
         lines: &mut [Line],
         keys: BTreeSet<Key>,
     ) -> Result<Vec<Revision>, StoreError> {
+        let hidden = HiddenLines::in_slot(self.slot, self.shared, &keys).await?;
         let mut revisions = BTreeMap::new();
         if !keys.is_empty() {
             revisions = self.slot.store.revisions(self.slot.number, keys, self.horizon).await?;
         }
         fold_revisions(self.shared, view, lines, &revisions);
+        hidden.fold(view, lines);
+        revisions.retain(|line, revision| revision.deleted || !hidden.contains(*line));
         Ok(revisions.into_values().collect())
     }
 

@@ -7,6 +7,7 @@ use distchat_crdt::{AuthorId, Key, Timestamp, kind};
 
 use super::{
     Detail,
+    hidden::HiddenLines,
     reader::{LineReader, fold_annotations, fold_quotes, fold_revisions, quoted_keys},
     view::View,
 };
@@ -168,7 +169,7 @@ impl<'a> Span<'a> {
     async fn select(&self, part: &RoomPart, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
         let expired = part.expired_through(self.now_ms);
         let last = part.last_place();
-        // Some stored lines may be hidden, so further pages are read until `count` lines are shown.
+        // Some stored lines may be left out, so further pages are read until `count` lines are shown.
         let (mut next, count) = match *page {
             Page::Newest(count) => (Some(Page::Before(last, count)), count),
             Page::Before(key, count) => (Some(Page::Before(key.min(last), count)), count),
@@ -255,9 +256,11 @@ impl<'a> Span<'a> {
         let mut lines: Vec<Line> = stored.iter().map(line).collect();
         super::team::RosterView::of(self.slot, self.shared).in_part(part.topic).mark_outsiders(&mut lines);
         let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
+        let hidden = HiddenLines::in_slot(self.slot, self.shared, &keys).await?;
         // The horizon and the cut limit only edits. A retraction counts after the move, too.
         let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), cut_filter(part)).await?;
         fold_revisions(self.shared, &view, &mut lines, &revisions);
+        hidden.fold(&view, &mut lines);
         Ok(lines)
     }
 
