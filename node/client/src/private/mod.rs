@@ -12,6 +12,7 @@ pub mod moving;
 pub mod report;
 pub mod roll;
 pub mod secret;
+mod team_digits;
 pub mod via;
 
 use std::time::Duration;

@@ -9,13 +9,12 @@ use std::ops::Range;
 use distchat_node::{LinkCode, RelayAddress, RoomName};
 
 use super::mail::{self, is_dash, is_invisible, is_tilde};
+use super::team_digits::{self, TEAM_DIGITS};
 use crate::rpc::{Client, Problem};
 
 /// How many characters follow the `~`, and how many a label has at most.
 const DIGITS: usize = 32;
 pub(super) const LABEL: usize = 31;
-/// How many characters follow `~team~`.
-pub(super) const TEAM_DIGITS: usize = 80;
 /// Into how many characters a mail program may turn a single one, by encoding or quoting.
 const MAX_ENCODED_CHARS: usize = 16;
 
@@ -62,7 +61,9 @@ pub fn has_relay_address(text: &str) -> bool {
 fn all(text: &str) -> impl Iterator<Item = InvitationMatch> {
     let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
     let separated = separators.filter_map(|(separator, at)| around_separator(text, separator, at));
-    let mut all: Vec<InvitationMatch> = separated.chain(without_tilde(text)).collect();
+    let to_teams =
+        team_digits::find(text).into_iter().map(|found| InvitationMatch { room: None, digits: found.digits });
+    let mut all: Vec<InvitationMatch> = separated.chain(without_tilde(text)).chain(to_teams).collect();
     all.sort_by_key(|found| found.digits.start);
     all.into_iter()
 }

@@ -136,7 +136,7 @@ async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<
 }
 
 async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamReport>, Problem> {
-    let key = Invitation::read(which).map(|invitation| invitation.key());
+    let key = via::invitation::to_team(which).ok().flatten().map(|invitation| invitation.key());
     let word = which.trim().trim_start_matches('@').to_lowercase();
     let is_meant = |invitation: &OpenInvitation| {
         Some(invitation.id) == key

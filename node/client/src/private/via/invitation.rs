@@ -6,7 +6,7 @@
 use distchat_crdt::team::Invitation;
 use distchat_node::{RelayAddress, RoomName, Secret};
 
-use crate::private::{mail, secret};
+use crate::private::{mail, secret, team_digits};
 use crate::rpc::{Client, Problem};
 
 /// How many characters follow the last colon of a relay's address.
@@ -40,7 +40,10 @@ pub(crate) fn is_whole(text: &str) -> bool {
 
 /// Returns the invitation to a team in a text. Fails if the text looks like one, but is cut off or mistyped.
 pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
-    let originals = mail::originals(text);
+    let mut originals = mail::originals(text);
+    for repaired in team_digits::repaired(text) {
+        originals.extend(mail::originals(&repaired));
+    }
     let found = originals.iter().find_map(|original| find_team_invitation(original));
     let is_to_private_room = secret::find(text).is_some_and(|found| found.room.is_some());
     // A short text with `~team~` in it may be the name of a public room.
@@ -55,7 +58,7 @@ pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
 
 fn find_team_invitation(text: &str) -> Option<Invitation> {
     text.to_ascii_lowercase().match_indices(TEAM_MARK).find_map(|(at, _)| {
-        let end = at + TEAM_MARK.len() + secret::TEAM_DIGITS;
+        let end = at + TEAM_MARK.len() + team_digits::TEAM_DIGITS;
         // Only the checksum tells where the label begins. With accents as characters of their own, it may be twice as long.
         let mut starts = text.get(..at)?.char_indices().rev().take(2 * secret::LABEL);
         let invitation = starts.find_map(|(start, _)| Invitation::read(text.get(start..end)?))?;
@@ -107,6 +110,37 @@ mod tests {
     use distchat_crdt::{relay::Token, team::TeamId};
 
     use super::*;
+
+    #[test]
+    fn invitation_to_a_team_survives_the_loss_of_its_tildes() {
+        for label in ["acme", "team", "a-team", "équipe"] {
+            let relay = RelayAddress::new("relay.example.org", 7652, [9; 32], Token([7; 15]));
+            let sent = Invitation { label: label.into(), team: TeamId([0xd7; 32]), secret: [2; 15], relay };
+            let whole = sent.expose();
+            let (start, end) = whole.rsplit_once('~').unwrap().1.split_at(50);
+            for mark in ["team", "~team", "team~", " team ", "-team-", "_TEAM_", "∼team∼", "~~team~~", "%20team%20"]
+            {
+                for gap in ["", "\n> ", "=\r\n"] {
+                    let text = format!("Join our team: {label}{mark}{start}{gap}{end}.");
+                    assert_eq!(to_team(&text), Ok(Some(sent.clone())), "{text}");
+                    assert!(!secret::hide(&text).contains(&end[5..25]), "{text}");
+                }
+                let typo = format!("{label}{mark}{}{end}", &start[1..]);
+                assert_eq!(to_team(&typo).unwrap_err().code, "bad-invitation", "{typo}");
+                assert!(!secret::hide(&typo).contains(&end[5..25]), "{typo}");
+            }
+        }
+    }
+
+    #[test]
+    fn text_about_a_team_is_no_invitation() {
+        let prose = "the team meets at 3 in the large room and then goes for lunch with everybody who has joined us since last summer";
+        let hash = format!("team {}", "d41d8cd98f00b204e9800998ecf8427e".repeat(4));
+        for text in [prose, hash.as_str()] {
+            assert_eq!(to_team(text), Ok(None));
+            assert_eq!(secret::hide(text), text);
+        }
+    }
 
     #[test]
     fn invitation_to_a_team_is_found_in_a_mail_and_never_repeated() {
