@@ -84,6 +84,15 @@ async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(),
     Ok(())
 }
 
+/// Says so if the node is of a release that has only the latest changes.
+async fn warn_of_short_log(run: &mut Run, team: &str) {
+    let node = run.node();
+    if node.team_log(team.to_owned()).await.is_err_and(|problem| problem.code == "node-too-old") {
+        let text = "the distchat that is running is an older release, which shows at most 50 changes: restart it";
+        run.notice(text.to_owned()).await;
+    }
+}
+
 /// Fetches the newest messages of a room whose history comes into a team.
 async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem> {
     let node = run.node();
@@ -111,6 +120,9 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     }
     if action == TeamAction::List {
         closed::list(run).await?;
+    }
+    if let TeamAction::Log { team } = &action {
+        warn_of_short_log(run, team).await;
     }
     // A shell tests the relay now. A chat need not: it gets the node's warning if the relay does not answer.
     if let TeamAction::Via { team, .. } = &action

@@ -68,7 +68,7 @@ pub enum TeamAction {
         /// The team
         team: String,
     },
-    /// Show who has joined, left or changed something lately
+    /// Show who has joined, left or changed something
     Log {
         /// The team
         team: String,

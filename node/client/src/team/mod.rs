@@ -47,7 +47,7 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
         TeamAction::List => TeamReport::List(node.teams().await?),
         TeamAction::Members { team } => TeamReport::Members(node.team(team).await?),
         TeamAction::Invitations { team } => TeamReport::Invitations(node.team(team).await?),
-        TeamAction::Log { team } => TeamReport::Log(node.team(team).await?),
+        TeamAction::Log { team } => whole_log(node, team).await?,
         TeamAction::Invite { team, who } if who.is_empty() => {
             let text = node.invite_to_team(team.clone(), None).await?;
             let id = Invitation::read(text.expose()).map(|invitation| invitation.key());
@@ -133,6 +133,16 @@ async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<
         }
     }
     Ok(people)
+}
+
+async fn whole_log(node: &Client, team: String) -> Result<TeamReport, Problem> {
+    let mut team = node.team(team).await?;
+    match node.team_log(team.name.clone()).await {
+        // Release 0.6 has only the latest changes, which came with the team.
+        Err(problem) if problem.code == "node-too-old" => {}
+        log => team.log = log?,
+    }
+    Ok(TeamReport::Log(team))
 }
 
 async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamReport>, Problem> {

@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// How many events the log shows, and how many alerts.
+/// How many events a [`Team`] has, and how many alerts.
 const MAX_EVENTS: usize = 50;
 /// How many characters of a name an error repeats.
 const MAX_SHOWN: usize = 64;
@@ -105,6 +105,15 @@ impl Report<'_> {
 
     /// The latest events, the oldest first. With `since`, only those that are new since that state of the record.
     pub(crate) fn log(&self, since: Option<&TeamRecord>) -> Vec<TeamEvent> {
+        self.latest_events(since, MAX_EVENTS)
+    }
+
+    /// All events, the oldest first.
+    pub(crate) fn whole_log(&self) -> Vec<TeamEvent> {
+        self.latest_events(None, usize::MAX)
+    }
+
+    fn latest_events(&self, since: Option<&TeamRecord>, limit: usize) -> Vec<TeamEvent> {
         fn entries(record: &TeamRecord) -> impl DoubleEndedIterator<Item = &Entry> {
             record.team().log.iter().chain(record.notice.iter().flat_map(|notice| &notice.removal))
         }
@@ -127,7 +136,7 @@ impl Report<'_> {
                 }
             }
             log.extend(self.event(entry));
-            if log.len() == MAX_EVENTS {
+            if log.len() == limit {
                 break;
             }
         }

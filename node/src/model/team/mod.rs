@@ -36,7 +36,7 @@ pub struct Team {
     pub invitations: Vec<OpenInvitation>,
     /// The host and port of its relay.
     pub relay: Option<String>,
-    /// The latest changes, the oldest first.
+    /// The latest 50 changes, the oldest first. [`crate::Teams::log`] returns all.
     pub log: Vec<TeamEvent>,
     /// What an admin should look at: removals that were undone, and invitations that several people have used.
     pub alerts: Vec<TeamEvent>,

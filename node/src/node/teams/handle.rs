@@ -32,7 +32,7 @@ use crate::{
         error::RoomError,
         private::{Person, PrivateError},
         secret::Secret,
-        team::{Team, TeamChange, TeamError},
+        team::{Team, TeamChange, TeamError, TeamEvent},
     },
     node::{
         Node,
@@ -162,6 +162,18 @@ impl Teams {
         let all = self.list().await?;
         let found = all.into_iter().find(|team| team.name == name);
         Ok(found.ok_or(TeamError::Unknown(name))?)
+    }
+
+    /// Returns all changes of a team, the oldest first.
+    ///
+    /// # Errors
+    /// As for [`Teams::get`].
+    pub async fn log(&self, team: &str) -> Result<Vec<TeamEvent>, PrivateError> {
+        let people = self.observer.people(None).await?;
+        let account = self.account.read();
+        let record = account.teams.find(team)?;
+        let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
+        Ok(report.whole_log())
     }
 
     /// Returns the members whom the user's lines with these keys name or answer in vain: they are online, but do not

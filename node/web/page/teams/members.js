@@ -1,6 +1,7 @@
 // Who is in a team, and who has changed what.
 
-import { button, h, timeFormat, update } from "../dom.js";
+import { call } from "../connection.js";
+import { button, h, messageOf, timeFormat, update } from "../dom.js";
 import { shortKey } from "../words.js";
 import { row } from "./fields.js";
 import { isAdmin } from "./list.js";
@@ -8,6 +9,8 @@ import { isAdmin } from "./list.js";
 /** @import { Tab } from "./dialog.js" */
 /** @import { Button, Team, TeamMember } from "../types.js" */
 
+/** How many of its latest changes a listed team has at most. */
+const LISTED_CHANGES = 50;
 const dateTime = timeFormat({ dateStyle: "medium", timeStyle: "short" });
 
 /** @type {Tab} */
@@ -51,11 +54,25 @@ export function membersTab(dialog, name) {
 }
 
 /** @type {Tab} */
-export function changesTab() {
+export function changesTab(dialog, name) {
   const element = h("ul");
   /** @type {(event: Team["log"][0]) => HTMLElement} */
   const entry = ({ text, time_ms }) =>
     // The time is its author's word, and may be no date at all.
     row([h("bdi", {}, text)], !isNaN(new Date(time_ms).getTime()) && h("small", {}, dateTime(time_ms)));
-  return { element, show: ({ log }) => update(element, log, () => log.map(entry).reverse()) };
+  const draw = (/** @type {Team["log"]} */ log) => update(element, log, () => log.map(entry).reverse());
+  let shownVersion = "";
+  const load = async (/** @type {Team["log"]} */ latest) => {
+    const version = JSON.stringify(latest);
+    if (version === shownVersion) return;
+    shownVersion = version;
+    if (latest.length < LISTED_CHANGES) return draw(latest);
+    const all = await call("team-changes", { team: name }).catch((/** @type {unknown} */ error) => {
+      dialog.tell([`Only the latest changes are shown: ${messageOf(error)}`], { isError: true });
+      return latest;
+    });
+    // Answers can overtake each other.
+    if (version === shownVersion) draw(all);
+  };
+  return { element, show: ({ log }) => void load(log) };
 }

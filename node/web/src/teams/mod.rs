@@ -46,9 +46,15 @@ struct TeamInvitation {
 }
 
 #[derive(Serialize)]
-struct TeamEvent {
+pub(super) struct TeamEvent {
     time_ms: u64,
     text: String,
+}
+
+impl From<&distchat_node::TeamEvent> for TeamEvent {
+    fn from(event: &distchat_node::TeamEvent) -> Self {
+        Self { time_ms: event.time_ms, text: escaped(&event.to_string()) }
+    }
 }
 
 impl From<distchat_node::Team> for Team {
@@ -75,11 +81,7 @@ impl From<distchat_node::Team> for Team {
             members: members.collect(),
             invitations: invitations.collect(),
             relay: team.relay.as_deref().map(escaped),
-            log: team
-                .log
-                .iter()
-                .map(|event| TeamEvent { time_ms: event.time_ms, text: escaped(&event.to_string()) })
-                .collect(),
+            log: team.log.iter().map(TeamEvent::from).collect(),
             alerts: team.alerts.iter().map(|alert| escaped(&alert.to_string())).collect(),
             name: team.name,
             rooms: team.rooms,
@@ -90,6 +92,13 @@ impl From<distchat_node::Team> for Team {
 
 operations! {
     impl Caller, without stubs;
+
+    /// Returns all changes of a team. The list of teams has only the latest.
+    #[operation("team-changes", Read, page = Owner)]
+    fn team_changes(&self, team: String) -> Vec<TeamEvent> {
+        let log = self.web.node.team_log(team).await?;
+        Ok(log.iter().map(TeamEvent::from).collect())
+    }
 
     #[operation("team-list", Read, page = Owner)]
     fn team_list(&self) -> Vec<Team> {

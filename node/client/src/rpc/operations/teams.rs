@@ -1,6 +1,6 @@
 //! The operations on teams. Each corresponds to a method of [`distchat_node::Teams`].
 
-use distchat_node::{AuthorId, Key, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange};
+use distchat_node::{AuthorId, Key, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange, TeamEvent};
 
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
@@ -17,6 +17,11 @@ operations! {
     #[operation("team", Read)]
     fn team(&self, team: String) -> Team {
         Ok(self.node.teams().get(&team).await?)
+    }
+
+    #[operation("team-log", Read, answer = "log")]
+    fn team_log(&self, team: String) -> Vec<TeamEvent> {
+        Ok(self.node.teams().log(&team).await?)
     }
 
     #[operation("team-create", Once, answer = "room")]
