@@ -25,7 +25,8 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     let is_removal = matches!(action, TeamAction::Remove { .. });
     let goes_unasked = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
     if action.is_confirmed() || goes_unasked {
-        if run.policy().is_shell() {
+        let mixes_lifetimes = matches!(action, TeamAction::Room { keep: Some(_), from: Some(_), .. });
+        if run.policy().is_shell() || mixes_lifetimes {
             run.notice(question.text).await;
         }
         return perform(run, action).await;

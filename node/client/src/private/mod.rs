@@ -161,7 +161,9 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], pref
     let mut notices = Vec::new();
     let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
     if let Some(lifetime) = lifetime {
-        notices.push(format!("messages and files in {room} disappear after {lifetime}; members can still make copies"));
+        // A team's room may have brought older messages along, which stay.
+        let what = if room.team().is_some() { "new messages and files" } else { "messages and files" };
+        notices.push(format!("{what} in {room} disappear after {lifetime}; members can still make copies"));
     }
     notices.extend(alias_warning(node, room).await);
     if let Some(invitation) = other_invitation

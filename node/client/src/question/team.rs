@@ -1,6 +1,6 @@
 //! The questions before a change of a team that cannot be taken back.
 
-use distchat_node::{Person, Role, RoomName, Team, TeamChange, TeamError};
+use distchat_node::{Lifetime, Person, Role, RoomName, Team, TeamChange, TeamError};
 
 use super::{Consent, Question};
 use crate::command::{Agreed, Command};
@@ -22,9 +22,13 @@ struct Warning {
 pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Option<Question>, Problem> {
     let warning = match action {
         TeamAction::Create { from: Some(source), .. } => Some(history_warning(node, source, None).await?),
-        TeamAction::Room { target, from: Some(source), .. } => {
+        TeamAction::Room { target, from: Some(source), keep, .. } => {
             let team = node.team(team_of(target)?).await?;
-            Some(history_warning(node, source, Some(&team)).await?)
+            let mut warning = history_warning(node, source, Some(&team)).await?;
+            if let Some(keep) = *keep {
+                warning.text += &lifetime_warning(node, source, keep).await?;
+            }
+            Some(warning)
         }
         TeamAction::Remove { team, who, .. } => Some(removal_warning(node, team, who).await?),
         TeamAction::Owner { team, who, .. } => Some(new_owner_warning(node, team, who).await?),
@@ -134,6 +138,16 @@ async fn history_warning(node: &Client, source: &mut RoomName, team: Option<&Tea
         new_readers(node, source, team).await?
     };
     Ok(Warning { text, change: format!("bring {source} along") })
+}
+
+/// Says that messages which are brought along keep their own lifetime. A private `source` must be open.
+async fn lifetime_warning(node: &Client, source: &RoomName, keep: Lifetime) -> Result<String, Problem> {
+    let fate = match node.full_name(source).await?.lifetime() {
+        Some(old) if old == keep => return Ok(String::new()),
+        Some(old) => format!("still disappear after {old}"),
+        None => "never disappear".to_owned(),
+    };
+    Ok(format!(" Only new messages disappear after {keep}: the messages and files from {source} {fate}."))
 }
 
 /// Says who will read a private room that is brought into a team, and who stays behind.

@@ -29,7 +29,7 @@ pub enum TeamAction {
         /// Its name, such as acme/dev
         #[arg(value_name = "TEAM/ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
-        /// Let messages and files disappear after this time, such as 30d; this cannot be changed later
+        /// Let new messages and files disappear after this time, such as 30d; this cannot be changed later
         #[arg(long, value_name = "TIME", value_parser = units::lifetime)]
         keep: Option<Lifetime>,
         /// Bring the history of this room along, such as p/dev

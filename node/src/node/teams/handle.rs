@@ -222,7 +222,7 @@ impl Teams {
     /// Creates the room `TEAM/ROOM`, which every member gets.
     ///
     /// It shows the history of the room `from`, and inherits its lifetime. **Everybody who is ever in the team can read that
-    /// room**, and unless it is public, members no longer write there.
+    /// room**, and unless it is public, members no longer write there. A `lifetime` applies only to new messages.
     ///
     /// # Errors
     /// If the user is no member, the name is taken or not valid, or there are too many rooms.
