@@ -71,7 +71,7 @@ impl From<Problem> for Failure {
             "bad-relay" | "too-many-relays" | "moved-on" => USAGE,
             "no-such-team" | "bad-room" | "team-room" | "not-a-member" | "already-member" | "not-allowed" => USAGE,
             "invitation-refused" | "team-limit" => USAGE,
-            "team-waiting" | "team-behind" | "unconfirmed" => UNCONFIRMED,
+            "team-waiting" | "team-behind" | "unconfirmed" | "no-holder" => UNCONFIRMED,
             "bad-cursor" | "token-reused" | "bad-hook" => USAGE,
             "no-proposal" | "no-such-hook" => NOTHING,
             "listen" => ADDRESS,

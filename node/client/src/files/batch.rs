@@ -34,6 +34,8 @@ const SINGLE_FILE_CODES: [&str; 9] = [
 const PUT_OFF_CODE: &str = "later";
 /// Once any file has been put off, a turn waits only this long for a holder. The node goes on looking between turns.
 const TURN_LENGTH: Duration = Duration::from_millis(250);
+/// How long a former member's file waits for another holder. Meeting the members through a relay takes some seconds.
+const FORMER_MEMBER_WAIT: Duration = Duration::from_secs(10);
 /// How many of the entries that were left out of an archive are named.
 const MAX_NAMED: usize = 10;
 
@@ -44,6 +46,8 @@ pub struct Batch {
     is_several: bool,
     target: SaveTarget,
     extracts: bool,
+    /// Whether a former member's file waits for a holder like any other. Set it if the caller has its own time limit.
+    pub never_gives_up: bool,
     /// The files that had no holder. They come last, and take turns.
     put_off: BTreeMap<Key, PutOff>,
     /// The senders of the files in `put_off`. Their other files are the least likely to have a holder.
@@ -87,6 +91,7 @@ impl Batch {
             is_several,
             target,
             extracts,
+            never_gives_up: false,
             put_off: BTreeMap::new(),
             absent_senders: BTreeSet::new(),
             failures: Vec::new(),
@@ -187,7 +192,10 @@ impl Batch {
             None => now + TURN_LENGTH,
         };
         let others_wait = !self.files.is_empty();
+        let may_give_up = !self.never_gives_up;
+        let give_up_at = first_asked_at.unwrap_or(now) + FORMER_MEMBER_WAIT;
         let progress = |step| match step {
+            TransferProgress::SenderGone if may_give_up && Instant::now() >= give_up_at => Err(sender_gone(file)),
             // The user is told only from a file's second turn on, when the other files have had their first.
             TransferProgress::NoHolder if others_wait => {
                 if was_put_off {
@@ -220,6 +228,12 @@ impl Batch {
             None => Ok(()),
         }
     }
+}
+
+fn sender_gone(file: &SharedFile) -> Problem {
+    let why = "nobody who has it is online, and its sender is not in the team with you; ask the sender for it, or try \
+               again when a colleague who has downloaded it is online";
+    Problem::new("no-holder", format!("{} is not saved: {why}", file.name))
 }
 
 /// Returns where a folder has this file from an earlier run. Blocks.

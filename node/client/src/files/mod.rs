@@ -56,6 +56,8 @@ pub enum TransferProgress {
     Fetching(FileState),
     /// No holder has been online for a while.
     NoHolder,
+    /// No holder is online, and the file's sender is not in the room's team, so perhaps none ever will be.
+    SenderGone,
     /// The number of bytes that were saved so far.
     Saving(u64),
 }

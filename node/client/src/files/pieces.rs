@@ -18,6 +18,8 @@ use crate::rpc::{Problem, Room};
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 /// After how long without a holder the user is told. A node that has just started has not met its peers yet.
 pub(super) const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often a fetch without a holder checks whether the sender is still in the team.
+const SENDER_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How many seconds before the expected end of a fetch saving begins. If the program is killed while it saves, a hidden
 /// folder stays behind. So saving does not run during the whole fetch, which may take hours.
 const HEAD_START_SECONDS: u64 = 10;
@@ -73,6 +75,7 @@ pub(super) struct Pieces<'a, P> {
     file: &'a SharedFile,
     /// Before this, the file is not reported to have no holder.
     patient_until: Instant,
+    next_sender_check: Instant,
     progress: P,
     stage: FetchStage,
     copy: Option<Arc<CopyReader>>,
@@ -80,7 +83,15 @@ pub(super) struct Pieces<'a, P> {
 
 impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     pub(super) fn new(room: &'a Room, file: &'a SharedFile, patient_until: Instant, progress: P) -> Self {
-        Self { room, file, patient_until, progress, stage: FetchStage::Stalled, copy: None }
+        Self {
+            room,
+            file,
+            patient_until,
+            next_sender_check: patient_until,
+            progress,
+            stage: FetchStage::Stalled,
+            copy: None,
+        }
     }
 
     /// Waits until the node holds the file. For a large file with [`PieceOrder::Any`], waits only until it soon will.
@@ -165,6 +176,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
             // Another process may have taken over the profile, and not know of this fetch.
             FileState::Remote => self.room.fetch_file(self.file.key).await?,
             FileState::Waiting { .. } if Instant::now() > self.patient_until => {
+                self.check_sender().await?;
                 (self.progress)(TransferProgress::NoHolder)?
             }
             FileState::Waiting { .. } => {}
@@ -174,6 +186,19 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
             }
         }
         Ok(self.stage)
+    }
+
+    /// Reports it if the user shares the room's team with the file's sender no longer.
+    async fn check_sender(&mut self) -> Result<(), Problem> {
+        let room = self.room;
+        let Some(team) = room.name().team() else { return Ok(()) };
+        if Instant::now() < self.next_sender_check {
+            return Ok(());
+        }
+        self.next_sender_check = Instant::now() + SENDER_CHECK_INTERVAL;
+        let team = room.client().team(team.to_owned()).await?;
+        let is_member = team.members.iter().any(|member| member.person.author == self.file.author);
+        if is_member { Ok(()) } else { (self.progress)(TransferProgress::SenderGone) }
     }
 
     /// Sends pieces that have arrived in the copy. Adds their offsets to `sent`, and returns how many they are.

@@ -2,6 +2,7 @@
 
 import { call } from "../connection.js";
 import { button, byteSize, h } from "../dom.js";
+import { findTeam, teamNameOf } from "../teams/list.js";
 import { kindOf, renderPicture, renderPlayer, whenSeen } from "./media.js";
 
 /** @import { Problem } from "../connection.js" */
@@ -29,8 +30,16 @@ function fetchWhenSeen(element, room, key) {
   });
 }
 
-/** @type {(file: File, key: string, reader: Reader) => HTMLElement} */
-export function renderFile({ name, size, type, status }, key, { room, isGuest }) {
+/** @type {(room: string, sender: string) => string} */
+function whyWaiting(room, sender) {
+  const isGone = findTeam(teamNameOf(room))?.members.every(({ author }) => author !== sender);
+  return isGone
+    ? "Its sender is not in the team with you. It arrives only if a colleague has downloaded it."
+    : "Will arrive when somebody who has it is online.";
+}
+
+/** @type {(file: File, line: {key: string, author: string}, reader: Reader) => HTMLElement} */
+export function renderFile({ name, size, type, status }, { key, author }, { room, isGuest }) {
   const href = `file?${new URLSearchParams({ room, key })}`;
   const label = () => h("div", {}, h("bdi", {}, name), " ", h("small", {}, byteSize(size)));
   const card = (/** @type {Child[]} */ ...more) => h("div", { class: "card file" }, label(), ...more);
@@ -60,13 +69,7 @@ export function renderFile({ name, size, type, status }, key, { room, isGuest })
         h(
           "div",
           { class: "between" },
-          h(
-            "small",
-            {},
-            status.state === "queued"
-              ? "Waiting for other downloads"
-              : "Will arrive when somebody who has it is online.",
-          ),
+          h("small", {}, status.state === "queued" ? "Waiting for other downloads" : whyWaiting(room, author)),
           cancel,
         ),
       );

@@ -106,7 +106,7 @@ export function renderLine(line, reader) {
         ...markup(text, line.markup, line.mentions),
         line.edited && h("small", {}, " (edited)"),
       ),
-    file && renderFile(file, key, reader),
+    file && renderFile(file, line, reader),
     reactions.length > 0 && renderReactions(line, reader),
     !!line.replies &&
       !reader.thread &&

@@ -25,8 +25,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Download files from a room.
 ///
-/// Each file comes from the members who have it, and is checked. If none of them is online, the command waits. An
-/// interrupted download continues where it stopped. Existing files are never replaced.
+/// Each file comes from the members who have it, and is checked. If none of them is online, the command waits,
+/// unless the sender has left the team. An interrupted download continues where it stopped.
+/// Existing files are never replaced.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Get {
     /// The room with the files
@@ -70,6 +71,7 @@ impl Get {
         let is_quiet = matches!(save_to, SaveTarget::Stdout) && context.args.json;
         let requested = self.find(context, &room, &save_to).await?;
         let mut batch = Batch::new(requested, save_to, self.extract)?;
+        batch.never_gives_up = self.timeout.is_some();
         while let Some(file) = batch.next_file() {
             self.save(context, &room, &mut batch, file, is_quiet).await?;
         }
