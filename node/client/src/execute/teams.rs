@@ -1,6 +1,6 @@
 //! The commands for teams: catching up, asking, acting, and letting the members hear of it.
 
-use distchat_node::RoomName;
+use distchat_node::{AuthorId, RoomName};
 use futures::future::try_join_all;
 
 use super::run::Run;
@@ -11,7 +11,7 @@ use crate::private::report::PrivateReport;
 use crate::private::via;
 use crate::report::Report;
 use crate::rpc::Problem;
-use crate::team::{self, TeamAction, TeamOutcome, sync};
+use crate::team::{self, TeamAction, TeamOutcome, TeamReport, files, sync};
 use crate::{catch_up, question};
 
 /// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
@@ -20,6 +20,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     let Some(question) = question::team::before(&run.node(), &mut action).await? else {
         return perform(run, action).await;
     };
+    let question = Box::pin(question::departure::with_files(&run.node(), question, &action, run.policy())).await?;
     let asking = run.policy().asking;
     // Without a terminal, a shell asks only before a removal.
     let is_removal = matches!(action, TeamAction::Remove { .. });
@@ -79,7 +80,7 @@ async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(),
     // The departing member's messages are fetched first. Any that come later are marked as written after the departure.
     waiting.fetch_mail(&node).await;
     let fetching = sync::rooms(&node, team, ANSWER_OF_MEMBERS);
-    if let Ok(fetched) = tokio::time::timeout(waiting.for_transfer(), fetching).await {
+    if let Ok(fetched) = tokio::time::timeout(waiting.for_last_messages(), fetching).await {
         fetched?;
     }
     Ok(())
@@ -111,10 +112,17 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     if team::introduces_user(&node, &action).await {
         people::name_before_meeting(run).await?;
     }
+    if let TeamAction::Remove { team, who, fetch: true, .. } = &action {
+        Box::pin(fetch_files(run, team, who)).await?;
+    }
+    let mut removed = Vec::new();
     match Box::pin(team::run(&node, action.clone())).await? {
         TeamOutcome::Created(room) => private::conclude(run, vec![PrivateReport::Joined(room)]).await?,
         TeamOutcome::Reported(reports) => {
             for report in reports {
+                if let TeamReport::Removed { person, .. } = &report {
+                    removed.push(person.author);
+                }
                 run.tell(Report::Team(report.into())).await;
             }
         }
@@ -137,8 +145,44 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     if let Some(undelivered) = sync::spread(&node, &action, waiting.for_team()).await? {
         run.tell(Report::Team(undelivered.into())).await;
     }
+    if let TeamAction::Remove { team, .. } = &action {
+        Box::pin(name_missing_files(run, team, &removed)).await?;
+    }
     if action.is_change() {
         waiting.linger(&node).await;
+    }
+    Ok(())
+}
+
+/// Fetches the files that only these members hold. A fetch that fails or stalls does not prevent their removal.
+async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), Problem> {
+    let node = run.node();
+    let team = node.team(team.to_owned()).await?;
+    let departing = files::departing(&team, keys);
+    let at_risk = files::survey(&node, &team, &departing).await.at_risk;
+    if at_risk.is_empty() {
+        return Ok(());
+    }
+    let names = files::names(&at_risk);
+    // A chat would show this only after the removal.
+    if run.policy().is_shell() {
+        run.notice(format!("downloading {names}; to remove at once, press Ctrl-C and leave out --fetch")).await;
+    }
+    let patience = run.policy().waiting.for_files();
+    let Ok(failures) = tokio::time::timeout(patience, files::fetch(&node, at_risk)).await else {
+        let why = format!("nobody is removed yet, because the download of {names} goes on: repeat the removal later");
+        return Err(Problem::new("unconfirmed", why));
+    };
+    run.notices(failures).await;
+    Ok(())
+}
+
+async fn name_missing_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result<(), Problem> {
+    let node = run.node();
+    let team = node.team(team.to_owned()).await?;
+    let missing = files::survey(&node, &team, removed).await.at_risk;
+    if !missing.is_empty() {
+        run.tell(Report::Team(TeamReport::MissingFiles { team: team.name, missing }.into())).await;
     }
     Ok(())
 }

@@ -17,6 +17,10 @@ const FIND_MEMBERS: Duration = Duration::from_secs(3);
 const ANSWER_IN_CHAT: Duration = Duration::from_millis(1500);
 /// How long connected members get to answer, even if `--linger` is shorter. The node disconnects a silent one sooner.
 pub(super) const ANSWER_OF_MEMBERS: Duration = Duration::from_secs(3);
+/// How long a shell fetches messages before a departure. Whoever is being removed could go on sending for ever.
+const LAST_MESSAGES: Duration = Duration::from_secs(15);
+/// How long a chat waits for files that the user wants before a removal.
+const FILES_IN_CHAT: Duration = Duration::from_secs(20);
 /// How long after the first peer the others are expected. They answer at about the same time.
 const FURTHER_PEERS: Duration = Duration::from_secs(1);
 
@@ -54,6 +58,19 @@ impl WaitPolicy {
     pub(super) fn for_transfer(self) -> Duration {
         match self {
             Self::Briefly => ANSWER_IN_CHAT,
+            Self::ToTheEnd { .. } => Duration::MAX,
+        }
+    }
+
+    /// Returns how long to wait for the messages of a member who is about to go.
+    pub(super) fn for_last_messages(self) -> Duration {
+        self.for_transfer().min(LAST_MESSAGES)
+    }
+
+    /// Returns how long to wait while files keep arriving.
+    pub(super) fn for_files(self) -> Duration {
+        match self {
+            Self::Briefly => FILES_IN_CHAT,
             Self::ToTheEnd { .. } => Duration::MAX,
         }
     }

@@ -74,12 +74,17 @@ pub enum TeamAction {
         team: String,
     },
     /// Remove people from all rooms of the team
+    ///
+    /// Names the files that only they may have, which the team would lose.
     Remove {
         /// The team
         team: String,
         /// Names or keys, one in each argument
         #[arg(required = true)]
         who: Vec<String>,
+        /// First download the files that only they have; they stay members meanwhile
+        #[arg(long)]
+        fetch: bool,
         /// Do not ask
         #[arg(short, long)]
         yes: bool,

@@ -1,6 +1,7 @@
 //! What users do with teams, in a chat, on the page or with a command.
 
 mod action;
+pub mod files;
 pub mod mentions;
 mod name;
 pub mod report;

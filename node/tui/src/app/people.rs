@@ -96,7 +96,7 @@ impl App {
             block,
         ];
         if let Some(team) = room.team() {
-            let remove = team::TeamAction::Remove { team: team.to_owned(), who: vec![key()], yes: false };
+            let remove = team::TeamAction::Remove { team: team.to_owned(), who: vec![key()], fetch: false, yes: false };
             items.push(run(&format!("remove from {team}"), Command::Team(remove.into())));
         } else if room.is_private() {
             let remove = PrivateAction::Remove { who: vec![key()], confirmed: false };

@@ -214,7 +214,7 @@ impl Button {
             }
             Self::MakeOwner { team, author } => TeamAction::Owner { team, who: author.to_string(), yes: false }.into(),
             Self::RemoveFromTeam { team, author } => {
-                TeamAction::Remove { team, who: vec![author.to_string()], yes: false }.into()
+                TeamAction::Remove { team, who: vec![author.to_string()], fetch: false, yes: false }.into()
             }
             Self::LeaveTeam { team } => TeamAction::Leave { team, yes: false }.into(),
             Self::SetTeamRelay { team, relay } => {

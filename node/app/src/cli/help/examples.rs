@@ -50,6 +50,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("distchat team create acme --via ADDRESS", "with your relay's address"),
     ("distchat team invite acme ana bo", "send Ana and Bo their own"),
     ("distchat team room acme/alerts --keep 30d", "with disappearing messages"),
+    ("distchat team remove acme cy --fetch", "first download what only Cy has"),
     ("distchat team list", ""),
     ("distchat team invitations acme", ""),
     ("distchat team cancel acme ana", ""),

@@ -1,0 +1,161 @@
+//! The files that a team loses when somebody goes, because no other member has fetched them.
+//!
+//! The invariant: a silent peer delays nothing here by more than a few seconds. It may be the one who is being removed.
+
+use std::time::Duration;
+
+use distchat_node::{
+    AUTO_FETCH, AuthorId, ByteSize, FileError, FileState, FileStatus, Role, RoomName, SharedFile, Team,
+};
+use futures::future::join_all;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::files::join_first;
+use crate::rpc::{Client, Problem};
+
+/// How long listing the files, and asking who holds them, may take together.
+const SURVEY_TIME: Duration = Duration::from_secs(3);
+/// How many files the peers are asked about at once.
+const FILES_PER_ROUND: usize = 32;
+/// After how long without a new byte the fetches are no longer waited for.
+const STALL_TIME: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How many files a sentence names.
+const MAX_NAMED: usize = 10;
+
+/// A file of a departing member that nobody who stays is known to hold. A member who is offline may hold it.
+#[derive(Clone, Debug)]
+pub struct FileAtRisk {
+    pub(crate) room: RoomName,
+    pub(crate) file: SharedFile,
+}
+
+#[derive(Default)]
+pub(crate) struct Survey {
+    pub(crate) at_risk: Vec<FileAtRisk>,
+    /// The rooms that are not open here, or could not be read in time.
+    pub(crate) unchecked: Vec<RoomName>,
+}
+
+/// Returns the members with these keys, and those who are removed along with them.
+pub(crate) fn departing(team: &Team, keys: &[String]) -> Vec<AuthorId> {
+    let is_named = |author: AuthorId| keys.contains(&author.to_string());
+    let mut departing = Vec::new();
+    for member in &team.members {
+        let goes_along = member.role == Role::Member && member.came_with.iter().any(|other| is_named(other.author));
+        if is_named(member.person.author) || goes_along {
+            departing.push(member.person.author);
+        }
+    }
+    departing
+}
+
+/// Finds the files at risk. It cannot fail, because no error here may prevent a removal.
+pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -> Survey {
+    let deadline = Instant::now() + SURVEY_TIME;
+    let mut survey = Survey::default();
+    let mut candidates = Vec::new();
+    for room in &team.rooms {
+        let Some(files) = list(node, room, deadline).await else {
+            survey.unchecked.push(room.clone());
+            continue;
+        };
+        for status in files {
+            if departing.contains(&status.file.author) && needs_other_holder(&status, node.author()) {
+                candidates.push(FileAtRisk { room: room.clone(), file: status.file });
+            }
+        }
+    }
+    for round in candidates.chunks(FILES_PER_ROUND) {
+        let mut questions = Vec::new();
+        for candidate in round {
+            questions.push(holders(node, candidate, deadline));
+        }
+        let answers = join_all(questions).await;
+        for (candidate, holders) in round.iter().zip(answers) {
+            if holders.iter().all(|holder| departing.contains(holder)) {
+                survey.at_risk.push(candidate.clone());
+            }
+        }
+    }
+    survey
+}
+
+async fn list(node: &Client, room: &RoomName, deadline: Instant) -> Option<Vec<FileStatus>> {
+    let room = node.room(room)?;
+    timeout_at(deadline, room.files(usize::MAX)).await.ok()?.ok()
+}
+
+fn needs_other_holder(status: &FileStatus, user: AuthorId) -> bool {
+    // If the user leaves, the copy here is of no use to the team. But members fetch small files unasked.
+    if status.file.author == user { status.file.size > AUTO_FETCH } else { status.state != FileState::Held }
+}
+
+/// Returns nobody unless all peers answer in time.
+async fn holders(node: &Client, candidate: &FileAtRisk, deadline: Instant) -> Vec<AuthorId> {
+    if Instant::now() >= deadline {
+        return Vec::new();
+    }
+    match timeout_at(deadline, node.file_holders(candidate.room.clone(), candidate.file.key)).await {
+        Ok(Ok(holders)) => holders,
+        _ => Vec::new(),
+    }
+}
+
+/// Names the first files, with their sizes and rooms.
+pub(crate) fn names(files: &[FileAtRisk]) -> String {
+    let names =
+        files.iter().map(|FileAtRisk { room, file }| format!("{} ({}) in {room}", file.name, ByteSize(file.size)));
+    join_first(names.collect(), MAX_NAMED)
+}
+
+/// Fetches files, and waits for as long as bytes arrive. Returns a notice for each fetch that has failed.
+pub(crate) async fn fetch(node: &Client, files: Vec<FileAtRisk>) -> Vec<String> {
+    let mut unfinished = Vec::new();
+    let mut failures = Vec::new();
+    for wanted in files {
+        match node.fetch_file(wanted.room.clone(), wanted.file.key).await {
+            Ok(()) => unfinished.push(wanted),
+            Err(problem) => failures.push(failure(&wanted, &problem.message)),
+        }
+    }
+
+    let mut finished_bytes: u64 = 0;
+    let mut most_bytes = 0;
+    let mut last_progress = Instant::now();
+    while !unfinished.is_empty() && last_progress.elapsed() < STALL_TIME {
+        sleep(POLL_INTERVAL).await;
+        let mut partial_bytes: u64 = 0;
+        for wanted in std::mem::take(&mut unfinished) {
+            match state(node, &wanted).await {
+                Ok(FileState::Held) => finished_bytes += wanted.file.size,
+                Ok(FileState::Fetching { done, .. } | FileState::Waiting { done }) => {
+                    partial_bytes += done;
+                    unfinished.push(wanted);
+                }
+                Ok(FileState::Failed { message, .. }) | Err(Problem { message, .. }) => {
+                    failures.push(failure(&wanted, &message));
+                    // Its bytes no longer count, which must not look like a stall of the others.
+                    most_bytes = 0;
+                }
+                Ok(_) => unfinished.push(wanted),
+            }
+        }
+        let bytes = finished_bytes + partial_bytes;
+        if bytes > most_bytes {
+            most_bytes = bytes;
+            last_progress = Instant::now();
+        }
+    }
+    failures
+}
+
+async fn state(node: &Client, wanted: &FileAtRisk) -> Result<FileState, Problem> {
+    let mut statuses = node.files_among(wanted.room.clone(), vec![wanted.file.key]).await?;
+    let status = statuses.pop().ok_or(FileError::Unknown)?;
+    Ok(status.state)
+}
+
+fn failure(wanted: &FileAtRisk, why: &str) -> String {
+    format!("{} was not downloaded: {why}", wanted.file.name)
+}
