@@ -2,8 +2,8 @@
 
 use distchat_node::{
     AuthorId, BotName, Concern, Counters, Event, Fingerprint, FingerprintInfo, Form, Imported, Key, Line, Member,
-    Message, MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Reaction, Remembered, Revision, RoomInfo, RoomName,
-    RoomState, RoomTopic,
+    Message, MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Person, Reaction, Remembered, Revision, RoomInfo,
+    RoomName, RoomState, RoomTopic,
 };
 use serde::Serialize;
 
@@ -217,6 +217,8 @@ struct MessageObject<'a> {
     deleted: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pinned: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hidden_by: Option<Person>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retired: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -290,6 +292,7 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
         edited: line.edited,
         deleted: line.body.is_deleted(),
         pinned: line.pinned,
+        hidden_by: line.hidden_by.clone(),
         retired: line.retired,
         exposed: line.exposed,
         non_member: line.non_member,

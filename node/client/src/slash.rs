@@ -123,9 +123,7 @@ pub const COMMANDS: &[Slash] = &[
     slash("/unmute WHO", "show a muted member's messages again", |arg| {
         Ok(Command::Unmute(arg.required("a name or a key")?.into()))
     }),
-    slash("/team [COMMAND]", "list teams; or create, room, invite, remove, members", |arg| {
-        super::team::TeamAction::parse(arg.text).map(|action| Command::Team(action.into()))
-    }),
+    slash("/team [COMMAND]", "list teams; or create, room, invite, remove, members", |arg| team_command(arg.text)),
     slash("/private LABEL", "make a private room; add --keep 7d, --via ADDRESS", |arg| {
         let (rest, relay) = without_relay(arg.required("a label")?)?;
         let (label, lifetime) = label_and_lifetime(&rest)?;
@@ -455,6 +453,16 @@ pub fn with_emoji(mut post: Post) -> Post {
     post
 }
 
+/// Reads what follows `/team`. Without a room and an id, `hide` is about the selected message.
+fn team_command(text: &str) -> Result<Command, String> {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    match words.as_slice() {
+        ["hide"] => Ok(Command::Post(Post::Hide { to: KEY_CHOSEN_LATER, hidden: true })),
+        ["hide", "--off"] => Ok(Command::Post(Post::Hide { to: KEY_CHOSEN_LATER, hidden: false })),
+        _ => super::team::TeamAction::parse(text).map(Command::from),
+    }
+}
+
 /// Returns the line that a user types for a post.
 pub fn line(post: &Post) -> String {
     match post {
@@ -469,6 +477,7 @@ pub fn line(post: &Post) -> String {
         Post::Edit { text, .. } => format!("/edit {text}"),
         Post::Retraction { .. } => "/delete".to_owned(),
         Post::Pin { pinned, .. } => if *pinned { "/pin" } else { "/unpin" }.to_owned(),
+        Post::Hide { hidden, .. } => if *hidden { "/team hide" } else { "/team hide --off" }.to_owned(),
         Post::Topic { text } => format!("/topic {}", if text.is_empty() { "-" } else { text }),
         _ => String::new(),
     }

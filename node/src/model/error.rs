@@ -94,6 +94,7 @@ impl RoomError {
             Self::Clock => "clock",
             // This enum cannot get new variants, so a `PostError` can only be recognized by its text.
             Self::Store(_) if *self == Self::from(PostError::TokenReused) => "token-reused",
+            Self::Store(_) if *self == Self::from(PostError::MayNotHide) => "not-allowed",
             Self::Store(_) => "store",
         }
     }

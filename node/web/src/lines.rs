@@ -5,6 +5,7 @@ use distchat_client::escape::{visible, visible_start};
 use distchat_client::markup::{self, Block};
 use distchat_client::rpc::{Problem, operations};
 use distchat_client::search::{Results, matches, page as search_page};
+use distchat_client::team;
 use distchat_node::{
     AuthorId, Concern, Delivery, FileError, FileState, FileStatus, Key, Mention, Page, Reactions, RoomName,
 };
@@ -91,6 +92,9 @@ pub(super) struct Line {
     markup: Option<Vec<Block>>,
     action: bool,
     deleted: bool,
+    /// The name of the admin who has hidden it. It is then `deleted`, too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hidden_by: Option<String>,
     edited: bool,
     pinned: bool,
     /// Whether the author has retired their key, and the line may be newer than that. A thief may have written it.
@@ -160,12 +164,17 @@ impl Quote {
                 key,
                 author,
                 nick: Some(escaped(&line.nick)),
-                text: Some(start(&line.body.to_string())),
+                text: Some(start(&quoted_text(line))),
                 bot: Bot::of(line, || start(&line.display_text())),
             },
             _ => Self { key, author, nick: None, text: None, bot: None },
         }
     }
+}
+
+/// A bot's prefix stays in the text.
+fn quoted_text(line: &distchat_node::Line) -> String {
+    if line.hidden_by.is_some() { line.display_text().into_owned() } else { line.body.to_string() }
 }
 
 impl File {
@@ -204,6 +213,7 @@ impl Line {
             markup: markup::parse(&escaped(line.text())),
             action: line.body.is_action(),
             deleted: line.body.is_deleted(),
+            hidden_by: line.hidden_by.as_ref().map(|admin| escaped(&team::report::name(admin))),
             edited: line.edited,
             pinned: line.pinned,
             retired: line.retired,

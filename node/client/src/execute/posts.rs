@@ -7,12 +7,13 @@ use distchat_node::{Key, Line, Page, Post, RoomName};
 use super::run::Run;
 use super::target::{self, DefaultTarget, LOOK_BACK};
 use super::{people, rooms, warnings};
+use crate::command::KEY_CHOSEN_LATER;
 use crate::private::secret;
 use crate::private::via::mailbox;
 use crate::question::addressee;
 use crate::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
-use crate::team::mentions;
+use crate::team::{hiding, mentions};
 use crate::{catch_up, clock, profile, text};
 
 /// How many characters are quoted of a message that was edited or deleted.
@@ -60,6 +61,12 @@ async fn warn_of_new_name(run: &mut Run, room: Room) -> Result<(), Problem> {
 
 pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
     let room = run.room()?;
+    if let Post::Hide { to, hidden } = post {
+        let selected = if to == KEY_CHOSEN_LATER { None } else { Some(to) };
+        let notice = hiding::selected(&room, selected, hidden, run.context.token).await?;
+        run.notice(notice).await;
+        return Ok(());
+    }
     post_in(run, &room, post, None).await
 }
 

@@ -15,7 +15,7 @@ pub fn unchosen_target(post: &mut Post) -> Option<&mut Key> {
 
 /// Whether the user can edit or delete a line that they have chosen. It may be their bot's.
 pub fn is_revisable(line: &Line) -> bool {
-    line.own && !line.body.is_deleted()
+    line.own && !line.is_retracted()
 }
 
 /// Which line a post is about, if the user has selected none: the newest that fits.
@@ -47,7 +47,8 @@ impl DefaultTarget {
         match post {
             Post::Edit { .. } | Post::Retraction { .. } => Self {
                 looks_further: true,
-                fits: |line| line.is_by_user() && !line.body.is_deleted(),
+                // A hidden line fits, or an author who is slower than the admin would delete the line before it.
+                fits: |line| line.is_by_user() && !line.is_retracted(),
                 wanted: "message of yours that is not deleted",
                 error_code: "nothing-to-change",
                 past_participle: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),

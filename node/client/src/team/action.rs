@@ -129,6 +129,21 @@ pub enum TeamAction {
         #[arg(long)]
         off: bool,
     },
+    /// Hide anybody's message for all members
+    ///
+    /// Only an admin can. The message stays on the members' disks, and release 0.6 still shows it. In the chat,
+    /// `/team hide` alone hides the selected message.
+    Hide {
+        /// The room with the message, such as acme/dev
+        #[arg(value_name = "TEAM/ROOM", value_parser = RoomName::parse_local)]
+        target: RoomName,
+        /// The message's id as `history --json` prints it, or at least the first 8 digits
+        #[arg(long, value_name = "ID", value_parser = units::message_id)]
+        id: String,
+        /// Show the message again
+        #[arg(long)]
+        off: bool,
+    },
     /// Show or change the team's relay
     Via {
         /// The team
@@ -171,7 +186,7 @@ impl TeamAction {
     pub fn team(&self) -> Option<&str> {
         match self {
             Self::List | Self::Create { .. } => None,
-            Self::Room { target, .. } | Self::Archive { target, .. } => target.team(),
+            Self::Room { target, .. } | Self::Archive { target, .. } | Self::Hide { target, .. } => target.team(),
             Self::Invite { team, .. }
             | Self::Invitations { team }
             | Self::Cancel { team, .. }

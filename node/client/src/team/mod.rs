@@ -2,6 +2,7 @@
 
 mod action;
 pub mod files;
+pub(crate) mod hiding;
 pub mod mentions;
 mod name;
 pub mod report;
@@ -80,6 +81,7 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
             );
             change(team_of(&target)?, TeamChange::Archive(target, !off), text).await?
         }
+        TeamAction::Hide { target, id, off } => Box::pin(hiding::by_id(node, &target, &id, !off)).await?,
         TeamAction::Via { team, address: None } => TeamReport::Relay(node.team(team).await?),
         TeamAction::Via { team, address: Some(text) } => {
             let is_off = matches!(text.expose().to_lowercase().as_str(), "off" | "none");

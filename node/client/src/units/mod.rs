@@ -29,3 +29,9 @@ impl ParseError {
         }
     }
 }
+
+/// Reads the id of a message, or its first digits.
+pub fn message_id(text: &str) -> Result<String, String> {
+    let is_id = (8..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_id { Ok(text.to_ascii_lowercase()) } else { Err("an id has 8 to 64 hex digits".to_owned()) }
+}

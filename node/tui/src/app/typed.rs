@@ -130,6 +130,11 @@ impl App {
         };
         let name = room.name.clone();
         room.selected = None;
+        // A hide goes as a command, whose result tells the admin who can still read the message.
+        if matches!(post, Post::Hide { .. }) {
+            self.effects.push(Effect::Command(Command::Post(post)));
+            return;
+        }
         if let (Some(thread), Post::Text { text }) = (&room.thread, &mut post) {
             post = Post::Reply { to: thread.key, text: std::mem::take(text) };
         }
@@ -245,6 +250,7 @@ impl App {
     fn target(&mut self, post: &Post) -> Result<Key, String> {
         let room = self.room_mut().ok_or(NO_ROOM)?;
         let DefaultTarget { fits, wanted: what, .. } = DefaultTarget::of(post);
+        let has_default = !matches!(post, Post::Hide { .. });
         let entries = room.active_transcript().entries();
         match room.selected {
             Some(selected) if post.is_revision() => {
@@ -256,7 +262,7 @@ impl App {
                 room.active_transcript_mut().jump(selected);
                 Err("this is the selected message: Enter goes ahead, Esc deselects it".into())
             }
-            None if room.active_transcript().is_up_to_date() => {
+            None if has_default && room.active_transcript().is_up_to_date() => {
                 let newest = entries.values().rfind(|line| fits(line));
                 newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {what}"))
             }

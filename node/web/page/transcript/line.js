@@ -98,7 +98,7 @@ export function renderLine(line, reader) {
     reply &&
       reply.key !== reader.thread &&
       h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
-    line.deleted && h("div", { class: "text deleted dim" }, "This message was deleted."),
+    line.deleted && h("div", { class: "text deleted dim" }, ...whyDeleted(line)),
     !!text &&
       h(
         "div",
@@ -132,6 +132,10 @@ export function renderLine(line, reader) {
   element.classList.toggle("has-receipt", !!line.delivery);
   return element;
 }
+
+/** @type {(line: Line) => (Node | string)[]} */
+const whyDeleted = ({ hidden_by: admin }) =>
+  admin ? ["This message was hidden by ", h("bdi", {}, admin), "."] : ["This message was deleted."];
 
 /** @type {(line: Line) => HTMLElement} */
 const renderMuted = (line) =>

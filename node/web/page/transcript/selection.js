@@ -79,8 +79,8 @@ export class Selection {
     if (row === this.#current?.row) return;
     this.#current?.row.element.classList.remove("selected");
     this.#current?.toolbar.remove();
-    this.#current =
-      row && !row.line.deleted ? { row, tapY, toolbar: renderToolbar(row.line, this.#reader) } : undefined;
+    const tools = row && renderToolbar(row.line, this.#reader);
+    this.#current = row && tools ? { row, tapY, toolbar: tools } : undefined;
     if (!this.#current) return;
     const { toolbar } = this.#current;
     const { element } = this.#current.row;

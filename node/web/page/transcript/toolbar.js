@@ -4,6 +4,7 @@ import { call, tryLater } from "../connection.js";
 import { button, h } from "../dom.js";
 import { copyLink } from "../links.js";
 import { openMenu } from "../menu.js";
+import { findTeam, isAdmin, teamNameOf, whyReadOnly } from "../teams/list.js";
 import { toggleReaction } from "./reactions.js";
 
 /** @import { Line } from "../types.js" */
@@ -23,8 +24,28 @@ async function offerDeletion(toolbar, line, room) {
   if (ownGuests.get(author)) toolbar.lastChild?.before(button("Delete", ask));
 }
 
-/** @type {(line: Line, reader: Reader) => HTMLElement} */
+/** @type {(reader: Reader) => boolean} */
+function mayHide({ room }) {
+  const team = findTeam(teamNameOf(room));
+  return !!team && isAdmin(team) && !whyReadOnly(room);
+}
+
+/** @type {(line: Line, reader: Reader) => HTMLElement | null} */
+function renderHiddenToolbar(line, reader) {
+  const buttons = [
+    mayHide(reader) && button("Show again", () => reader.post({ do: "hide", to: line.key, hidden: false })),
+    line.author === reader.me && button("Delete", () => reader.askToDelete(line)),
+  ];
+  return buttons.some(Boolean) ? h("div", { class: "toolbar" }, ...buttons) : null;
+}
+
+/**
+ * Returns nothing if the reader can do nothing with the line.
+ * @type {(line: Line, reader: Reader) => HTMLElement | null}
+ */
 export function renderToolbar(line, reader) {
+  if (line.hidden_by) return renderHiddenToolbar(line, reader);
+  if (line.deleted) return null;
   const isOwn = line.author === reader.me;
   const showMore = () => {
     const row = /** @type {HTMLElement} */ (more.closest(".line"));
@@ -34,6 +55,7 @@ export function renderToolbar(line, reader) {
       ["Copy link", () => copyLink(line.key)],
       reader.hasInbox && ["Mark as unread", () => reader.markUnread(line)],
       !isOwn && !reader.isGuest && ["About the author", () => reader.showAuthor(line, row)],
+      mayHide(reader) && ["Hide for everybody", () => reader.post({ do: "hide", to: line.key, hidden: true })],
     ]);
   };
   const more = button("⋯", showMore, { "aria-label": "More actions", "aria-haspopup": "dialog" });

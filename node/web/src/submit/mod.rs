@@ -262,6 +262,7 @@ pub(super) fn parse_command(line: String) -> Result<Command, Problem> {
 pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
     let mut post = match command {
         Command::Lines(_) | Command::Nick(_) | Command::Search(_) => return Ok(()),
+        Command::Post(Post::Hide { .. }) => return Err(forbidden()),
         Command::Post(post) => post.clone(),
         _ => return Err(forbidden()),
     };

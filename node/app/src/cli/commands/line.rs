@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use distchat_client::command::{Command, KEY_CHOSEN_LATER, Listing};
+use distchat_client::units;
 use distchat_node::{Post, RoomName};
 
 use super::catch_up::CatchUp;
@@ -38,7 +39,7 @@ pub(crate) struct Selector {
     target: RoomName,
 
     /// Use this message instead of the latest: its id as --json prints it, or at least the first 8 digits
-    #[arg(long, value_name = "ID", value_parser = id)]
+    #[arg(long, value_name = "ID", value_parser = units::message_id)]
     id: Option<String>,
 }
 
@@ -83,9 +84,4 @@ impl Selector {
     fn change(&self, post: Post) -> Command {
         Command::ChangeLine { post, id: self.id.clone() }
     }
-}
-
-fn id(text: &str) -> Result<String, String> {
-    let is_id = (8..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if is_id { Ok(text.to_ascii_lowercase()) } else { Err("an id has 8 to 64 hex digits".to_owned()) }
 }
