@@ -189,7 +189,8 @@ impl Report {
 }
 
 /// What a user must know who edits or deletes a line.
-pub const COPIES_STAY: &str = "the old text stays on members' computers, and old versions of distchat show it";
+pub const COPIES_STAY: &str =
+    "the old text stays on members' computers, and old versions of distchat show it, so change any password in it";
 
 impl From<Problem> for Report {
     fn from(problem: Problem) -> Self {
