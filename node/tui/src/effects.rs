@@ -1,5 +1,6 @@
 //! Carries out the requests of the chat, with the library.
 
+use distchat_client::devices::old_key;
 use distchat_client::execute::{Outcome, inbox};
 use distchat_client::files::paths;
 use distchat_client::rpc::{Client, Problem};
@@ -94,7 +95,8 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
         IoRequest::Contacts => EffectResult::Contacts(node.contacts().await.ok()?),
         IoRequest::Search(words) => {
             let results = search::page(&node, current.as_ref(), &words, None).await;
-            results.map_or_else(failed, |results| EffectResult::Found { words, results })
+            let elsewhere = old_key::messages_hint(&node).await;
+            results.map_or_else(failed, |results| EffectResult::Found { words, results, elsewhere })
         }
         IoRequest::List(source) => {
             EffectResult::Listed { result: lists::fetch(&node, current.as_ref(), &source).await, source }

@@ -1,6 +1,7 @@
 //! The lines of a transcript as the page shows them. Raw messages never reach a browser: they contain the room's id.
 
 use data_encoding::HEXLOWER;
+use distchat_client::devices::old_key;
 use distchat_client::escape::{visible, visible_start};
 use distchat_client::markup::{self, Block};
 use distchat_client::rpc::{Problem, operations};
@@ -247,12 +248,14 @@ pub(super) struct Found {
     /// Whether messages are still being indexed, so that hits may be missing.
     pub(super) indexing: bool,
     more: bool,
+    /// Says where the messages are that the search does not cover. Guests are not told.
+    elsewhere: Option<String>,
 }
 
 impl Found {
     pub(super) fn new(words: &str, Results { found, more }: Results) -> Self {
         let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()).with_matches(words));
-        Self { hits: hits.collect(), indexing: found.indexing.is_some(), more }
+        Self { hits: hits.collect(), indexing: found.indexing.is_some(), more, elsewhere: None }
     }
 }
 
@@ -332,6 +335,7 @@ operations! {
     #[operation("search", Read, page = Owner)]
     fn search(&self, words: String, #[serde(default)] current: Option<RoomName>, before: Option<Key>) -> Found {
         let results = search_page(&self.web.node, current.as_ref(), &words, before).await?;
-        Ok(Found::new(&words, results))
+        let elsewhere = old_key::messages_hint(&self.web.node).await;
+        Ok(Found { elsewhere, ..Found::new(&words, results) })
     }
 }

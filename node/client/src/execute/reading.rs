@@ -7,6 +7,7 @@ use distchat_node::{Found, Key, Line, Page, Query};
 use super::rooms;
 use super::run::Run;
 use crate::command::{HistorySelection, Listing};
+use crate::devices::old_key;
 use crate::report::Report;
 use crate::rpc::{MAX_FOUND, Problem, Room};
 use crate::slash::HISTORY;
@@ -48,6 +49,9 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
     if !sync && !node.is_attached() {
         let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
         run.notice(hint.to_owned()).await;
+    }
+    if room.name().is_conversation() {
+        point_to_old_messages(run).await;
     }
     run.outcome.current = Some(room.name().clone());
     match listing {
@@ -115,7 +119,16 @@ async fn print(run: &mut Run, room: &Room, lines: Vec<Line>) {
 pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> {
     let found = search::run(&run.node(), &words).await?;
     run.tell(Report::Found(found)).await;
+    point_to_old_messages(run).await;
     Ok(())
+}
+
+async fn point_to_old_messages(run: &mut Run) {
+    if run.context.guest.is_none() {
+        let node = run.node();
+        let hint = old_key::messages_hint(&node).await;
+        run.notices(hint).await;
+    }
 }
 
 pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(), Problem> {
@@ -125,6 +138,9 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     run.tell(Report::Found(found)).await;
     if newest > MAX_FOUND && hits == MAX_FOUND {
         run.notice(format!("only the newest {MAX_FOUND} are shown: add words to find others")).await;
+    }
+    if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
+        point_to_old_messages(run).await;
     }
     match hits {
         0 if is_complete => Err(Problem::already_told("nothing-found")),

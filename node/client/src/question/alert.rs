@@ -11,6 +11,7 @@ use distchat_node::{
 
 use super::Question;
 use crate::command::Command;
+use crate::devices::old_key;
 use crate::devices::report::asking;
 use crate::homes;
 use crate::homes::report::{networks, who};
@@ -104,6 +105,7 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     let devices = node.devices().await.unwrap_or_default();
     alerts.extend(devices.iter().find(|device| device.kind == DeviceKind::Clone && device.online).map(of_clone));
     alerts.extend(private::retired(node).await.iter().map(|(contact, offered)| retirement(contact, offered)));
+    alerts.extend(old_key::alerts(node, current).await);
     alerts
 }
 

@@ -52,8 +52,8 @@ pub(crate) enum EffectResult {
     Reconnected(Vec<String>),
     /// Something went wrong that the user should know about.
     Failed(String),
-    /// The results of a search.
-    Found { words: String, results: Results },
+    /// The results of a search, and where the messages are that it does not cover.
+    Found { words: String, results: Results, elsewhere: Option<String> },
     /// The result of [`IoRequest::List`].
     Listed { source: ListSource, result: Result<ListContent, Problem> },
     /// The result of [`IoRequest::Thread`].
@@ -123,11 +123,15 @@ impl App {
                 }
             }
             EffectResult::Failed(problem) => self.error_notice(&problem),
-            EffectResult::Found { words, results } if results.found.hits.is_empty() => {
-                self.notice(&format!("nothing was found for {words}{}", indexing_note(results.found.indexing)));
-            }
-            EffectResult::Found { words, results } => {
-                self.open_list(ListSource::Search { words, pages: 1 }, ListContent::Hits(results))
+            EffectResult::Found { words, results, elsewhere } => {
+                if results.found.hits.is_empty() {
+                    self.notice(&format!("nothing was found for {words}{}", indexing_note(results.found.indexing)));
+                } else {
+                    self.open_list(ListSource::Search { words, pages: 1 }, ListContent::Hits(results));
+                }
+                if let Some(hint) = elsewhere {
+                    self.notice(&hint);
+                }
             }
             EffectResult::Listed { source, result } => self.list_loaded(&source, result),
             EffectResult::Thread { room, key, number, load, result } => {

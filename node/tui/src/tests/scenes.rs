@@ -594,7 +594,11 @@ fn search_hits_can_be_read_and_clicked() {
             message: message(second, 2, &format!("a needle, number {second}.")),
         });
         let found = Found { hits: hits.collect(), indexing: None };
-        scene.app.done(EffectResult::Found { words: "needle".to_owned(), results: Results { found, more: false } });
+        scene.app.done(EffectResult::Found {
+            words: "needle".to_owned(),
+            results: Results { found, more: false },
+            elsewhere: None,
+        });
         scene.settle();
         scene.press(KeyCode::End);
         let row = scene.rows().iter().position(|row| row.contains("a needle, number 37.")).unwrap();

@@ -147,7 +147,11 @@ fn a_room_that_is_first_seen_at_an_old_message_has_nothing_unread() {
     let mut scene = scene(1);
     let hit = Hit { room: room_name("rust"), message: message(1_000, 2, "") };
     let found = Found { hits: vec![hit], indexing: None };
-    scene.app.done(EffectResult::Found { words: "message".to_owned(), results: Results { found, more: false } });
+    scene.app.done(EffectResult::Found {
+        words: "message".to_owned(),
+        results: Results { found, more: false },
+        elsewhere: None,
+    });
     scene.press(KeyCode::Enter);
     scene.history.insert(room_name("rust"), numbered(1_000).map(|message| (message.key, message.into())).collect());
     scene.settle();

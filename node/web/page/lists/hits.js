@@ -10,7 +10,7 @@ import { openPanel } from "./panel.js";
 /** @import { Chat } from "../chat.js" */
 /** @import { Excerpt, Line } from "../types.js" */
 /** @typedef {{room: string, line: Excerpt & Partial<Line>, matches?: [number, number][]}} ListedHit */
-/** @typedef {{hits: ListedHit[], more?: boolean, indexing?: boolean}} HitPage */
+/** @typedef {{hits: ListedHit[], more?: boolean, indexing?: boolean, elsewhere?: string | null}} HitPage */
 
 const when = timeFormat({ month: "short", day: "numeric", hour: "numeric", minute: "2-digit" });
 const date = timeFormat({ dateStyle: "medium" });
@@ -87,7 +87,10 @@ export async function showHits(chat, { title, room, empty, takes }, load) {
         rows.unshift(h("p", { class: "banner" }, "Some older messages cannot be searched yet. Try again in a moment."));
       if (pages.at(-1)?.more)
         rows.push(button("Show older ones", () => extend(pages, pages.length + 1), { class: "older" }));
-      return rows.length ? rows : [empty];
+      if (!rows.length) rows.push(empty);
+      const elsewhere = pages[0]?.elsewhere;
+      if (elsewhere) rows.push(h("p", { class: "dim" }, "Your ", ...markup(elsewhere, null), "."));
+      return rows;
     });
   draw();
   const shows = (/** @type {Line} */ line) => takes?.(line) || hits().some((hit) => hit.line.key === line.key);

@@ -31,6 +31,7 @@ mod web;
 
 use clap::Subcommand;
 use distchat_client::command::Command;
+use distchat_client::devices::old_key;
 use distchat_client::execute::warnings;
 use distchat_client::exit::Failure;
 use distchat_client::rpc::FrontEnd;
@@ -205,6 +206,10 @@ impl Verb {
         }
         if matches!(self, Self::Daemon | Self::Web(_)) {
             hook::check(context).await?;
+        }
+        let is_about_team = matches!(self, Self::Team(_)) || room.as_ref().is_some_and(|room| room.team().is_some());
+        if is_about_team && let Some(reminder) = old_key::teams_reminder(&context.client).await {
+            context.notice(reminder).await?;
         }
         let result = Box::pin(self.perform(context)).await;
         if let Some(room) = written_room
