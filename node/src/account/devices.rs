@@ -28,6 +28,9 @@ pub(crate) struct Devices {
     was: Option<DeviceId>,
     /// Whether this profile has got its key from another device.
     is_linked: bool,
+    /// Whether this profile is a copy whose original has never turned up.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_lost_original: bool,
     /// The default nick of the first device, for a user who has chosen none.
     nick: Option<String>,
     others: BTreeMap<DeviceId, OtherDevice>,
@@ -89,7 +92,10 @@ pub(super) fn handle(step: &mut Step<'_>, input: DeviceInput) {
             devices.group.get_or_insert(new_group);
             // If this profile is a copy, it stops waiting for its original. Otherwise it would post no decisions for
             // the new device.
-            step.account.baseline = None;
+            let was_waiting = step.account.baseline.take().is_some();
+            if was_waiting {
+                devices.note_lost_original();
+            }
         }
         DeviceInput::Met(identity) => devices.meet(&identity, now_ms),
         DeviceInput::Saw(ids) => {
@@ -123,6 +129,15 @@ impl Devices {
 
     pub(crate) fn has_others(&self) -> bool {
         self.others.values().any(OtherDevice::is_listed)
+    }
+
+    /// Whether another profile is known to have had the key, even if it is no longer listed.
+    pub(super) fn was_key_elsewhere(&self) -> bool {
+        self.has_lost_original || !self.others.is_empty() || !self.clones.is_empty()
+    }
+
+    pub(super) fn note_lost_original(&mut self) {
+        self.has_lost_original = true;
     }
 
     /// Whether a listed device has not been seen since a time.

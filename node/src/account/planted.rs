@@ -22,6 +22,8 @@ pub(super) enum Bug {
     KeepsKey,
     /// Imported messages are served although the roster is older.
     ServesImport,
+    /// A restored profile hands its team over without having heard from a member.
+    RetiresUnheard,
 }
 
 #[cfg(test)]

@@ -168,6 +168,7 @@ pub(super) fn expire_baseline(step: &mut Step<'_>) {
     let is_expired = step.context.now_ms > baseline.at_ms + BASELINE_LIFETIME_MS;
     if is_expired && !step.account.devices.has_others() {
         step.account.baseline = None;
+        step.account.devices.note_lost_original();
     }
 }
 

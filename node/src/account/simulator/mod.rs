@@ -58,6 +58,12 @@ fn invariants_of_teams_hold() {
     run_seeds(teams::run);
 }
 
+#[test]
+fn retiring_from_an_old_backup_undoes_nothing() {
+    run_seeds(teams::retiring::run);
+    catch(teams::retiring::run, &[(Bug::RetiresUnheard, "changes are undone")]);
+}
+
 /// An admin who is out meets others who are out, and somebody whose join is void has a second device.
 #[test]
 fn all_devices_of_the_removed_know_it() {

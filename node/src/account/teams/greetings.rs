@@ -85,7 +85,7 @@ fn unlisted<'a>(record: &'a TeamRecord, theirs: &Greeting) -> Option<Vec<&'a Ent
 }
 
 /// Whether the sender of a greeting treats the receiver as a fellow member. Only then does it send `unaware`.
-fn is_between_members(greeting: &Greeting) -> bool {
+pub(super) fn is_between_members(greeting: &Greeting) -> bool {
     greeting.unaware.is_some()
 }
 

@@ -12,6 +12,7 @@ pub(crate) mod greetings;
 pub(crate) mod invitations;
 pub(crate) mod mail;
 pub(crate) mod report;
+pub(crate) mod retiring;
 pub(crate) mod rooms;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -75,7 +75,8 @@ impl Node {
     }
 
     /// Retires the user's key for good, and offers the key of the new profile `new` instead. This is posted in every
-    /// room and accepted conversation that has a message. Others hear of it while either profile runs.
+    /// room and accepted conversation that has a message, and in the joined private and team rooms.
+    /// Others hear of it while either profile runs.
     ///
     /// The user's messages that are here now, and dated up to `until`, count as genuine. Returns the private rooms,
     /// which the old key can read until [`Node::replace_private`] moves them on.

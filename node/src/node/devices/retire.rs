@@ -1,5 +1,7 @@
 //! Giving up the user's key for that of a new profile.
 
+use std::collections::BTreeSet;
+
 use distchat_crdt::{Key, Message, RoomId, RoomName, Signer, Timestamp, device::Retired, kind};
 
 use crate::{
@@ -50,18 +52,32 @@ impl Node {
         Ok(())
     }
 
-    /// Posts the retirement in each room and accepted conversation that has a message. Returns these rooms, without
-    /// the conversations.
-    async fn announce_retirement(&self, successor: &dyn Signer, until: Timestamp) -> Result<Vec<Room>, RoomError> {
+    /// Returns the rooms and accepted conversations that have a message, and the joined rooms of the account. Those
+    /// may be empty only here, because this profile is an early backup.
+    async fn rooms_to_tell(&self) -> Result<BTreeSet<RoomName>, RoomError> {
         let contacts = self.contacts();
-        let mut rooms = Vec::new();
+        let mut names = BTreeSet::new();
         for stored in self.stored_rooms().await? {
             let is_unaccepted =
                 contacts.iter().any(|contact| contact.room == stored.name && contact.standing != Standing::Accepted);
-            if stored.messages == 0 || is_unaccepted {
-                continue;
+            if stored.messages > 0 && !is_unaccepted {
+                names.insert(stored.name);
             }
-            let room = self.open_room(&stored.name).await?;
+        }
+        let account = self.inner.account.read();
+        for entry in account.rooms.iter() {
+            if entry.partner.is_none() && entry.is_joined() && entry.departure().is_none() {
+                names.insert(entry.alias.name());
+            }
+        }
+        Ok(names)
+    }
+
+    /// Posts the retirement. Returns the rooms that have got it, without the conversations.
+    async fn announce_retirement(&self, successor: &dyn Signer, until: Timestamp) -> Result<Vec<Room>, RoomError> {
+        let mut rooms = Vec::new();
+        for name in self.rooms_to_tell().await? {
+            let room = self.open_room(&name).await?;
             match self.post_retirement(&room, successor, until).await {
                 // A full room takes nothing, and must not keep the others from hearing of it.
                 Err(error @ RoomError::Paused { .. }) => self.hub().warn("retirement-unsent", error.to_string()),

@@ -8,7 +8,7 @@ use distchat_crdt::{
     relay::RelayAddress,
     team::{Invitation, Role, TeamId},
 };
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     TeamDriver,
@@ -25,6 +25,7 @@ use crate::{
             commands::{self, TeamCommand},
             invitations, mail,
             report::{self, Report},
+            retiring::{self, Evidence, Verdict},
             rooms,
         },
     },
@@ -53,6 +54,8 @@ use crate::{
 
 /// How long a newcomer waits for a member.
 const JOIN_WAIT: Duration = Duration::from_secs(15);
+/// No event reports a greeting that changes nothing.
+const WITNESS_POLL: Duration = Duration::from_millis(40);
 
 /// The teams of a node's user. Each member has all rooms of a team, and a removal holds in all of them.
 ///
@@ -328,19 +331,63 @@ impl Teams {
         Ok(())
     }
 
+    /// Returns the names of the teams in which [`Teams::retire`] may undo what the user has done on another device, or after a
+    /// backup. A linked or restored profile first waits up to `patience` to hear from other members or the relay.
+    pub async fn outdated(&self, patience: Duration) -> Vec<String> {
+        let started = Instant::now();
+        loop {
+            let mut verdicts = self.verdicts();
+            let are_current = verdicts.iter().all(|(_, verdict)| *verdict == Verdict::Current);
+            if are_current || started.elapsed() >= patience {
+                verdicts.retain(|(_, verdict)| *verdict == Verdict::Outdated);
+                return verdicts.into_iter().map(|(name, _)| name).collect();
+            }
+            sleep(WITNESS_POLL).await;
+        }
+    }
+
+    fn verdicts(&self) -> Vec<(String, Verdict)> {
+        let account = self.account.read();
+        let mut verdicts = Vec::new();
+        for record in account.teams.iter() {
+            let evidence = Evidence {
+                witnesses: self.links.witnesses(record.id()),
+                is_mailbox_fetched: self.relays.rosters().is_fetched(record.id()),
+            };
+            verdicts.push((record.alias.clone(), retiring::judge(&account, record, &evidence)));
+        }
+        verdicts
+    }
+
     /// Takes a key that [`Node::retire`] has given up out of its teams. The owner hands over to the key of `new` first; any other
     /// new key needs an invitation. `new` gets what it needs to tell the members.
     ///
-    /// Let this node be [in sync](Team::is_in_sync) before: what the key has done on another device and is not known here is undone.
+    /// Ask [`Teams::outdated`] before: what the key has done on another device and is not known here is undone.
     ///
     /// # Errors
     /// If the key is not retired, a team is behind, or a profile cannot be written. The other teams are done all the same.
     pub async fn retire(&self, new: &Node) -> Result<(), PrivateError> {
+        let me = self.account.me();
+        if !self.retirements.has(&me) {
+            return Err(PrivateError::Key(me));
+        }
+        self.retire_except(new, &[]).await
+    }
+
+    /// Like [`Teams::retire`], but leaves the teams named in `waiting` for a later call. It does not check that the key is retired,
+    /// because a profile may have no room in which to say so.
+    ///
+    /// # Errors
+    /// If `new` has the same key, a team is behind, or a profile cannot be written. The other teams are done all the same.
+    pub async fn retire_except(&self, new: &Node, waiting: &[String]) -> Result<(), PrivateError> {
         let account = self.account.read();
-        let until = self.retirements.since(&account.me).ok_or(PrivateError::Key(account.me))?;
+        if new.author() == account.me {
+            return Err(PrivateError::Key(account.me));
+        }
+        let until = self.retirements.since(&account.me).unwrap_or(Timestamp::MAX);
         let mut result = Ok(());
         for team in account.teams.iter() {
-            if team.role(account.me).is_none() {
+            if team.role(account.me).is_none() || waiting.contains(&team.alias) {
                 continue;
             }
             let nick = self.own_nick().await?;

@@ -17,7 +17,10 @@ use libp2p::PeerId;
 use tokio::time::Instant;
 
 use crate::{
-    account::{Account, teams::TeamRecord},
+    account::{
+        Account,
+        teams::{TeamRecord, retiring},
+    },
     model::team::{
         TeamStanding,
         greeting::{Greeting, Unaware},
@@ -87,6 +90,8 @@ struct LinkTable {
     links: BTreeMap<LinkId, PeerLink>,
     /// The last heads that any member is known to have got.
     delivered: BTreeMap<TeamId, BTreeSet<EntryId>>,
+    /// The members who have had nothing to add to the roster, at some time in this run.
+    witnesses: BTreeMap<TeamId, BTreeSet<AuthorId>>,
     /// Each member's report of who has not heard of the last removal, until the account has it.
     reports: BTreeMap<TeamId, BTreeMap<AuthorId, Unaware>>,
 }
@@ -177,6 +182,9 @@ impl Links {
                 state.reports.entry(team.id()).or_default().insert(author, unaware.clone());
             }
         }
+        if retiring::is_witness(team, author, greeting) {
+            state.witnesses.entry(team.id()).or_default().insert(author);
+        }
         if let Some(link) = state.links.get_mut(&(team.id(), peer)) {
             link.author = Some(author);
             if has_all {
@@ -195,6 +203,10 @@ impl Links {
             link.heads.clone_from(&greeting.heads);
             link.is_due |= matches!(link.status, GreetingStatus::Foreign) || (has_news && has_claim);
         }
+    }
+
+    pub(super) fn witnesses(&self, team: TeamId) -> BTreeSet<AuthorId> {
+        self.state().witnesses.get(&team).cloned().unwrap_or_default()
     }
 
     pub(super) fn has_reports(&self) -> bool {

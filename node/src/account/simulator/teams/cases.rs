@@ -28,7 +28,7 @@ pub(super) fn founder(now_ms: u64) -> TeamDevice {
     founder
 }
 
-fn invite(admin: &mut TeamDevice) -> Option<Invitation> {
+pub(super) fn invite(admin: &mut TeamDevice) -> Option<Invitation> {
     // Each commit advances the clock, so each invitation gets another secret.
     let secret = *u128::from(admin.now_ms).to_le_bytes().first_chunk()?;
     let invitation = invitations::new(admin.record()?, secret);
@@ -37,7 +37,7 @@ fn invite(admin: &mut TeamDevice) -> Option<Invitation> {
     is_taken.then_some(invitation)
 }
 
-fn join(person: u8, invitation: Option<Invitation>, at: &mut TeamDevice) -> TeamDevice {
+pub(super) fn join(person: u8, invitation: Option<Invitation>, at: &mut TeamDevice) -> TeamDevice {
     let mut newcomer = TeamDevice::new(person, at.team);
     newcomer.commit(AccountInput::JoinTeam(invitation.unwrap(), String::new())).unwrap();
     newcomer.greet(at, None).unwrap();

@@ -5,6 +5,7 @@
 
 mod cases;
 mod device;
+pub(super) mod retiring;
 
 use std::{collections::BTreeSet, sync::Arc};
 

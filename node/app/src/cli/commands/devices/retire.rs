@@ -6,6 +6,7 @@
 //! 4. The new key's node spreads the retirement, too, and replaces each private room with a successor.
 //!
 //! After step 1, a file in the new profile says what is left to do, so a command that was interrupted can be repeated.
+//! The file also stays while a team *waits*, because the old profile could not catch up with it.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -32,7 +33,8 @@ use crate::cli::commands::Context;
 
 /// Replace your key after a computer is lost or stolen.
 ///
-/// First close everything else that uses this profile.
+/// First close everything else that uses this profile. On a linked computer or after a restore, a member or the relay
+/// of each team must be online. Otherwise that team waits, the exit code is 7, and running this again finishes it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Retire {
     /// When the computer was lost, such as 2026-03-01 or 2d; messages written with your old key since then are marked,
@@ -43,6 +45,11 @@ pub(crate) struct Retire {
     /// Do not ask; replace each private room with a new one, and invite all its other members
     #[arg(short, long)]
     yes: bool,
+
+    /// Finish even if no member of a team is online; this undoes your removals and invitations that this computer does
+    /// not know of
+    #[arg(long)]
+    force: bool,
 }
 
 fn with_profile(config: &Config, profile: String) -> Config {
@@ -101,14 +108,23 @@ impl Retire {
             spread_retirement(context).await?;
             latest = self.catch_up_all(context, retiring.rooms()).await?;
             let old_config = with_profile(&config, old_profile);
-            let team_failure = Box::pin(super::teams::retire(context, old_config, config.clone())).await?;
-            failed.extend(team_failure);
+            let unfinished = Box::pin(super::teams::retire(context, old_config, config.clone(), self.force)).await?;
+            block_in_place(|| retiring.set_waiting_teams(unfinished.waiting, &directory))?;
+            failed.extend(unfinished.failure);
+        } else if !retiring.waiting_teams().is_empty() {
+            let teams = retiring.waiting_teams().join(", ");
+            failed.push(format!("only the profile {old_profile} can take your old key out of {teams}, and it is gone"));
         }
+        let can_retry_teams = !failed.is_empty() && !self.force;
+        if can_retry_teams {
+            failed.push("run this again once that is solved, or add --force to give up".to_owned());
+        }
+        let is_waiting = failed.is_empty() && !retiring.waiting_teams().is_empty();
 
         // Step 4.
         context.client = start(context, config.profile.clone()).await?;
         spread_retirement(context).await?;
-        super::teams::report(context, old).await?;
+        super::teams::report(context, old, retiring.waiting_teams()).await?;
         while let Some((room, invited)) = retiring.next_room() {
             if latest.get(&room).is_some_and(|known| known.lacks_own_successor) {
                 failed.push(format!(
@@ -123,9 +139,12 @@ impl Retire {
             }
             block_in_place(|| retiring.mark_room_done(&directory))?;
         }
-        block_in_place(|| Retiring::end(&directory))?;
+        let is_finished = !is_waiting && !can_retry_teams;
+        if is_finished {
+            block_in_place(|| Retiring::end(&directory))?;
+        }
 
-        if is_resumed {
+        if is_resumed && is_finished {
             let old = old.short();
             let new = new.short();
             let done = format!(
@@ -135,6 +154,13 @@ impl Retire {
             context.notice(done).await?;
         }
         context.policy.waiting.linger(&context.client).await;
+        if is_waiting {
+            let advice = super::teams::waiting_advice(context, retiring.waiting_teams());
+            if failed.is_empty() {
+                return Err(Failure::unconfirmed(advice));
+            }
+            failed.push(advice);
+        }
         if failed.is_empty() { Ok(()) } else { Err(Failure::unexpected(failed.join("; "))) }
     }
 

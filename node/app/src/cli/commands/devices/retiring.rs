@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
+use distchat_client::devices::old_key::RETIRING_FILE as FILE;
 use distchat_client::exit::Failure;
 use distchat_client::system::owner_only;
 use distchat_node::{AuthorId, Person, RoomName, inspect};
@@ -12,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use super::aside::free_path;
 use crate::cli::commands::export::sync_name;
 
-const FILE: &str = "retiring.json";
 /// The remembered addresses. Without them, members on other networks would not hear of the retirement.
 const ADDRESSES: &str = "addresses.cbor";
 
@@ -24,6 +24,9 @@ pub(super) struct Retiring {
     pub(super) old_profile: String,
     /// In reverse order: the last one is next.
     rooms: Vec<PendingRoom>,
+    /// The teams that the old key cannot leave yet. Front ends read this to remind the user. Each run tries all teams.
+    #[serde(default)]
+    teams: Vec<String>,
 }
 
 /// A private room that has yet to move on.
@@ -86,7 +89,7 @@ impl Retiring {
             fs::copy(profile.join(ADDRESSES), next.join(ADDRESSES)).map_err(failed(next))?;
         }
         let old_profile = free_path(profile, "retired").file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let retiring = Self { old, new, old_profile, rooms: rooms.into_iter().rev().collect() };
+        let retiring = Self { old, new, old_profile, rooms: rooms.into_iter().rev().collect(), teams: Vec::new() };
         retiring.write(next)?;
         Ok(retiring)
     }
@@ -107,6 +110,15 @@ impl Retiring {
 
     pub(super) fn mark_room_done(&mut self, profile: &Path) -> Result<(), Failure> {
         self.rooms.pop();
+        self.write(profile)
+    }
+
+    pub(super) fn waiting_teams(&self) -> &[String] {
+        &self.teams
+    }
+
+    pub(super) fn set_waiting_teams(&mut self, teams: Vec<String>, profile: &Path) -> Result<(), Failure> {
+        self.teams = teams;
         self.write(profile)
     }
 

@@ -1,44 +1,84 @@
 //! What `distchat retire` does in the user's teams.
 
+use std::time::Duration;
+
 use distchat_client::exit::Failure;
 use distchat_client::team::sync;
-use distchat_node::{AuthorId, Builder, Config, DeviceError, Role};
+use distchat_node::{AuthorId, Builder, Config, DeviceError};
 
-use crate::cli::commands::Context;
+use crate::cli::commands::{Context, service};
 
-/// Lets the old key's node catch up, shuts it down, and takes the key out of its teams. Returns what has failed.
-pub(super) async fn retire(context: &mut Context, old: Config, new: Config) -> Result<Option<String>, Failure> {
+/// How long a linked or restored profile looks for members, unless `--linger` is longer.
+const MEMBER_WAIT: Duration = Duration::from_secs(10);
+
+/// What is left to do in the teams.
+#[derive(Default)]
+pub(super) struct Unfinished {
+    /// The teams of which the old profile may know too little to leave them.
+    pub(super) waiting: Vec<String>,
+    pub(super) failure: Option<String>,
+}
+
+/// Shuts the old key's node down, and takes the key out of the teams that it has caught up with, or else of all if
+/// `is_forced`.
+pub(super) async fn retire(
+    context: &mut Context,
+    old: Config,
+    new: Config,
+    is_forced: bool,
+) -> Result<Unfinished, Failure> {
     let teams = context.client.teams().await?;
     for team in &teams {
-        let has_caught_up = sync::catch_up(&context.client, &team.name, context.args.linger).await?;
-        let manages_others = team.role >= Some(Role::Admin) && team.members.len() > 1;
-        if !has_caught_up && manages_others {
-            let risk =
-                "removals and invitations that you made on another device and that are not known here will be undone";
-            context
-                .notice(format!(
-                    "no member of {0} is online, so {risk}: check `team members {0}` once one is",
-                    team.name
-                ))
-                .await?;
-        }
+        sync::catch_up(&context.client, &team.name, context.args.linger).await?;
     }
     context.client.shutdown().await;
     if teams.is_empty() {
-        return Ok(None);
+        return Ok(Unfinished::default());
     }
+
+    let builder = crate::cli::builder(&context.args).profile(old.profile.clone());
+    let online = builder.start().await.map_err(DeviceError::from)?;
+    let mut waiting = online.teams().outdated(context.args.linger.max(MEMBER_WAIT)).await;
+    online.shutdown().await;
+    if is_forced {
+        for name in std::mem::take(&mut waiting) {
+            let warning = format!(
+                "no member of {name} is online, so removals and invitations that you made on another device and that \
+                 are not known here will be undone: check `team members {name}` once one is"
+            );
+            context.notice(warning).await?;
+        }
+    }
+
+    // The old profile has given away its disappearing messages. Online, it would take its rooms for complete, and its
+    // leave would not vouch for those messages.
     let offline = async |config| Builder::from(config).offline(true).start().await.map_err(DeviceError::from);
     let old = offline(old).await?;
     let new = offline(new).await?;
-    let result = old.teams().retire(&new).await;
+    let result = old.teams().retire_except(&new, &waiting).await;
     tokio::join!(old.shutdown(), new.shutdown());
-    Ok(result.err().map(|error| format!("the old key may still be in a team: {error}")))
+    let failure = result.err().map(|error| format!("the old key may still be in a team: {error}"));
+    Ok(Unfinished { waiting, failure })
+}
+
+/// Says why teams wait, and how to go on.
+pub(super) fn waiting_advice(context: &Context, waiting: &[String]) -> String {
+    let teams = waiting.join(", ");
+    let again = service::report::command("retire", &context.args);
+    format!(
+        "your key is replaced, but the old one is still in {teams}: this computer may not know who has joined or was \
+         removed lately, and going on could undo that. Run {again} again when another member is online. If none ever \
+         will be, add --force"
+    )
 }
 
 /// Gives the new key's node time to tell the members, and says what is left to do.
-pub(super) async fn report(context: &mut Context, old: AuthorId) -> Result<(), Failure> {
+pub(super) async fn report(context: &mut Context, old: AuthorId, waiting: &[String]) -> Result<(), Failure> {
     let new = context.client.author();
     for name in context.client.teams().await?.into_iter().map(|team| team.name) {
+        if waiting.contains(&name) {
+            continue;
+        }
         let team = sync::wait(&context.client, &name, context.args.linger).await?;
         let advice = match team.role {
             // Only an owner's role passes to the new key.

@@ -1,0 +1,125 @@
+//! Ann, who owns `acme`, loses her computer, and replaces her key from a backup.
+
+use std::fs;
+
+use distchat_tests::{Chat, Launch, Machine};
+use serde_json::{Value, json};
+
+use crate::{
+    files::eventually,
+    private::{author, run, texts},
+    team::{GENERAL, create_team, invite},
+    via::{assert_has, first_of_kind, run_plain},
+};
+
+/// The exit code while a team waits.
+const WAITING: i32 = 7;
+
+fn backup_path(launch: &Launch) -> String {
+    launch.profile_dir().with_extension("backup").display().to_string()
+}
+
+fn lose_and_restore(launch: &Launch) {
+    fs::remove_dir_all(launch.profile_dir()).unwrap();
+    run(launch, &["restore", &backup_path(launch)]);
+}
+
+fn join(newcomer: &Chat, admin: &Chat) {
+    newcomer.ask(&format!("/accept {}", invite(admin)), "joined");
+}
+
+/// Waits until a profile lists exactly this owner and these other members.
+#[track_caller]
+fn wait_roster(launch: &Launch, owner: &str, others: &[String]) {
+    eventually(&format!("{owner} owns a team with {others:?}"), || {
+        let list = first_of_kind(&run(launch, &["team", "members", "acme"]), "team_members");
+        let members = list["members"].as_array().unwrap();
+        let has =
+            |key: &str, role: &str| members.iter().any(|member| member["author"] == key && member["role"] == role);
+        members.len() == others.len() + 1 && has(owner, "owner") && others.iter().all(|key| has(key, "member"))
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn stale_backup_undoes_nothing_and_old_direct_messages_are_found() {
+    let machine = Machine::loopback();
+    let [mut ann, mut bob, mut eve, mut dan] = ["ann", "bob", "eve", "dan"].map(|name| machine.chat(name).start());
+    let staying = [bob.author(), dan.author()];
+    create_team(&[&ann, &bob, &eve], "");
+    run(ann.launch(), &["send", "dm/bob", "the door code"]);
+    run(ann.launch(), &["private", "plans"]);
+    run(ann.launch(), &["backup", &backup_path(ann.launch())]);
+    ann.ask("/team remove acme eve --yes", "team_removed");
+    join(&dan, &ann);
+    wait_roster(bob.launch(), &ann.author(), &staying);
+    for chat in [&mut ann, &mut bob, &mut eve, &mut dan] {
+        chat.stop();
+    }
+
+    lose_and_restore(ann.launch());
+    let said = run_plain(ann.launch(), &["retire", "--yes"], "", WAITING);
+    assert_has(&said, "still in acme");
+    assert_has(&said, "the new p/plans");
+    let new = author(ann.launch());
+    assert_has(&run_plain(ann.launch(), &["team"], "", 0), "`distchat retire` again");
+
+    bob.restart();
+    dan.restart();
+    assert_has(&run_plain(ann.launch(), &["retire"], "", 0), "your new key owns acme");
+    assert!(!ann.launch().profile_dir().join("retiring.json").exists());
+    ann.restart();
+    for chat in [&ann, &bob, &dan] {
+        wait_roster(chat.launch(), &new, &staying);
+    }
+    ann.stop();
+
+    assert_has(&run_plain(ann.launch(), &["search", "door"], "", 8), "--name ann-retired");
+    let retired = machine.chat("ann-retired");
+    assert_has(&run_plain(&retired, &["search", "door"], "", 0), "the door code");
+    assert_eq!(texts(&retired, "dm/bob")[0], "the door code");
+}
+
+#[test]
+#[ignore = "slow"]
+fn backup_from_before_the_first_message_hands_the_team_over() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    run(&launch, &["team", "create", "acme"]);
+    run(&launch, &["backup", &backup_path(&launch)]);
+    let mut ann = launch.clone().start();
+    let mut bob = machine.chat("bob").start();
+    join(&bob, &ann);
+    ann.stop();
+    bob.stop();
+
+    // The backup knows of no member but Ann.
+    lose_and_restore(&launch);
+    run_plain(&launch, &["retire", "--yes"], "", WAITING);
+
+    // This is the file as an interrupted run of 0.6 leaves it.
+    let path = launch.profile_dir().join("retiring.json");
+    let file: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    let released = json!({"old": file["old"], "new": file["new"], "old_profile": "ann-retired", "rooms": []});
+    fs::write(path, released.to_string()).unwrap();
+
+    let new = author(&launch);
+    bob.restart();
+    run(&launch, &["retire"]);
+    ann.restart();
+    wait_roster(bob.launch(), &new, &[bob.author()]);
+    run(&launch, &["send", GENERAL, "with a new key"]);
+    bob.wait_text("with a new key");
+}
+
+#[test]
+#[ignore = "slow"]
+fn force_hands_over_a_team_without_other_members() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    run(&ann, &["team", "create", "acme"]);
+    run(&ann, &["backup", &backup_path(&ann)]);
+    lose_and_restore(&ann);
+    assert_has(&run_plain(&ann, &["retire", "--yes", "--force"], "", 0), "will be undone");
+    wait_roster(&ann, &author(&ann), &[]);
+}
