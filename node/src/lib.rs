@@ -158,7 +158,9 @@ pub use model::lookalike::look;
 pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
 pub use model::presence::Typist;
 pub use model::private::relay::{FarPeer, Nat, PunchFailure, RelayProposal, RelayState, RoomRelay};
-pub use model::private::{Contact, Exclusion, Invitation, Move, Person, PrivateError, Standing, Succession, Trust};
+pub use model::private::{
+    Acquaintance, Contact, Exclusion, Invitation, Move, Person, PrivateError, Standing, Succession, Trust,
+};
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};

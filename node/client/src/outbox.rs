@@ -20,6 +20,8 @@ use futures::{FutureExt, StreamExt};
 use super::execute::{self, ExecutionContext, Outcome};
 use super::files::transfers::Transfers;
 use super::policy::Policy;
+use super::private::former::ReaderChecks;
+use super::private::report::PrivateReport;
 use super::profile;
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
@@ -46,6 +48,8 @@ pub enum Finished {
     Transfer(Vec<Report>),
     /// The mentions in earlier posts are checked. There is a notice for each colleague who has missed one.
     Mentions(Vec<String>),
+    /// A room's readers are checked, for a front end without alerts. There is a warning for each former colleague.
+    Readers(Vec<PrivateReport>),
 }
 
 enum QueuedJob {
@@ -74,6 +78,7 @@ pub struct Outbox {
     /// Whether the running post asks the node something first, so that a later one could overtake it.
     slow_post_runs: bool,
     mentions: MentionChecks,
+    readers: ReaderChecks,
     pub transfers: Transfers,
 }
 
@@ -81,6 +86,7 @@ impl Outbox {
     pub fn new(node: Client, policy: Policy) -> Self {
         Self {
             mentions: MentionChecks::new(node.clone()),
+            readers: ReaderChecks::new(node.clone()),
             node,
             opens_rooms: false,
             policy,
@@ -127,9 +133,10 @@ impl Outbox {
     }
 
     pub fn is_empty(&self) -> bool {
-        // A front end quits once this is true. A script waits for the check of its mentions, but a person does not.
-        let awaits_mentions = !self.mentions.is_empty() && !self.policy.is_person_in_chat();
-        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty() && !awaits_mentions
+        // A front end quits once this is true. A script waits for the checks of its posts, but a person does not.
+        let has_checks = !self.mentions.is_empty() || !self.readers.is_empty();
+        let awaits_checks = has_checks && !self.policy.is_person_in_chat();
+        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty() && !awaits_checks
     }
 
     fn is_idle(&self) -> bool {
@@ -159,11 +166,15 @@ impl Outbox {
                 Some(reports) = self.transfers.next(), if !self.transfers.is_empty() => [Finished::Transfer(reports)].into(),
                 Some(finished) = self.running.next() => finished.into(),
                 Some(notices) = self.mentions.next() => [Finished::Mentions(notices)].into(),
+                Some(warnings) = self.readers.next() => [Finished::Readers(warnings)].into(),
                 else => return None,
             };
         }
         let mut finished = self.finished.pop_front()?;
         self.check_mentions(&finished);
+        if !self.policy.has_dialogs() {
+            self.check_readers(&finished);
+        }
         if matches!(finished, Finished::Post { .. }) {
             self.started_posts -= 1;
         }
@@ -186,6 +197,23 @@ impl Outbox {
             Finished::Post { room, result: Ok(Some(line)), .. } => self.mentions.add(room, line.key),
             Finished::Command { from: Some(room), outcome: Outcome { posted: Some(key), .. } } => {
                 self.mentions.add(room, *key)
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks the rooms that the user has gone to, or has written in.
+    fn check_readers(&mut self, finished: &Finished) {
+        match finished {
+            Finished::Post { room, result: Ok(_), .. } => self.readers.add(room),
+            Finished::Command { from, outcome } => {
+                let uses_current = outcome.current != *from || outcome.posted.is_some() || outcome.transfer.is_some();
+                if uses_current && let Some(current) = &outcome.current {
+                    self.readers.add(current);
+                }
+                if let Some(conversation) = &outcome.written_to {
+                    self.readers.add(conversation);
+                }
             }
             _ => {}
         }
@@ -336,7 +364,7 @@ mod tests {
         }
         let lines = lines.into_iter().filter_map(|finished| match finished {
             Finished::Post { result, .. } => result.unwrap(),
-            Finished::Command { .. } | Finished::Transfer(_) | Finished::Mentions(_) => None,
+            Finished::Command { .. } | Finished::Transfer(_) | Finished::Mentions(_) | Finished::Readers(_) => None,
         });
         let stored = node.room(&room).unwrap().lines(distchat_node::Page::Newest(4 * WINDOW)).await.unwrap();
         assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use distchat_node::{AuthorId, Member, Page, Post, RoomError, RoomInfo, RoomName, Standing, StateChange, check_nick};
 
+use super::private::people;
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 
@@ -146,11 +147,7 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
             let who = by_key.map_or(who, |member| &member.nick);
             format!("{who}'s messages are {}", if muted { "hidden now" } else { "shown again" })
         }
-        ref several => {
-            let keys = several.iter().map(AuthorId::short).collect::<Vec<_>>().join(", ");
-            let message = format!("there is more than one {who}: use a key instead, one of {keys}");
-            return Err(Problem::new("ambiguous-person", message));
-        }
+        _ => return Err(people::ambiguous(node, who, authors).await),
     };
     Ok(Report::Notice(notice))
 }

@@ -13,6 +13,7 @@ use super::{
     names::{Alias, SecretName, is_key},
     observed::{Observed, People},
     rooms::{Membership, NOTES, Partner, RoomEntry, Rooms},
+    teams::colleagues,
 };
 use crate::model::{
     guest::GuestId,
@@ -190,6 +191,24 @@ pub(crate) fn others_called(account: &Account, author: AuthorId, who: &str, peop
     Alias::of_nick(without_prefix(who)).map(|nick| namesakes(account, author, &nick, people)).unwrap_or_default()
 }
 
+/// Returns everybody whom a nick may mean in an invitation.
+///
+/// A nick may have been bound years ago, so a colleague who has it now counts, too. A stranger does not, or anybody
+/// could block a name by taking it. `dm/NICK` means only the bound key.
+pub(crate) fn people_called(account: &Account, who: &str, people: &People) -> Vec<AuthorId> {
+    let Some(nick) = Alias::of_nick(without_prefix(who)) else { return Vec::new() };
+    let mut called = people.called_in_rooms(&nick);
+    called.remove(&account.me);
+    let Some(bound) = bound_contact(&account.rooms, &nick) else { return called.into_iter().collect() };
+    let mut meant = vec![bound.author];
+    let names_conversation = who.trim().trim_start_matches('@').starts_with("dm/");
+    if !names_conversation {
+        called.remove(&bound.author);
+        meant.extend(called.into_iter().filter(|author| colleagues::is_colleague(account, *author)));
+    }
+    meant
+}
+
 /// Whom a name or a key means.
 #[derive(Clone, Debug)]
 pub(crate) struct FoundPerson {
@@ -249,6 +268,10 @@ impl FoundPerson {
         people: &People,
         keys: Option<&dyn Keys>,
     ) -> Result<Person, PrivateError> {
+        let authors = people_called(account, who, people);
+        if authors.len() > 1 {
+            return Err(PrivateError::Ambiguous { who: without_prefix(who).to_owned(), authors });
+        }
         let standing = if self.author == account.me { None } else { account.rooms.standing_of(self.author) };
         if self.is_nick_unproven && standing != Some(Standing::Accepted) {
             return Err(unknown(who));

@@ -531,6 +531,8 @@ fn effect_result(finished: Finished) -> Option<EffectResult> {
         // These notices warn of mentions that have not reached their person.
         Finished::Mentions(notices) if notices.is_empty() => None,
         Finished::Mentions(notices) => Some(EffectResult::Failed(notices.join("; "))),
+        // The chat has an alert instead.
+        Finished::Readers(_) => None,
         Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),
         Finished::Command { from, outcome } => Some(EffectResult::Ran { from, outcome }),
     }

@@ -42,7 +42,7 @@ pub(super) async fn messages_of(run: &mut Run, who: String, confirmed: bool) -> 
     node.check_thinnable(room.clone()).await?;
     let mut members = node.visit_room(&room).await?.members(MEMBERS).await?;
     members.retain(|member| !member.own);
-    let author = roll::pick(&room, &members, &who)?;
+    let author = roll::pick(&node, &room, &members, &who).await?;
     if confirmed {
         return delete_messages(run, author).await;
     }

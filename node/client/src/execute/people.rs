@@ -1,6 +1,6 @@
 //! The user's name, key and devices, and the members of a room.
 
-use distchat_node::{Config, StateChange};
+use distchat_node::{AuthorId, Config, StateChange};
 
 use super::run::Run;
 use crate::devices::report::DeviceReport;
@@ -15,7 +15,12 @@ pub(super) const MAX_LISTED_MEMBERS: usize = 1_000;
 pub(super) async fn members(run: &mut Run) -> Result<(), Problem> {
     let room = run.room()?;
     let members = room.members(MAX_LISTED_MEMBERS).await?;
+    let authors: Vec<AuthorId> = members.iter().map(|member| member.author).collect();
     run.tell(Report::Members { room: room.name().clone(), members }).await;
+    // A guest must not learn of the host's teams.
+    if run.context.guest.is_none() && room.name().team().is_none() {
+        run.mark_former(&authors).await;
+    }
     Ok(())
 }
 

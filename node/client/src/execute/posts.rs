@@ -8,8 +8,8 @@ use super::run::Run;
 use super::target::{self, DefaultTarget, LOOK_BACK};
 use super::{people, rooms, warnings};
 use crate::command::KEY_CHOSEN_LATER;
-use crate::private::secret;
 use crate::private::via::mailbox;
+use crate::private::{former, secret};
 use crate::question::addressee;
 use crate::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
@@ -150,6 +150,11 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     }
     room.post(Post::text(text)).await?;
     run.outcome.written_to = Some(room.name().clone());
+    // The page stays in its room, and so does not show the conversation's alert.
+    if run.policy().has_buttons() {
+        let departures = former::warnings(&node, &name).await;
+        run.tell_private(departures).await;
+    }
     Ok(())
 }
 

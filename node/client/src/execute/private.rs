@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use distchat_node::{
-    DeviceKind, Lifetime, PrivateError, RelayAddress, RoomName, Secret, TeamError, Trust, safety_code,
+    AuthorId, DeviceKind, Lifetime, PrivateError, RelayAddress, RoomName, Secret, TeamError, Trust, safety_code,
 };
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
 
 use super::run::Run;
 use super::{people, posts, successors};
+use crate::command::Command;
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::PrivateReport;
 use crate::private::via::report::RelayReport;
@@ -138,20 +139,24 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     if let Some(Invitees::Typed(text)) = &who
         && run.policy().asks_in_doubt()
         && let Some(question) = addressee::check_invitees(&node, &room, text).await
+        // Without the question, `invitees::resolve` refuses the doubtful names.
+        && !was_asked_about_move(run, &room).await
     {
-        // If others have moved on from this room, the user was asked about that already, and a line gets only one question.
-        // `invitees::resolve` then refuses the doubtful names.
-        let moves = alert::of_moves(&node).await;
-        let has_moved = moves.iter().any(|alert| alert.room.as_ref() == Some(&room));
-        if !has_moved {
-            return run.ask(question).await;
-        }
+        return run.ask(question).await;
     }
     waiting.fetch_mail(&node).await;
     let who = match who {
         Some(who) => Some(invitees::resolve(&node, who).await?),
         None => None,
     };
+    let named = who.as_deref().unwrap_or_default();
+    let by_keys = |keys| Command::Private(PrivateAction::Invite(Some(Invitees::Listed(keys))));
+    if let Some(question) = question::former::before_inviting(&node, run.policy(), named, by_keys).await
+        && !was_asked_about_move(run, &room).await
+    {
+        return run.ask(question).await;
+    }
+    let authors: Vec<AuthorId> = named.iter().map(|invitee| invitee.author).collect();
     let is_sent = who.is_some();
     if is_sent {
         people::name_before_writing(run).await?;
@@ -159,9 +164,16 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     let reports = private::invite(&node, &room, who).await?;
     conclude(run, reports).await?;
     if is_sent {
+        run.mark_former(&authors).await;
         waiting.linger(&node).await;
     }
     Ok(())
+}
+
+/// If others have moved on from a room, a chat has asked about that already. A line gets only one question.
+async fn was_asked_about_move(run: &Run, room: &RoomName) -> bool {
+    let moves = alert::of_moves(&run.node()).await;
+    run.policy().asks_in_doubt() && moves.iter().any(|alert| alert.room.as_ref() == Some(room))
 }
 
 async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
@@ -253,7 +265,7 @@ async fn decline(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Pro
 
 async fn block(run: &mut Run, who: String) -> Result<(), Problem> {
     let node = run.node();
-    let author = node.contact(who).await?.author;
+    let author = private::people::contact(&node, &who).await?.author;
     let contact = node.block(author).await?;
     run.tell(Report::Private(PrivateReport::Contact(contact))).await;
     Ok(())
@@ -261,7 +273,7 @@ async fn block(run: &mut Run, who: String) -> Result<(), Problem> {
 
 async fn unblock(run: &mut Run, who: String) -> Result<(), Problem> {
     let node = run.node();
-    let author = node.contact(who).await?.author;
+    let author = private::people::contact(&node, &who).await?.author;
     let contact = node.allow(author).await?;
     run.tell(Report::Private(PrivateReport::Contact(contact))).await;
     Ok(())
@@ -282,7 +294,7 @@ async fn show_code(run: &mut Run, who: String) -> Result<(), Problem> {
 
 async fn set_trust(run: &mut Run, who: String, trust: Trust) -> Result<(), Problem> {
     let node = run.node();
-    let author = node.contact(who).await?.author;
+    let author = private::people::contact(&node, &who).await?.author;
     let contact = node.set_trust(author, trust).await?;
     run.tell(Report::Private(PrivateReport::Contact(contact))).await;
     Ok(())
@@ -305,11 +317,13 @@ async fn contacts(run: &mut Run) -> Result<(), Problem> {
     run.policy().waiting.fetch_mail(&node).await;
     let contacts = node.contacts().await?;
     let invitations = node.invitations().await?;
+    let authors: Vec<AuthorId> = contacts.iter().map(|contact| contact.author).collect();
     let mut reports = vec![PrivateReport::Contacts { contacts, invitations }];
     for (contact, offered) in private::retired(&node).await {
         reports.push(PrivateReport::Retired { contact, offered });
     }
     reports.extend(roll::awaited(&node).await);
     run.tell_private(reports).await;
+    run.mark_former(&authors).await;
     Ok(())
 }

@@ -1,10 +1,11 @@
 //! A command while it is carried out: what it has started from, and where its reports go.
 
-use distchat_node::RoomName;
+use distchat_node::{AuthorId, RoomName};
 use tokio::sync::mpsc;
 
 use super::{ExecutionContext, Outcome};
 use crate::policy::{CHAT_PREFIX, Policy, ResultReader};
+use crate::private::former;
 use crate::private::report::PrivateReport;
 use crate::question::Question;
 use crate::report::Report;
@@ -87,6 +88,12 @@ impl Run {
         for report in reports {
             self.tell(Report::Private(report)).await;
         }
+    }
+
+    /// Says which of these people have left a team of the user.
+    pub(super) async fn mark_former(&mut self, authors: &[AuthorId]) {
+        let departed = former::among(&self.context.node, authors).await;
+        self.tell_private(former::reports(departed, None)).await;
     }
 
     pub(super) async fn notice(&mut self, text: String) {

@@ -33,6 +33,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
             return Err(problem);
         }
     };
+    run.mark_former(&roll.authors()).await;
     if confirmed {
         return replace(run, roll).await;
     }
@@ -64,6 +65,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
     run.notices(behind).await;
     tell_alerts(run, &room).await;
     let roll = moving.roll(&node, &room).await?;
+    run.mark_former(&roll.authors()).await;
     let label = moving.label;
     if moving.confirmed {
         return move_with(run, label, roll).await;

@@ -6,7 +6,9 @@ use futures::future::try_join_all;
 use super::run::Run;
 use super::waiting::ANSWER_OF_MEMBERS;
 use super::{closed, people, private};
+use crate::command::Command;
 use crate::policy::{Asking, Stdin};
+use crate::private::invitees::{self, Invitees};
 use crate::private::report::PrivateReport;
 use crate::private::via;
 use crate::report::Report;
@@ -17,6 +19,11 @@ use crate::{catch_up, question};
 /// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
 pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
     catch_up_for(run, &action).await?;
+    if let TeamAction::Invite { team, who } = &action
+        && !who.is_empty()
+    {
+        return invite(run, team, who).await;
+    }
     let Some(question) = question::team::before(&run.node(), &mut action).await? else {
         return perform(run, action).await;
     };
@@ -37,6 +44,24 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
         return Err(Problem::new("usage", format!("{} Nothing was done: add --yes to {change}.", question.text)));
     }
     run.ask(question).await
+}
+
+/// Sends invitations. If one is for a former colleague, a person is asked first, and a script is told.
+async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem> {
+    let node = run.node();
+    // An unknown team is reported before an unknown name.
+    node.team(team.to_owned()).await?;
+    let names = who.iter().map(|name| name.trim_end_matches(',').to_owned()).collect();
+    let named = invitees::resolve(&node, Invitees::Listed(names)).await?;
+    let by_keys = |keys| Command::Team(Box::new(TeamAction::Invite { team: team.to_owned(), who: keys }));
+    if let Some(question) = question::former::before_inviting(&node, run.policy(), &named, by_keys).await {
+        return run.ask(question).await;
+    }
+    let authors: Vec<_> = named.iter().map(|invitee| invitee.author).collect();
+    let keys = authors.iter().map(ToString::to_string).collect();
+    Box::pin(perform(run, TeamAction::Invite { team: team.to_owned(), who: keys })).await?;
+    run.mark_former(&authors).await;
+    Ok(())
 }
 
 /// Fetches what the action depends on: the newest roster, the history that is brought along, or the people to invite.

@@ -6,12 +6,10 @@
 pub mod new_room;
 pub mod report;
 
-use std::collections::BTreeSet;
-
-use distchat_node::{AuthorId, HeldPeer, HomeError, Homes, PrivateError, RoomName};
+use distchat_node::{AuthorId, HeldPeer, HomeError, Homes, RoomName};
 
 use self::report::HomeReport;
-use super::private::MIN_KEY_DIGITS;
+use super::private::people::{self, Scope};
 use super::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,7 +67,7 @@ pub async fn run(node: &Client, current: Option<&RoomName>, action: HomeAction) 
         HomeAction::Admit(who) => {
             let room = room()?;
             let held = held_in(node, &room).await?;
-            let author = find(&held, &who)?;
+            let author = find(node, &held, &who).await?;
             node.admit_author(room.clone(), author).await?;
             HomeReport::Admitted { room, author }
         }
@@ -87,19 +85,12 @@ pub(crate) async fn held_in(node: &Client, room: &RoomName) -> Result<Vec<HeldPe
 }
 
 /// Returns the author with this whole key, or the held one with this name or these first digits of a key.
-fn find(held: &[HeldPeer], who: &str) -> Result<AuthorId, Problem> {
-    let wanted = who.trim_start_matches('@').to_lowercase();
-    let is_meant = |peer: &&HeldPeer| {
-        let has_key = wanted.len() >= MIN_KEY_DIGITS && peer.person.author.to_string().starts_with(&wanted);
-        has_key || peer.person.nick.as_ref().is_some_and(|nick| nick.to_lowercase() == wanted)
-    };
-    let mut fitting: BTreeSet<AuthorId> = held.iter().filter(is_meant).map(|peer| peer.person.author).collect();
-    fitting.extend(AuthorId::from_hex(&wanted));
-    if fitting.len() > 1 {
-        let authors = fitting.into_iter().collect();
-        return Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into());
+async fn find(node: &Client, held: &[HeldPeer], who: &str) -> Result<AuthorId, Problem> {
+    if let Some(author) = AuthorId::from_hex(&who.trim_start_matches('@').to_lowercase()) {
+        return Ok(author);
     }
-    fitting.first().copied().ok_or_else(|| {
+    let found = people::resolve(node, Scope::Held(held), who).await?;
+    found.ok_or_else(|| {
         let advice = "give a key from the list of `here`, or the whole one that `distchat id` prints there";
         Problem::new("unknown-person", format!("nobody of that name or key is waiting for your approval: {advice}"))
     })

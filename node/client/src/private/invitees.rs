@@ -3,7 +3,7 @@
 use distchat_node::{AuthorId, Person, PrivateError, RoomName};
 
 use super::report::{PrivateReport, person};
-use super::{addressee, is_key, secret};
+use super::{addressee, is_key, people, secret};
 use crate::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,8 +23,8 @@ enum Interpretation {
 
 /// A person who was found, with the name that the user has given.
 pub(crate) struct Invitee {
-    name: String,
-    author: AuthorId,
+    pub(crate) name: String,
+    pub(crate) author: AuthorId,
 }
 
 /// Finds each person once, or fails if one of the names is wrong. This adds no contact, except on an older node.
@@ -96,12 +96,12 @@ async fn interpret(node: &Client, text: &str) -> Result<Interpretation, Problem>
     }
     let mut found = Vec::new();
     for part in &parts {
-        found.push(node.find_person(part.clone()).await);
+        found.push(people::invitee(node, part).await);
     }
     let has_unknown_part =
         found.iter().any(|person| person.as_ref().is_err_and(|problem| problem.code == "unknown-person"));
     let is_marked = |part: &String| part.starts_with('@') || is_key(part);
-    match node.find_person(text.to_owned()).await {
+    match people::invitee(node, text).await {
         // A node of an older release takes only one name.
         Err(problem) if problem.code == "node-too-old" && !text.contains(',') => Ok(whole),
         Err(problem) if problem.code == "node-too-old" => Err(refusal(problem)),
@@ -140,7 +140,7 @@ fn parts(text: &str) -> Vec<String> {
 async fn find_all(node: &Client, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
     let mut authors = Vec::new();
     for name in names {
-        authors.push(node.find_person(name.clone()).await?.author);
+        authors.push(people::invitee(node, name).await?.author);
     }
     Ok(authors)
 }

@@ -5,10 +5,12 @@
 //! - A *move* is a successor that another member has made. It is a *rival* if the user's room is a successor of the
 //!   same room, so that the members are split.
 
+pub mod former;
 pub(crate) mod invitations;
 pub mod invitees;
 mod mail;
 pub mod moving;
+pub(crate) mod people;
 pub mod report;
 pub mod roll;
 pub mod secret;
@@ -93,7 +95,7 @@ pub(crate) async fn invite(
 
 /// Finds a person, and warns if the user may mean somebody else.
 pub async fn addressee(node: &Client, who: &str, reports: &mut Vec<PrivateReport>) -> Result<Contact, Problem> {
-    let contact = node.contact(who.to_owned()).await?;
+    let contact = people::contact(node, who).await?;
     if !contact.namesakes.is_empty() || contact.trust == Trust::Mismatch {
         let name = who.trim().trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-");
         reports.push(PrivateReport::Doubt { contact: contact.clone(), name });

@@ -1,13 +1,13 @@
 //! What users are told about private rooms and conversations, as text and as JSON.
 
 use distchat_node::{
-    AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Standing,
-    Succession, Trust,
+    Acquaintance, AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret,
+    Standing, Succession, Trust,
 };
 use serde_json::{Value, json};
 
-use super::secret;
 use super::via::report::RelayReport;
+use super::{former, secret};
 use crate::escape::visible;
 use crate::policy::CHAT_PREFIX;
 use crate::text::Wording;
@@ -38,6 +38,11 @@ pub enum PrivateReport {
     Doubt {
         contact: Contact,
         name: String,
+    },
+    /// This person has left a team of the user, and can still read `room`, if there is one.
+    Former {
+        known: Box<Acquaintance>,
+        room: Option<RoomName>,
     },
     /// A name has moved to this contact.
     Rebound {
@@ -191,6 +196,7 @@ impl PrivateReport {
                 };
                 format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
             }
+            Self::Former { known, room } => former::notice(known, room.as_ref()),
             Self::Rebound { contact, old, .. } => {
                 let name = partner_name(&contact.room);
                 let key = contact.author.short();
@@ -274,6 +280,13 @@ impl PrivateReport {
             Self::Contact(contact) => ("contact", json!(contact)),
             Self::Declined(declined) => ("declined", invitation_json(declined)),
             Self::Doubt { contact, .. } => ("doubt", json!(contact)),
+            Self::Former { known, room } => {
+                let object = json!({
+                    "author": known.person.author, "nick": known.person.nick, "teams": known.former_teams, "room": room,
+                    "message": former::notice(known, room.as_ref()),
+                });
+                ("former_colleague", object)
+            }
             Self::Rebound { contact, was, old } => ("rebound", json!({"contact": contact, "was": was, "old": old})),
             Self::Code { contact, code } => ("code", json!({"contact": contact, "code": code})),
             Self::Contacts { contacts, invitations } => {

@@ -1,8 +1,8 @@
 //! The *roll* lists who moves on to a successor room. The node decides that; this module finds the people whom the user has named.
 
-use distchat_node::{AuthorId, Exclusion, Member, PrivateError, RoomName};
+use distchat_node::{AuthorId, Exclusion, Member, RoomName};
 
-use super::MIN_KEY_DIGITS;
+use super::people::{self, Scope};
 use super::report::PrivateReport;
 use crate::rpc::{Client, MEMBERS, Problem};
 
@@ -79,7 +79,7 @@ async fn find(node: &Client, room: &RoomName, names: &[String]) -> Result<Vec<Au
     let members: Vec<Member> = candidates.into_iter().map(|(member, _)| member).collect();
     let mut authors = Vec::new();
     for who in names {
-        match pick(room, &members, who) {
+        match pick(node, room, &members, who).await {
             Err(problem) if problem.code == "unknown-person" && was_member(node, room, who).await => {
                 return Err(Problem { message: format!("{who} has already been removed from {room}"), ..problem });
             }
@@ -93,7 +93,7 @@ async fn was_member(node: &Client, room: &RoomName, who: &str) -> bool {
     for earlier in earlier_rooms(node, room).await {
         let mut members = node.members(earlier, MEMBERS).await.unwrap_or_default();
         members.retain(|member| !member.own);
-        if pick(room, &members, who).is_ok() {
+        if pick(node, room, &members, who).await.is_ok() {
             return true;
         }
     }
@@ -122,17 +122,7 @@ pub(crate) async fn awaited(node: &Client) -> Vec<PrivateReport> {
 }
 
 /// Returns the one of these members who has this name or key.
-pub fn pick(room: &RoomName, members: &[Member], who: &str) -> Result<AuthorId, Problem> {
-    let wanted = who.trim_start_matches('@').to_lowercase();
-    let by_key = |member: &&Member| wanted.len() >= MIN_KEY_DIGITS && member.author.to_string().starts_with(&wanted);
-    let by_nick = |member: &&Member| member.nick.to_lowercase().replace(' ', "-") == wanted.replace(' ', "-");
-    let mut authors: Vec<AuthorId> = members.iter().filter(by_key).map(|member| member.author).collect();
-    if authors.is_empty() {
-        authors = members.iter().filter(by_nick).map(|member| member.author).collect();
-    }
-    match authors[..] {
-        [] => Err(Problem::new("unknown-person", format!("{room} has no other member {who}"))),
-        [author] => Ok(author),
-        _ => Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into()),
-    }
+pub(crate) async fn pick(node: &Client, room: &RoomName, members: &[Member], who: &str) -> Result<AuthorId, Problem> {
+    let found = people::resolve(node, Scope::Room(members), who).await?;
+    found.ok_or_else(|| Problem::new("unknown-person", format!("{room} has no other member {who}")))
 }

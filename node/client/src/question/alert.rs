@@ -88,12 +88,13 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     let mut alerts = of_moves(node).await;
     alerts.extend(held.iter().map(|(room, peers)| of_held(room, peers)));
     alerts.extend(kept_out);
-    // A retired key that can read the room is mentioned only if the room has no other alert. If somebody has moved on,
-    // following them is the remedy already.
+    // A retired key or a former colleague that can read the room is mentioned only if the room has no other alert. If
+    // somebody has moved on, following them is the remedy already.
     if let Some(room) = current
         && !alerts.iter().any(|alert| alert.room.as_ref() == Some(room))
     {
         alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
+        alerts.extend(super::former::alert(node, room).await);
     }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
     if node.home_guard().await == Ok(HomeGuard::Undecided) {

@@ -4,6 +4,7 @@ pub mod addressee;
 pub mod alert;
 pub(crate) mod choices;
 pub(crate) mod departure;
+pub(crate) mod former;
 pub mod room_name;
 pub(crate) mod successor;
 pub mod switch;

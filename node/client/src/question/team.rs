@@ -4,6 +4,7 @@ use distchat_node::{Lifetime, Person, Role, RoomName, Team, TeamChange, TeamErro
 
 use super::{Consent, Question};
 use crate::command::{Agreed, Command};
+use crate::private::people;
 use crate::rpc::{Client, MEMBERS, Problem};
 use crate::team::report::{name, names};
 use crate::team::{TeamAction, team_of};
@@ -47,7 +48,7 @@ async fn removal_warning(node: &Client, team: &str, who: &mut Vec<String>) -> Re
     let known = node.team(team.to_owned()).await?;
     let mut removed: Vec<Person> = Vec::new();
     for typed in std::mem::take(who) {
-        let person = node.team_member(team.to_owned(), typed).await?;
+        let person = people::team_member(node, team, &typed).await?;
         node.check_team_change(team.to_owned(), TeamChange::Remove(person.author)).await?;
         if removed.contains(&person) {
             continue;
@@ -78,7 +79,7 @@ async fn removal_warning(node: &Client, team: &str, who: &mut Vec<String>) -> Re
 }
 
 async fn new_owner_warning(node: &Client, team: &str, who: &mut String) -> Result<Warning, Problem> {
-    let person = node.team_member(team.to_owned(), who.clone()).await?;
+    let person = people::team_member(node, team, who).await?;
     node.check_team_change(team.to_owned(), TeamChange::Role(person.author, Role::Owner)).await?;
     *who = person.author.to_string();
     let heir = name(&person);
@@ -87,7 +88,7 @@ async fn new_owner_warning(node: &Client, team: &str, who: &mut String) -> Resul
 }
 
 async fn demotion_warning(node: &Client, team: &str, who: &mut String) -> Result<Option<Warning>, Problem> {
-    let person = node.team_member(team.to_owned(), who.clone()).await?;
+    let person = people::team_member(node, team, who).await?;
     node.check_team_change(team.to_owned(), TeamChange::Role(person.author, Role::Member)).await?;
     let known = node.team(team.to_owned()).await?;
     let Some(text) = out_of_sync_warning(&known, std::slice::from_ref(&person)) else { return Ok(None) };

@@ -13,7 +13,7 @@ use distchat_node::{OpenInvitation, Person, RelayAddress, Role, RoomName, Secret
 
 pub use self::{action::TeamAction, report::TeamReport};
 use super::{
-    private::{MIN_KEY_DIGITS, via},
+    private::{MIN_KEY_DIGITS, people, via},
     rpc::{Client, Problem},
 };
 
@@ -61,13 +61,13 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
         }
         TeamAction::Remove { team, who, .. } => return remove(node, team, who).await.map(TeamOutcome::Reported),
         TeamAction::Admin { team, who, off, .. } => {
-            let person = node.team_member(team.clone(), who).await?;
+            let person = people::team_member(node, &team, &who).await?;
             let (role, what) = if off { (Role::Member, "an ordinary member") } else { (Role::Admin, "an admin") };
             let text = format!("{} is {what} of {team}", report::name(&person));
             change(team, TeamChange::Role(person.author, role), text).await?
         }
         TeamAction::Owner { team, who, .. } => {
-            let person = node.team_member(team.clone(), who).await?;
+            let person = people::team_member(node, &team, &who).await?;
             let text = format!("{} is the owner of {team}", report::name(&person));
             change(team, TeamChange::Role(person.author, Role::Owner), text).await?
         }
@@ -127,7 +127,7 @@ async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<
     let mut people = Vec::new();
     let refusal = |problem: Problem| Problem { message: format!("nobody was invited: {problem}"), ..problem };
     for name in who.iter().map(|name| name.trim_end_matches(',')) {
-        let person = node.find_person(name.to_owned()).await.map_err(refusal)?;
+        let person = people::invitee(node, name).await.map_err(refusal)?;
         if members.iter().any(|member| member.person.author == person.author) {
             return Err(refusal(TeamError::IsMember(report::name(&person)).into()));
         }
@@ -171,7 +171,7 @@ async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamRepo
 async fn remove(node: &Client, team: String, who: Vec<String>) -> Result<Vec<TeamReport>, Problem> {
     let before = node.team(team).await?;
     for name in who {
-        let author = node.team_member(before.name.clone(), name).await?.author;
+        let author = people::team_member(node, &before.name, &name).await?.author;
         node.change_team(before.name.clone(), TeamChange::Remove(author)).await?;
     }
 

@@ -7,6 +7,7 @@
 //! entry is *void* if it does not count, for example because its author was being removed. A *claim* is a newcomer's
 //! proof that they hold an invitation. Somebody is *out* if they have left or were removed.
 
+pub(crate) mod colleagues;
 pub(crate) mod commands;
 pub(crate) mod greetings;
 pub(crate) mod invitations;

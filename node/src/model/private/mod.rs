@@ -12,7 +12,7 @@ use thiserror::Error;
 
 use self::relay::MAX_RELAYS;
 use super::error::RoomError;
-pub use super::person::Person;
+pub use super::person::{Acquaintance, Person};
 
 /// Whether an author's direct messages are wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -47,6 +47,7 @@ impl Node {
 
     /// Finds a person for [`Node::invite`] or [`Node::rebind`] like [`Node::contact`], but changes nothing. A nick that is
     /// known only from a contact request does not count, because any stranger can choose it.
+    /// A bound nick is ambiguous if a member of the user's teams has it, too: see [`Node::people_called`].
     ///
     /// # Errors
     /// If nobody fits or several do, or the person is blocked or can have no conversation.

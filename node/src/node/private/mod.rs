@@ -6,6 +6,7 @@
 mod contacts;
 mod conversations;
 mod courier;
+mod people;
 mod reception;
 pub(super) mod relays;
 mod rooms;

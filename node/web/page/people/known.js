@@ -2,11 +2,12 @@
 
 import { call, tryLater } from "../connection.js";
 import { teams } from "../teams/list.js";
+import { departure } from "./former.js";
 
 /** @import { Room } from "../types.js" */
 
 /**
- * Returns the names of the people in the user's teams and open rooms, by their keys.
+ * Returns the names of the people in the user's teams and open rooms, by their keys. Former colleagues are marked.
  * @type {(rooms: Room[]) => Promise<Map<string, string>>}
  */
 export async function knownPeople(rooms) {
@@ -14,6 +15,10 @@ export async function knownPeople(rooms) {
   for (const { name } of rooms.filter(({ name }) => !teams.some((team) => team.rooms.includes(name)))) {
     const about = await call("about", { room: name }).catch(tryLater);
     for (const { author, nick, guest } of about?.members ?? []) if (!guest) people.set(author, nick);
+  }
+  for (const [author, nick] of people) {
+    const mark = departure(author);
+    if (mark) people.set(author, `${nick} · ${mark}`);
   }
   return people;
 }

@@ -4,6 +4,7 @@ import { ask } from "../dialogs.js";
 import { attempt, button, byId, h, toast, update } from "../dom.js";
 import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
 import { roomLabel, shortKey } from "../words.js";
+import { departure } from "./former.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Button, Member } from "../types.js" */
@@ -18,10 +19,12 @@ export function showMembers(chat, members) {
   const canWrite = !whyReadOnly(room);
   const entry = (/** @type {Member} */ { author, nick, ambiguous, unknown, online, muted }) => {
     const placeholder = author === me ? "You" : "Somebody";
+    const mark = departure(author);
     const parts = [
       h("span", { class: online ? "dot online" : "dot" }),
       h("bdi", {}, unknown ? placeholder : nick),
       ambiguous && h("small", {}, shortKey(author)),
+      mark && h("small", {}, mark),
       muted && h("small", {}, "muted"),
     ];
     if (isGuest || author === me) return h("li", {}, h("div", { class: "entry" }, ...parts));
@@ -65,7 +68,8 @@ export function showMembers(chat, members) {
   ];
   const online = members.filter((member) => member.online);
   const away = members.filter((member) => !member.online);
-  update(byId("members"), [room, kind, members, isInTeam, canWrite], () => [
+  const marks = members.map((member) => departure(member.author));
+  update(byId("members"), [room, kind, members, marks, isInTeam, canWrite], () => [
     h("div", { id: "people" }, ...section("Online", online), ...section("Away", away)),
     h("div", { class: "tools owner", hidden: !room }, ...tools),
   ]);

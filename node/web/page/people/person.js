@@ -5,6 +5,7 @@ import { h } from "../dom.js";
 import { openMenu } from "../menu.js";
 import { findTeam, isAdmin, teamNameOf } from "../teams/list.js";
 import { shortKey } from "../words.js";
+import { departure } from "./former.js";
 import { block } from "./waiting.js";
 
 /** @type {(chat: import("../chat.js").Chat, who: {author: string, nick: string}, anchor: Element) => Promise<void>} */
@@ -20,6 +21,7 @@ export async function showPerson(chat, { author, nick }, anchor) {
   const hasOwnNode = !member?.guest;
   const run = (/** @type {import("../types.js").Button} */ button) => () => chat.command(button, room);
   const facts = [shortKey(author), role, contact?.verified && "verified", contact?.blocked && "blocked"];
+  facts.push(departure(author));
   openMenu(
     nick,
     anchor,

@@ -1,5 +1,6 @@
 //! What the page shows of teams.
 
+use distchat_client::private::former;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_client::team::report::{name, role, standing};
 use distchat_node::{AuthorId, RoomName, TeamStanding};
@@ -19,6 +20,8 @@ pub(super) struct Team {
     /// Whether this node must catch up with a member before the user can act in the team.
     behind: bool,
     members: Vec<TeamMember>,
+    /// Who has left it, or was removed.
+    former: Vec<AuthorId>,
     rooms: Vec<RoomName>,
     archived: Vec<RoomName>,
     invitations: Vec<TeamInvitation>,
@@ -79,6 +82,7 @@ impl From<distchat_node::Team> for Team {
             joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
             behind: team.standing == TeamStanding::Behind,
             members: members.collect(),
+            former: Vec::new(),
             invitations: invitations.collect(),
             relay: team.relay.as_deref().map(escaped),
             log: team.log.iter().map(TeamEvent::from).collect(),
@@ -110,5 +114,11 @@ pub(super) async fn list(node: &Client) -> Result<Vec<Team>, Problem> {
     if !node.capabilities().teams {
         return Ok(Vec::new());
     }
-    Ok(node.teams().await?.into_iter().map(Team::from).collect())
+    let mut teams: Vec<Team> = node.teams().await?.into_iter().map(Team::from).collect();
+    for known in former::list(node, None).await {
+        for team in teams.iter_mut().filter(|team| known.former_teams.contains(&team.name)) {
+            team.former.push(known.person.author);
+        }
+    }
+    Ok(teams)
 }

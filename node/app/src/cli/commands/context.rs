@@ -5,7 +5,7 @@ use distchat_client::execute::{self, Outcome, warnings};
 use distchat_client::exit::Failure;
 use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
-use distchat_client::private::secret;
+use distchat_client::private::{former, secret};
 use distchat_client::question::{Consent, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::Client;
@@ -200,6 +200,14 @@ impl Context {
             Some(warning) => self.notice(warning).await,
             None => Ok(()),
         }
+    }
+
+    /// Names the former colleagues who can read a room.
+    pub(super) async fn warn_of_readers(&mut self, room: &RoomName) -> Result<(), Failure> {
+        for warning in former::warnings(&self.client, room).await {
+            self.say_if_read(&Report::Private(warning)).await?;
+        }
+        Ok(())
     }
 
     /// Says what a chat would show as the alerts of a room.

@@ -1,7 +1,8 @@
 //! The operations on private rooms and conversations. Most correspond to a method of [`distchat_node::Node`].
 
 use distchat_node::{
-    AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Succession, Trust,
+    Acquaintance, AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret,
+    Succession, Trust,
 };
 
 use super::ClientSession;
@@ -132,6 +133,21 @@ operations! {
     #[operation("find-person", Idempotent, answer = "person")]
     fn find_person(&self, who: String) -> Person {
         Ok(self.node.find_person(&who).await?)
+    }
+
+    #[operation("people-called", Read, answer = "authors")]
+    fn authors_called(&self, who: String) -> Vec<AuthorId> {
+        Ok(self.node.people_called(&who).await?)
+    }
+
+    #[operation("acquaintances", Read)]
+    fn acquaintances(&self, authors: Vec<AuthorId>) -> Vec<Acquaintance> {
+        Ok(self.node.acquaintances(&authors).await?)
+    }
+
+    #[operation("former-colleagues", Read, answer = "acquaintances")]
+    fn former_colleagues(&self, room: Option<RoomName>) -> Vec<Acquaintance> {
+        Ok(self.node.former_colleagues(room.as_ref()).await?)
     }
 
     #[operation("contacts", Read)]

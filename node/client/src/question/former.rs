@@ -1,0 +1,68 @@
+//! The question before a former colleague is invited, and the alert while one can read a room.
+
+use distchat_node::{AuthorId, RoomName};
+
+use super::alert::Alert;
+use super::{Consent, Question};
+use crate::command::Command;
+use crate::policy::{Asking, Policy, Stdin};
+use crate::private::invitees::Invitee;
+use crate::private::report::person;
+use crate::private::{former, people};
+use crate::rpc::Client;
+use crate::team::report::name;
+
+const TITLE: &str = "former colleague";
+
+/// Asks a person who invites a former colleague by name: they may mean a newcomer whom this profile does not know yet.
+///
+/// `invite` makes the command that invites these keys.
+pub(crate) async fn before_inviting(
+    node: &Client,
+    policy: Policy,
+    invitees: &[Invitee],
+    invite: impl FnOnce(Vec<String>) -> Command,
+) -> Option<Question> {
+    let has_person = policy.asks_in_doubt() || policy.asking == Asking::InShell(Stdin::Person);
+    if !has_person {
+        return None;
+    }
+    let by_name: Vec<AuthorId> =
+        invitees.iter().filter(|invitee| !people::is_exact(&invitee.name)).map(|invitee| invitee.author).collect();
+    let departed = former::among(node, &by_name).await;
+    if departed.is_empty() {
+        return None;
+    }
+    let facts: Vec<String> = departed.iter().map(|known| former::notice(known, None)).collect();
+    let text = format!(
+        "{}. Whoever is invited can read the whole history.\nA key instead of the name leaves no doubt.",
+        facts.join("; ")
+    );
+    let keys = invitees.iter().map(|invitee| invitee.author.to_string()).collect();
+    let consent = Consent::Assumed { fallback: "they are invited" };
+    let question = Question::yes_or_no("invite them anyway?", consent).unchanged("nobody was invited");
+    let question = Question { title: TITLE, text, ..question };
+    Some(question.answer("invite them anyway", invite(keys)))
+}
+
+/// Returns the alert of a conversation or private room that former colleagues can read.
+pub(super) async fn alert(node: &Client, room: &RoomName) -> Option<Alert> {
+    let readers = former::list(node, Some(room)).await;
+    let summary = match &readers[..] {
+        [] => return None,
+        [known] => format!("{} {}, but can still read this", name(&known.person), former::departure(known)),
+        several => format!("{} people who have left your team can still read this", several.len()),
+    };
+    let lines: Vec<String> = readers.iter().map(|known| format!("{}.", former::notice(known, Some(room)))).collect();
+    let mut alert = Alert::notice(TITLE, room, summary, lines.join("\n"));
+    if room.is_conversation() {
+        alert.hint = "mind what you write";
+        return Some(alert);
+    }
+    alert.hint = "/remove them";
+    for known in &readers {
+        let label = format!("move to a new room without {}", person(&known.person));
+        alert.answers.push((label, format!("/remove {}", known.person.author)));
+    }
+    Some(alert)
+}

@@ -1,0 +1,63 @@
+//! What the user's teams say about a person.
+//!
+//! A *colleague* is in a team together with the user. A *former colleague* is out of a team that the user is still in.
+//! With several teams, somebody can be both.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::{AuthorId, team::Action};
+
+use super::{TeamRecord, report};
+use crate::{
+    account::{Account, observed::Observed},
+    model::private::Acquaintance,
+};
+
+/// The roster of any other team is out of date, because only members get new entries.
+fn own_teams(account: &Account) -> impl Iterator<Item = &TeamRecord> {
+    account.teams.iter().filter(|record| record.role(account.me).is_some())
+}
+
+pub(crate) fn is_colleague(account: &Account, author: AuthorId) -> bool {
+    author != account.me && account.teams.shared_with(account.me, author).next().is_some()
+}
+
+pub(crate) fn former(account: &Account) -> BTreeSet<AuthorId> {
+    own_teams(account).flat_map(|record| record.team().former.keys().copied()).collect()
+}
+
+pub(crate) fn describe(account: &Account, seen: &Observed, author: AuthorId) -> Acquaintance {
+    let mut known = Acquaintance {
+        person: seen.people.person(author),
+        teams: Vec::new(),
+        former_teams: Vec::new(),
+        joined_ms: None,
+        conversation: account.rooms.conversation_with(author).map(|entry| entry.alias.name()),
+        rooms: report::rooms_with(account, seen, author),
+    };
+    for record in own_teams(account) {
+        let team = record.team();
+        if team.members.contains_key(&author) {
+            known.teams.push(record.alias.clone());
+            known.joined_ms = known.joined_ms.into_iter().chain(joined_ms(record, author)).min();
+        } else if team.former.contains_key(&author) {
+            known.former_teams.push(record.alias.clone());
+        }
+        if known.person.nick.is_none() {
+            known.person.nick = team.nicks.get(&author).filter(|nick| !nick.is_empty()).cloned();
+        }
+    }
+    known.teams.sort();
+    known.former_teams.sort();
+    known
+}
+
+/// When somebody has founded a team, or last joined it.
+fn joined_ms(record: &TeamRecord, author: AuthorId) -> Option<u64> {
+    let joining = record.team().log.iter().rfind(|entry| match entry.action() {
+        Action::Join(claim) => claim.member == author,
+        Action::Found { .. } => entry.author() == author,
+        _ => false,
+    })?;
+    Some(joining.time_ms())
+}
