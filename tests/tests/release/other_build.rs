@@ -344,6 +344,14 @@ fn shares_a_team_whichever_build_owns_it() {
         assert_eq!(room_of(member, "swordfish"), GENERAL);
         member.say("I have followed");
         assert_eq!(room_of(owner, "I have followed"), GENERAL);
+        if !other_is_owner {
+            // A release that knows no hides stores one like any message, and stays in sync.
+            let id = owner.wait_text("I have followed").id;
+            owner.ask(&format!("/team hide {GENERAL} --id {id}"), "team_changed");
+            owner.say("tidied up");
+            member.wait_text("tidied up");
+            crate::private::wait_complete(member);
+        }
         assert!(!is_on_disk(eve.launch(), "swordfish"));
     }
 }

@@ -1,0 +1,201 @@
+//! Admins hide messages. Ann owns `acme`, and Bob writes what must go.
+
+use distchat_tests::{Browser, Chat, Machine, skip};
+use serde_json::{Value, json};
+
+use crate::{
+    cli::daemon::RawSocket,
+    files::eventually,
+    private::{self, run},
+    team::{GENERAL, create_team},
+    tui::{SIZE, click, enter, sit},
+    via::{assert_has, first_of_kind, run_plain},
+    web::Server,
+    years::{attempt, get, share},
+};
+
+const SECRET: &str = "swordfish";
+
+/// Waits until a room has a message that fits, and returns it.
+#[track_caller]
+fn wait_message(chat: &Chat, room: &str, fits: impl Fn(&Value) -> bool) -> Value {
+    let mut found = None;
+    eventually(&format!("the message in {room}"), || {
+        let rows = attempt(chat.launch(), &["history", room, "--earlier"]).stdout;
+        found = rows.iter().map(|row| serde_json::from_str::<Value>(row).unwrap()).find(&fits);
+        found.is_some()
+    });
+    found.unwrap()
+}
+
+/// Waits for a message whose text has this part, and returns its id.
+#[track_caller]
+fn wait_id(chat: &Chat, room: &str, part: &str) -> String {
+    let message = wait_message(chat, room, |message| message["text"].as_str().is_some_and(|text| text.contains(part)));
+    message["id"].as_str().unwrap().to_owned()
+}
+
+#[track_caller]
+fn wait_hidden(chat: &Chat, room: &str, id: &str, admin: &str) {
+    let message = wait_message(chat, room, |message| message["id"] == id && message["hidden_by"]["nick"] == admin);
+    assert_eq!(message["text"], "");
+    assert_eq!(message["deleted"], true);
+}
+
+/// Runs `team hide`, checks its exit code, and returns what it says.
+#[track_caller]
+fn hide(admin: &Chat, room: &str, id: &str, exit: i32) -> String {
+    run_plain(admin.launch(), &["team", "hide", room, "--id", id], "", exit)
+}
+
+fn ask_socket(chat: &Chat, mut request: Value) -> Value {
+    request["id"] = 1.into();
+    request["teams"] = true.into();
+    let (mut socket, _) = RawSocket::attach(chat.launch());
+    socket.ask(request)
+}
+
+/// Returns what each way of reading gives. `root` is the id of a thread's first message.
+fn views(chat: &Chat, root: &str) -> Vec<String> {
+    let commands = [["history", GENERAL], ["tail", GENERAL], ["pins", GENERAL], ["files", GENERAL], ["search", "door"]];
+    let mut views = Vec::new();
+    for command in commands {
+        views.push(attempt(chat.launch(), &command).stdout.concat());
+    }
+    let inbox = json!({"do": "inbox", "at_most": 9});
+    let thread = json!({"do": "thread", "room": GENERAL, "key": root, "at_most": 9});
+    for request in [inbox, thread] {
+        views.push(ask_socket(chat, request).to_string());
+    }
+    views
+}
+
+#[test]
+#[ignore = "slow"]
+fn hidden_text_and_file_show_nowhere_until_they_are_shown_again() {
+    let machine = Machine::loopback();
+    let [ann, mut bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &bob], "");
+    share(bob.launch(), GENERAL, "plan.txt", b"the plan");
+    bob.say_and_wait("the door is green");
+    share(bob.launch(), GENERAL, "swordfish.txt", b"the code");
+    let text = bob.say_and_wait("@ann the door opens with swordfish").id;
+    ann.wait_text("@ann the door opens with swordfish");
+    let file = wait_id(&ann, GENERAL, "swordfish.txt");
+    ann.send("/reply not here");
+    bob.wait_text("not here");
+    run(ann.launch(), &["pin", GENERAL, "--id", &text]);
+    let shows_everywhere = || views(&ann, &text).iter().all(|view| view.contains(SECRET));
+    eventually("all views have the secret", shows_everywhere);
+
+    assert_has(&hide(&bob, GENERAL, &text, 2), "only an admin");
+    let by_member = json!({"do": "post", "room": GENERAL, "post": {"do": "hide", "to": text, "hidden": true}});
+    assert_eq!(ask_socket(&bob, by_member)["problem"]["code"], "not-allowed");
+    assert_has(&hide(&ann, GENERAL, "0000000000000000", 8), "no message with the id");
+    assert_has(&hide(&ann, "general", &text, 2), "not a team's room");
+    assert_eq!(ann.ask("/team hide", "error")["code"], "usage");
+
+    bob.stop();
+    assert_has(&hide(&ann, GENERAL, &text[..8], 0), "0.6 still shows it");
+    ann.ask(&format!("/team hide {GENERAL} --id {file}"), "team_changed");
+    bob.restart();
+    wait_hidden(&bob, GENERAL, &text, "ann");
+    wait_hidden(&bob, GENERAL, &file, "ann");
+    run(bob.launch(), &["edit", GENERAL, "@ann the door still opens with swordfish"]);
+    for chat in [&ann, &bob] {
+        for view in views(chat, &text) {
+            assert!(!view.contains(SECRET), "{view}");
+        }
+    }
+    assert_has(&run_plain(bob.launch(), &["history", GENERAL], "", 0), "(hidden by ann)");
+    run_plain(bob.launch(), &["get", GENERAL, "swordfish.txt", "-o", "-"], "", 8);
+    // What is hidden does not use up a limit.
+    let found = first_of_kind(&run(bob.launch(), &["search", "-n", "1", "door"]), "found");
+    assert_eq!(found["messages"][0]["text"], "the door is green");
+    let files = first_of_kind(&run(bob.launch(), &["files", GENERAL, "-n", "1"]), "files");
+    assert_eq!(files["files"][0]["name"], "plan.txt");
+
+    for id in [&text, &file] {
+        run(ann.launch(), &["team", "hide", GENERAL, "--id", id, "--off"]);
+    }
+    wait_id(&ann, GENERAL, "still opens");
+    eventually("all views have the secret again", shows_everywhere);
+    assert_eq!(get(ann.launch(), GENERAL, "swordfish.txt"), b"the code");
+
+    // The author's `delete` means the hidden message, and not the one before it.
+    hide(&ann, GENERAL, &text, 0);
+    wait_hidden(&bob, GENERAL, &text, "ann");
+    let said = run_plain(bob.launch(), &["delete", GENERAL], "", 0);
+    assert_eq!(said.matches("change any password").count(), 1, "{said}");
+    wait_message(&ann, GENERAL, |message| message["id"] == text && message["hidden_by"].is_null());
+    assert_has(&hide(&ann, GENERAL, &text, 8), "deleted already");
+}
+
+#[test]
+#[ignore = "slow"]
+fn hides_in_earlier_and_disappearing_messages_outlast_their_admin() {
+    let machine = Machine::loopback();
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
+    private::team(&[&ann, &bob]);
+    ann.say_and_wait("swordfish of old");
+    create_team(&[&ann], "");
+    let invitation = crate::team::invite(&ann);
+    bob.ask(&format!("/accept {invitation}"), "joined");
+    run(ann.launch(), &["team", "admin", "acme", "bob", "--yes"]);
+    run(ann.launch(), &["team", "room", "acme/dev", "--from", "p/team", "--yes"]);
+    run(ann.launch(), &["team", "room", "acme/tmp", "--keep", "1d"]);
+    run(ann.launch(), &["send", "acme/tmp", "swordfish for a day"]);
+
+    let mut hidden = Vec::new();
+    for room in ["acme/dev", "acme/tmp"] {
+        let id = wait_id(&bob, room, SECRET);
+        hide(&bob, room, &id, 0);
+        wait_hidden(&ann, room, &id, "bob");
+        hidden.push((room, id));
+    }
+    run(ann.launch(), &["team", "remove", "acme", "bob", "--yes"]);
+    run_plain(ann.launch(), &["search", SECRET], "", 8);
+    for (room, id) in hidden {
+        wait_hidden(&ann, room, &id, "bob");
+        run(ann.launch(), &["team", "hide", room, "--id", &id, "--off"]);
+        assert_eq!(wait_id(&ann, room, SECRET), id);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn chat_and_page_hide_the_selected_message() {
+    let machine = Machine::loopback();
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &bob], "");
+    bob.say(SECRET);
+    ann.wait_text(SECRET);
+    ann.send("/reply not here");
+    bob.wait_text("not here");
+
+    let terminal = sit(machine.chat("ann").room(GENERAL), SIZE);
+    terminal.wait_text("↪ bob: swordfish");
+    click(&terminal, SECRET);
+    enter(&terminal, "/team hide");
+    terminal.wait_text("is hidden;");
+    terminal
+        .wait("no trace of the text", |screen| screen.contains("↪ bob: (hidden by ann)") && !screen.contains(SECRET));
+
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let server = Server::start(machine.chat("ann"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+    page.say("/join acme/general");
+    page.wait_in_line("not here", "(hidden by ann)");
+    page.hover_line("This message was hidden by ann");
+    page.click("Show again");
+    page.wait_in_line("not here", SECRET);
+    terminal.wait_text("↪ bob: swordfish");
+
+    page.hover_line("not here");
+    page.click("More actions");
+    page.click("Hide for everybody");
+    page.wait_line("This message was hidden by ann");
+    terminal.wait("the hidden reply", |screen| screen.contains("(hidden by ann)") && !screen.contains("not here"));
+}
