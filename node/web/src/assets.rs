@@ -97,6 +97,7 @@ pub(super) const SOURCES: Sources = sources![
     "panels/sidebar.js",
     "panels/switcher.js",
     "sender.js",
+    "people/former.js",
     "people/invite.js",
     "people/known.js",
     "people/members.js",
