@@ -86,7 +86,7 @@
 //! * **Send direct messages:** [`Contact`], [`Standing`], [`Trust`], [`safety_code()`], [`MAX_DIRECT_BODY`]
 //! * **Manage a team:** [`Teams`], [`Team`], [`TeamMember`], [`Role`], [`TeamChange`], [`TeamError`]
 //! * **Join and follow a team:** [`OpenInvitation`], [`JoinRefusal`], [`TeamStanding`], [`TeamEvent`],
-//!   [`TeamEventKind`]
+//!   [`TeamEventKind`], [`TwinRooms`]
 //! * **Link a device:** [`LinkOffer`], [`LinkCode`], [`LinkState`], [`Linked`]
 //! * **Manage devices and keys:** [`Device`], [`DeviceId`], [`DeviceKind`], [`Retirement`], [`DeviceError`]
 //! * **Use a relay:** [`RelayAddress`], [`RelayAddressError`], [`RoomRelay`], [`RelayState`], [`RelayProposal`]
@@ -166,6 +166,7 @@ pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::team::{
     JoinRefusal, OpenInvitation, Team, TeamChange, TeamError, TeamEvent, TeamEventKind, TeamMember, TeamStanding,
+    TwinRooms,
 };
 pub use model::text::address::addressed;
 pub use model::text::bot::{BotName, BotNameError};

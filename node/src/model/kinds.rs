@@ -26,6 +26,8 @@ pub(crate) const CUT: u32 = 16;
 /// Only in the export of a team's room, and therefore not in [`KINDS`].
 /// The body has the ids of the last revocations that its author knew.
 pub(crate) const REVOCATIONS: u32 = 17;
+/// The body is the title of a team's room from here on, or empty for none.
+pub(crate) const TITLE: u32 = 18;
 
 /// The body is the key of a line, followed by [`HIDDEN`] if an admin hides it from here on.
 pub(crate) const HIDE: u32 = 19;
@@ -58,6 +60,7 @@ pub(crate) const KINDS: &[(u32, KindRole)] = &[
     (kind::RETIRED, KindRole::Retirement),
     (kind::VIA, KindRole::Mail),
     (CUT, KindRole::Mail),
+    (TITLE, KindRole::Title),
     (HIDE, KindRole::Hide),
 ];
 
@@ -79,6 +82,8 @@ pub(crate) enum KindRole {
     /// The author's display name.
     Name,
     Topic,
+    /// The name that people see for a team's room.
+    Title,
     /// An envelope, an invitation, or news of a move or a relay. The node's courier acts on these.
     Mail,
     /// Something for the author's other devices.

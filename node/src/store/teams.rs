@@ -1,17 +1,25 @@
-//! What the history does for teams: it keeps a copy of each roster, finds tips, and ignores what non-members add to lines.
+//! What the history does for teams: it keeps a copy of each roster, finds tips and titles, and ignores what non-members add to lines.
 //!
 //! If the account's file is lost, or older than the history, the copy still has every entry that the history has seen.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use distchat_crdt::{
-    AuthorId, Timestamp,
-    team::{Entry, TeamId},
+    AuthorId, Key, Timestamp, Topic,
+    team::{Entry, Roster, TeamId},
 };
-use rusqlite::{Transaction, TransactionBehavior, params};
+use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
 use tokio::sync::watch;
 
-use super::{RoomNo, Store, StoreError, layout::AUTHOR, rows::collect};
+use super::{
+    RoomNo, Store, StoreError,
+    layout::{AUTHOR, IN_KIND_INDEX, TRAILER_LEN},
+    rows::{RoomReader, collect},
+};
+use crate::model::{
+    kinds::TITLE,
+    team::titles::{self, MAX_TITLE_BYTES},
+};
 
 /// Whether an author's message with this time and sequence number has an effect.
 pub(crate) type Filter = Arc<dyn Fn(AuthorId, Timestamp, u64) -> bool + Send + Sync>;
@@ -69,6 +77,30 @@ impl Store {
         .await
     }
 
+    /// Returns the titles of a team's rooms as of `horizon`. The rooms need not be open.
+    pub(crate) async fn titles(
+        &self,
+        roster: Roster,
+        horizon: Timestamp,
+    ) -> Result<BTreeMap<Topic, String>, StoreError> {
+        let suspects = self.shared.suspects.clone();
+        self.on_reader(move |conn| {
+            let mut find_room = conn.prepare_cached("SELECT no FROM room WHERE name = ?")?;
+            let mut found = BTreeMap::new();
+            for room in &roster.team().rooms {
+                let number = find_room.query_row([room.name.as_str()], |row| row.get(0)).optional()?;
+                let Some(number) = number else { continue };
+                let reader = RoomReader { conn, room: RoomNo(number), suspects: &suspects, filter: None };
+                let title = last_title(&reader, &roster, room.topic, horizon)?;
+                if !title.is_empty() {
+                    found.insert(room.topic, title);
+                }
+            }
+            Ok(found)
+        })
+        .await
+    }
+
     /// Returns the entries of each team, parents first.
     pub(crate) async fn rosters(&self) -> Result<BTreeMap<TeamId, Vec<Entry>>, StoreError> {
         self.on_reader(|conn| {
@@ -100,4 +132,29 @@ impl Store {
     pub(crate) async fn forget_roster(&self, team: TeamId) -> Result<(), StoreError> {
         self.on_writer(move |conn| Ok(conn.execute("DELETE FROM roster WHERE team = ?", [team.0]).map(drop)?)).await
     }
+}
+
+/// Returns the last valid title for which the roster vouches. It is empty if the room has none.
+fn last_title(reader: &RoomReader<'_>, roster: &Roster, room: Topic, horizon: Timestamp) -> Result<String, StoreError> {
+    // The index is in the order of the bodies, so all of the room's titles are compared.
+    let query = format!(
+        "SELECT time, id, bytes FROM message INDEXED BY message_kind WHERE {IN_KIND_INDEX} AND kind = {TITLE}
+        AND room = ? AND time <= ? AND length(bytes) - {TRAILER_LEN} - body_at <= {MAX_TITLE_BYTES}"
+    );
+    let mut statement = reader.conn.prepare_cached(&query)?;
+    let mut rows = statement.query(params![reader.room.0, horizon.min(Timestamp::MAX).0.cast_signed()])?;
+    let mut last_key = Key::MIN;
+    let mut last = String::new();
+    while let Some(row) = rows.next()? {
+        let Some(message) = reader.message(row, 2) else { continue };
+        let counts = roster.team().vouches_for(room, message.author(), message.time(), message.seq());
+        if counts
+            && message.key() > last_key
+            && let Some(title) = titles::decode(message.body())
+        {
+            last_key = message.key();
+            last = title;
+        }
+    }
+    Ok(last)
 }

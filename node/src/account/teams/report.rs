@@ -1,6 +1,9 @@
 //! Describes a team for users.
 
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use distchat_crdt::{
     AuthorId, RoomName, Topic,
@@ -64,6 +67,9 @@ impl Report<'_> {
                 .filter(|room| room.is_archived)
                 .filter_map(|room| self.alias(room.topic))
                 .collect(),
+            // These two depend on the history, so the caller adds them.
+            titles: BTreeMap::new(),
+            twins: Vec::new(),
             invitations,
             relay: record.mail.relay.as_ref().map(RelayAddress::place),
             log: self.log(None),

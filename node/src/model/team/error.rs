@@ -4,7 +4,7 @@ use distchat_crdt::{RoomName, private::MAX_LABEL};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS};
+use super::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, titles::MAX_TITLE_CHARS};
 
 /// Why a member does not let somebody in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]
@@ -121,13 +121,19 @@ pub enum TeamError {
     /// The roster is full.
     #[error("this team has had too many changes: create a new one, and bring the rooms along with `--from`")]
     TooManyChanges,
+    /// The text cannot be a room's title.
+    #[error("a title has 1 to {MAX_TITLE_CHARS} characters, and no control characters: choose another")]
+    Title,
+    /// This other room has the wanted title as its name or title.
+    #[error("{0} has this name or title already: choose another")]
+    TitleTaken(RoomName),
 }
 
 impl TeamError {
     /// A short name for programs.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Name | Self::Taken(_) => "bad-label",
+            Self::Name | Self::Taken(_) | Self::Title | Self::TitleTaken(_) => "bad-label",
             Self::Unknown(_) => "no-such-team",
             Self::UnknownRoom(_) => "no-such-room",
             Self::NotTeamRoom(_) | Self::Source(_) => "bad-room",

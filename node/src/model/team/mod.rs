@@ -2,13 +2,15 @@
 
 mod error;
 pub(crate) mod greeting;
+pub(crate) mod titles;
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use distchat_crdt::{AuthorId, RoomName, relay::RelayAddress, team::Role};
 use serde::{Deserialize, Serialize};
 
 pub use self::error::{JoinRefusal, TeamError};
+pub use self::titles::TwinRooms;
 use super::person::Person;
 
 /// How many teams a profile can have, and how many members and rooms a team can have. Archived rooms count.
@@ -32,6 +34,13 @@ pub struct Team {
     pub rooms: Vec<RoomName>,
     /// The rooms that are read-only.
     pub archived: Vec<RoomName>,
+    /// The raw titles that people see in place of rooms' names. No two are the same: one of [`TwinRooms`] has a title such as
+    /// `hr (by ann)` until a member gives it another, and titles that clash end in digits.
+    #[serde(default)]
+    pub titles: BTreeMap<RoomName, String>,
+    /// The rooms that were created under one name, until a member renames or archives them.
+    #[serde(default)]
+    pub twins: Vec<TwinRooms>,
     /// The invitations that can still be used.
     pub invitations: Vec<OpenInvitation>,
     /// The host and port of its relay.

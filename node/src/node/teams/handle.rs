@@ -1,6 +1,6 @@
 //! What users do with teams.
 
-use std::{ops::RangeInclusive, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     AuthorId, Key, RoomName, Timestamp,
@@ -15,6 +15,7 @@ use super::{
     links::Links,
     reach::{self, Reach},
     tips::TipReader,
+    titles::TitleReader,
 };
 use crate::{
     account::{
@@ -31,9 +32,10 @@ use crate::{
     },
     model::{
         error::RoomError,
+        kinds::TITLE,
         private::{Person, PrivateError},
         secret::Secret,
-        team::{Team, TeamChange, TeamError, TeamEvent},
+        team::{Team, TeamChange, TeamError, TeamEvent, TwinRooms},
     },
     node::{
         Node,
@@ -82,6 +84,7 @@ pub struct Teams {
     links: Arc<Links>,
     tips: Arc<TipReader>,
     reach: Reach,
+    titles: TitleReader,
     account: Arc<AccountFile>,
     driver: Arc<AccountDriver>,
     relays: Arc<Relays>,
@@ -114,6 +117,7 @@ impl Teams {
             links: teams.links.clone(),
             tips: teams.tips.clone(),
             reach: Reach::new(wiring),
+            titles: TitleReader::new(wiring),
             account: wiring.account.clone(),
             driver: driver.clone(),
             relays: relays.clone(),
@@ -141,11 +145,13 @@ impl Teams {
         let account = self.account.read();
         let mut all = Vec::new();
         for record in account.teams.iter() {
+            let titles = Box::pin(self.titles.read(record)).await?.titles();
+            let twins = Box::pin(self.titles.twins(record)).await?;
             let is_in_sync = self.is_in_sync(&account, record);
             let mut online = self.account.clearances().authors_inside(record.id());
             online.extend(self.links.members_in_sync(record));
             let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
-            all.push(report.team(&online, is_in_sync));
+            all.push(Team { titles, twins, ..report.team(&online, is_in_sync) });
         }
         all.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(all)
@@ -245,6 +251,38 @@ impl Teams {
         self.check_source(from).await?;
         let entry = self.command(&record, TeamCommand::Room { label, lifetime, from: from.cloned() }).await?;
         self.open(entry).await
+    }
+
+    /// Gives an open room a title for everybody, or takes its title away. Any member may. The room's name stays as it is.
+    ///
+    /// # Errors
+    /// If the title is not valid or belongs to another room, or the user cannot write in the room.
+    pub async fn rename_room(&self, room: &RoomName, title: Option<&str>) -> Result<(), PrivateError> {
+        let team = room.team().ok_or_else(|| TeamError::NotTeamRoom(room.clone()))?;
+        let record = self.record(team)?;
+        record.check_member(self.account.me())?;
+        let body = self.titles.encode(&record, room, title).await?;
+        let room = self.rooms.require(room)?;
+        room.await_writable().await?;
+        room.post_body(TITLE, body, None).await?;
+        Ok(())
+    }
+
+    /// The [`Team::titles`] of all teams. This is cheaper than [`Teams::list`].
+    ///
+    /// # Errors
+    /// As for [`Teams::list`].
+    pub async fn titles(&self) -> Result<BTreeMap<RoomName, String>, RoomError> {
+        self.titles.of_all_teams().await
+    }
+
+    /// A team's [`Team::twins`]. This is cheaper than [`Teams::get`].
+    ///
+    /// # Errors
+    /// As for [`Teams::get`].
+    pub async fn twins(&self, team: &str) -> Result<Vec<TwinRooms>, PrivateError> {
+        let record = self.record(team)?;
+        Ok(self.titles.twins(&record).await?)
     }
 
     /// Makes an invitation for one person, which holds for a week. With an author, it is only for them, and is sent to them.

@@ -10,6 +10,7 @@ mod links;
 mod news;
 mod reach;
 mod tips;
+mod titles;
 
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use distchat_crdt::{AuthorId, team::Role};
 use tokio::{sync::Notify, time::sleep};
 
-use super::bookkeeping::Bookkeeper;
+use super::{bookkeeping::Bookkeeper, titles::TitleReader};
 use crate::{
     account::{
         Account,
@@ -35,6 +35,7 @@ pub(super) struct News {
     account: Arc<AccountFile>,
     upkeep: Arc<Upkeep>,
     observer: Arc<Observer>,
+    titles: TitleReader,
     events: Arc<EventHub>,
     team_news: Arc<Notify>,
 }
@@ -46,6 +47,7 @@ impl News {
             account: wiring.account.clone(),
             upkeep: upkeep.clone(),
             observer: wiring.observer.clone(),
+            titles: TitleReader::new(wiring),
             events: wiring.shared.events.clone(),
             team_news: wiring.team_news.clone(),
         }
@@ -144,10 +146,15 @@ impl News {
             return Ok(());
         }
         let people = self.observer.people(None).await?;
+        let known_twins = self.titles.twins(before).await?;
+        let twins = self.titles.twins(team).await?;
         let account = self.account.read();
         let report_on = |record| Report { account: &account, record, people: &people, now_ms: now_ms() };
         for event in report_on(team).log(Some(before)) {
             self.events.emit(Update::Team { team: team.alias.clone(), event: Some(event.into()) });
+        }
+        for new in twins.iter().filter(|twins| !known_twins.contains(twins)) {
+            self.events.warn("team-alert", format!("{}: {new}", team.alias));
         }
         let known_alerts = report_on(before).alerts();
         for alert in report_on(team).alerts() {

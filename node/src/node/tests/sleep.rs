@@ -184,3 +184,13 @@ async fn number_of_rooms_is_bounded() {
     assert_eq!(node.open_room(&name("general")).await.unwrap().name(), room.name(), "it is open");
     node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn title_is_listed_without_the_rooms_task() {
+    let node = start("alice").await;
+    let general = node.teams().create("acme", None, None).await.unwrap().name().clone();
+    node.teams().rename_room(&general, Some("Front Desk")).await.unwrap();
+    node.leave_room(&general).await.unwrap();
+    assert_eq!(node.teams().get("acme").await.unwrap().titles[&general], "Front Desk");
+    node.shutdown().await;
+}

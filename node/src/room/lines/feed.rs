@@ -110,6 +110,7 @@ impl Feed {
         report.wake_services(reader, &messages);
         report.tell_whole_room(reader, &messages);
         report.emit(reader);
+        announce_title(reader, &messages);
         Ok(())
     }
 
@@ -277,6 +278,15 @@ impl CommitReport {
     }
 }
 
+/// Makes front ends read the room's team again if one of the messages is a title.
+fn announce_title(reader: &LineReader<'_>, messages: &[&Message]) {
+    if let Some(team) = reader.slot.name.team()
+        && messages.iter().any(|message| message.kind() == kinds::TITLE)
+    {
+        reader.shared.events.emit(Update::Team { team: team.to_owned(), event: None });
+    }
+}
+
 /// Returns the keys that the messages with a wanted role are about.
 fn targets(messages: &[&Message], wanted: fn(KindRole) -> bool) -> BTreeSet<Key> {
     let chosen = messages.iter().filter(|message| wanted(KindRole::of(message.kind())));
@@ -305,10 +315,10 @@ async fn add_replies(
     Ok(())
 }
 
-/// A message about a line expires with that line. Names, mail and retirements do not expire.
+/// A message about a line expires with that line. Names, titles, mail and retirements do not expire.
 fn has_expired(message: &Message, expired_through: Key) -> bool {
     let role = KindRole::of(message.kind());
-    if matches!(role, KindRole::Name | KindRole::Mail | KindRole::Retirement) {
+    if matches!(role, KindRole::Name | KindRole::Title | KindRole::Mail | KindRole::Retirement) {
         return false;
     }
     // An anchor has the hides for the lines of earlier rooms.

@@ -1,0 +1,216 @@
+//! The titles of a team's rooms. They are read from the history, so no room is woken for them.
+//!
+//! The invariant: no two rooms of a team are shown under the same name. Members who are apart cannot know of each other's
+//! names, so a clash is resolved when the titles are read.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use distchat_crdt::{RoomName, Timestamp, Topic, clock::FUTURE_LIMIT_MS, team::TeamRoom};
+
+use crate::{
+    account::teams::{TeamRecord, report::Report},
+    model::{
+        error::RoomError,
+        private::{Person, PrivateError},
+        team::{
+            TeamError,
+            titles::{self, TwinRooms},
+        },
+        text::is_ignorable,
+    },
+    node::{account_file::AccountFile, observer::Observer, wiring::Wiring},
+    store::Store,
+    util::time::now_ms,
+};
+
+#[derive(Clone)]
+pub(super) struct TitleReader {
+    account: Arc<AccountFile>,
+    observer: Arc<Observer>,
+    store: Store,
+}
+
+impl TitleReader {
+    pub(super) fn new(wiring: &Wiring) -> Self {
+        Self { account: wiring.account.clone(), observer: wiring.observer.clone(), store: wiring.shared.store.clone() }
+    }
+
+    pub(super) async fn read(&self, record: &TeamRecord) -> Result<RoomNames, RoomError> {
+        let horizon = Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS);
+        let mut titles = self.store.titles(record.roster.clone(), horizon).await?;
+        let account = self.account.read();
+        let mut rooms = Vec::new();
+        for room in &record.team().rooms {
+            let Some(entry) = account.rooms.get(room.topic) else { continue };
+            let title = titles.remove(&room.topic);
+            let mut twin_creator = None;
+            if title.is_none() && has_twin(record, room) {
+                let people = self.observer.people(Some(room.by)).await?;
+                let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
+                twin_creator = Some(report.person(room.by));
+            }
+            rooms.push(NamedRoom {
+                alias: entry.alias.name(),
+                label: room.name.label().to_owned(),
+                topic: room.topic,
+                is_archived: room.is_archived,
+                title,
+                twin_creator,
+            });
+        }
+        Ok(RoomNames { rooms })
+    }
+
+    /// The titles in all teams, including those that are on their way to the disk.
+    pub(super) async fn of_all_teams(&self) -> Result<BTreeMap<RoomName, String>, RoomError> {
+        let account = self.account.read();
+        let mut all = BTreeMap::new();
+        for record in account.teams.iter() {
+            self.store.settle().await?;
+            let names = self.read(record).await?;
+            all.extend(names.titles());
+        }
+        Ok(all)
+    }
+
+    /// Front ends poll this, so it reads the history only if the roster has twins.
+    pub(super) async fn twins(&self, record: &TeamRecord) -> Result<Vec<TwinRooms>, RoomError> {
+        let is_member = record.role(self.account.me()).is_some();
+        let has_twins = record.team().rooms.iter().any(|room| has_twin(record, room));
+        if !is_member || !has_twins {
+            return Ok(Vec::new());
+        }
+        Ok(self.read(record).await?.twins())
+    }
+
+    /// Checks a new title, and returns the body of its message.
+    pub(super) async fn encode(
+        &self,
+        record: &TeamRecord,
+        alias: &RoomName,
+        title: Option<&str>,
+    ) -> Result<Vec<u8>, PrivateError> {
+        let names = self.read(record).await?;
+        let room = names.rooms.iter().find(|room| room.alias == *alias);
+        let room = room.ok_or_else(|| TeamError::UnknownRoom(alias.clone()))?;
+        let Some(typed) = title else { return Ok(Vec::new()) };
+        // The team's name is shown before the title anyway.
+        let prefix = format!("{}/", record.alias);
+        let title = titles::tidy(typed.strip_prefix(&prefix).unwrap_or(typed)).ok_or(TeamError::Title)?;
+        if let Some(other) = names.namesake(room, &title) {
+            return Err(TeamError::TitleTaken(other.alias.clone()).into());
+        }
+        Ok(title.into_bytes())
+    }
+}
+
+fn has_twin(record: &TeamRecord, room: &TeamRoom) -> bool {
+    let label = room.name.label();
+    // A full name begins with its label. Testing that first saves parsing nearly all names.
+    let mut similar = record.team().rooms.iter().filter(|other| other.name.as_str().starts_with(label));
+    similar.any(|other| other.topic != room.topic && other.name.label() == label)
+}
+
+struct NamedRoom {
+    alias: RoomName,
+    /// The name under which it was created. Unlike the alias, it is the same for all members.
+    label: String,
+    topic: Topic,
+    is_archived: bool,
+    /// The title that a member has given it.
+    title: Option<String>,
+    /// Its creator, if it has no title, and another room has the same label.
+    twin_creator: Option<Person>,
+}
+
+impl NamedRoom {
+    fn title_or_default(&self) -> Option<String> {
+        match &self.twin_creator {
+            Some(creator) => Some(format!("{} (by {})", self.label, titles::name_of(creator))),
+            None => self.title.clone(),
+        }
+    }
+}
+
+/// All names of one team's rooms.
+pub(super) struct RoomNames {
+    rooms: Vec<NamedRoom>,
+}
+
+impl RoomNames {
+    /// See [`crate::Team::titles`].
+    pub(super) fn titles(&self) -> BTreeMap<RoomName, String> {
+        let mut titles = BTreeMap::new();
+        for room in &self.rooms {
+            let Some(mut title) = room.title_or_default() else { continue };
+            if self.namesake(room, &title).is_some() {
+                title = format!("{title} #{}", room.topic.short());
+            }
+            titles.insert(room.alias.clone(), title);
+        }
+        titles
+    }
+
+    /// The twins that nobody has renamed or archived yet.
+    fn twins(&self) -> Vec<TwinRooms> {
+        let mut by_label = BTreeMap::<String, BTreeMap<RoomName, Person>>::new();
+        for room in self.rooms.iter().filter(|room| !room.is_archived) {
+            if let Some(creator) = &room.twin_creator {
+                by_label.entry(room.label.clone()).or_default().insert(room.alias.clone(), creator.clone());
+            }
+        }
+        by_label.retain(|_, rooms| rooms.len() > 1);
+        by_label.into_iter().map(|(label, rooms)| TwinRooms { label, rooms }).collect()
+    }
+
+    /// Finds another room for which `room` would be mistaken under this title.
+    fn namesake(&self, room: &NamedRoom, title: &str) -> Option<&NamedRoom> {
+        let mut others = self.rooms.iter().filter(|other| other.topic != room.topic);
+        others.find(|other| {
+            let is_its_title = other.title_or_default().is_some_and(|its| reads_alike(&its, title));
+            let is_its_label = other.label != room.label && reads_alike(&other.label, title);
+            is_its_title || is_its_label
+        })
+    }
+}
+
+/// Whether two names differ at most as `Design Team` and `design-team` do.
+fn reads_alike(one: &str, other: &str) -> bool {
+    fn letters(name: &str) -> impl Iterator<Item = char> {
+        let visible = name.chars().filter(|c| !is_ignorable(*c));
+        visible.map(|c| if c == '-' { ' ' } else { c }).flat_map(char::to_lowercase)
+    }
+    letters(one).eq(letters(other))
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::RoomId;
+
+    use super::*;
+
+    fn room(label: &str, title: Option<&str>) -> NamedRoom {
+        NamedRoom {
+            alias: RoomName::parse_local(&format!("acme/{label}")).unwrap(),
+            label: label.to_owned(),
+            topic: RoomId::of(&RoomName::parse(label).unwrap()).topic(),
+            is_archived: false,
+            title: title.map(str::to_owned),
+            twin_creator: None,
+        }
+    }
+
+    #[test]
+    fn only_titles_that_clash_get_digits() {
+        let rooms = vec![
+            room("a", Some("Sales")),
+            room("b", Some("sales")),
+            room("c", Some("Design Team")),
+            room("design-team", None),
+            room("hr", Some("HR")),
+        ];
+        let titles = RoomNames { rooms }.titles();
+        let has_digits: Vec<bool> = titles.values().map(|title| title.contains('#')).collect();
+        assert_eq!(has_digits, [true, true, true, false]);
+    }
+}
