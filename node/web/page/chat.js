@@ -440,8 +440,10 @@ export class Chat {
     update(byId("members"), null, () => []);
   }
 
-  /** The user's role in a team decides which tools stand beside the members. */
+  /** A team has the titles of its rooms, and the user's role in it decides which tools stand beside the members. */
   #showTeams() {
+    this.#composer.showRoomName();
+    this.#transcript?.showRoomName();
     this.#showState();
     if (this.#members) showMembers(this, this.#members);
   }

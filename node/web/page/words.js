@@ -13,10 +13,19 @@ export const LIFETIMES = {
 };
 
 /**
- * Shows `dm/ann` as `@ann`. A bare name could be taken for a public room.
+ * The titles of teams' rooms. The list of teams keeps them current.
+ * @type {Map<string, string>}
+ */
+export const roomTitles = new Map();
+
+/**
+ * Shows `dm/ann` as `@ann`, and a title after its team's name. A bare name could be taken for a public room.
  * @type {(room: string) => string}
  */
-export const roomLabel = (room) => room.replace(/^dm\//, "@");
+export function roomLabel(room) {
+  const title = roomTitles.get(room);
+  return title ? room.slice(0, room.indexOf("/") + 1) + title : room.replace(/^dm\//, "@");
+}
 
 /**
  * An answer may end in the command that a terminal's user types for it.

@@ -110,6 +110,7 @@ pub(super) const SOURCES: Sources = sources![
     "teams/invitations.js",
     "teams/list.js",
     "teams/members.js",
+    "teams/rename.js",
     "teams/rooms.js",
     "teams/settings.js",
     "teams/start.js",

@@ -216,6 +216,8 @@ impl OwnerParts {
                 change = self.view.changed() => match change {
                     // An outdated count is shown, too. The page does not count by itself, and in a busy room every count is outdated.
                     ViewChange::Counted(count) => return self.counted(count.room, count.unread),
+                    // The page gets the titles with its teams.
+                    ViewChange::Titles(_) => continue,
                     ViewChange::Alerts(alerts) => {
                         self.banners.of_view = Some(alerts.into_iter().map(Alert::from).collect());
                     }

@@ -115,6 +115,17 @@ fn team_is_created_joined_and_managed_by_mouse() {
     see(&mut ann, ".results", "open again");
     bob.wait_any("#text");
 
+    ann.click("Rename design-team/dev");
+    ann.fill_labelled("title that all members see", "<b>R&D");
+    ann.click("Save the title");
+    see(&mut ann, "dialog li", "design-team/<b>R&D");
+    see(&mut bob, "#room-name", "design-team/<b>R&D");
+    bob.wait_any("#text[placeholder='Message design-team/<b>R&D']");
+    ann.click("Rename design-team/dev");
+    ann.click("Remove the title");
+    see(&mut bob, "#room-name", "design-team/dev");
+    ann.wait_button("Rename design-team/dev");
+
     ann.click("Members");
     ann.click("Remove: <b>Bob");
     ann.click("remove <b>Bob");

@@ -12,6 +12,7 @@ use crate::private::{self, roll, secret};
 use crate::question::switch;
 use crate::report::{Report, Row};
 use crate::rpc::{Client, Problem, Room};
+use crate::team::titles;
 
 pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> {
     let node = run.node();
@@ -32,6 +33,8 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     }
     if let Some(notice) = namesake_notice(&node, &name) {
         run.tell(notice).await;
+    } else if let Some(titled) = titles::namesake(&node, &name).await {
+        run.notice(switch::namesake_warning(&name, &titled)).await;
     }
     Ok(())
 }

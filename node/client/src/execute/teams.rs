@@ -74,6 +74,9 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
     if *action == TeamAction::List && is_new_node {
         let teams = node.teams().await?;
         try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
+        if !teams.is_empty() {
+            catch_up_titles(run).await?;
+        }
     }
     if let Some(team) = action.team() {
         let revokes_as_member =
@@ -88,6 +91,7 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
         {
             catch_up_source(run, source).await?;
         }
+        TeamAction::Rename { .. } if is_new_node => catch_up_titles(run).await?,
         TeamAction::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
         _ => {}
     }
@@ -118,6 +122,26 @@ async fn warn_of_short_log(run: &mut Run, team: &str) {
         let text = "the distchat that is running is an older release, which shows at most 50 changes: restart it";
         run.notice(text.to_owned()).await;
     }
+}
+
+/// Titles are messages, so a node that has just started needs more than the rosters to know them.
+async fn catch_up_titles(run: &Run) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let patience = waiting.for_members().min(ANSWER_OF_MEMBERS);
+    let teams = node.teams().await?;
+    let has_relay = teams.iter().any(|team| team.relay.is_some() && team.is_in_sync);
+    if has_relay {
+        waiting.fetch_mail(&node).await;
+    }
+    let fetching = try_join_all(teams.iter().map(|team| sync::rooms(&node, &team.name, patience)));
+    // A long history is not worth waiting for.
+    if let Ok(fetched) = tokio::time::timeout(patience, fetching).await {
+        fetched?;
+    }
+    // The node answers this once the fetched titles are on disk.
+    node.team_titles().await?;
+    Ok(())
 }
 
 /// Fetches the newest messages of a room whose history comes into a team.

@@ -12,6 +12,7 @@ use crate::private::via::report::RelayReport;
 use crate::private::{retired_reader, secret, via};
 use crate::question::switch;
 use crate::rpc::{Client, Problem};
+use crate::team::titles;
 use crate::text::Wording;
 
 /// A public room whose name suggests other readers.
@@ -72,6 +73,9 @@ async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
     if let Some(alias) = switch::namesake(room, teams.iter().flat_map(|team| &team.rooms)) {
         return Some(point_to(alias));
     }
+    if let Some(titled) = titles::namesake(node, room).await {
+        return Some(point_to(&titled));
+    }
     let name = room.as_str().trim_matches(|c: char| c.is_ascii_punctuation());
     let is_known = match node.find_person(name.to_owned()).await {
         Ok(person) => person.author != node.author(),
@@ -124,6 +128,9 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
             None => format!("`distchat remove {room} {key}` removes it"),
         };
         warnings.push(format!("the replaced key {key} can still read {room}: {remedy}"));
+    }
+    if let Some(twins) = titles::twins_of(node, room).await {
+        warnings.push(twins.to_string());
     }
     if room.is_alias() {
         for news in undecided_in(node, room).await {

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::throttle::Source;
 use crate::escape::{visible, visible_start};
 use crate::private::secret;
+use crate::team::titles::Titles;
 use crate::text::with_bot;
 
 /// How many characters of a text a command gets. The event then fits into a pipe's buffer, so writing it cannot block.
@@ -77,6 +78,14 @@ impl NotifyEvent {
                 })
             }
             _ => None,
+        }
+    }
+
+    /// Replaces the room's name, with which a message's `title` ends, by the room's title.
+    pub(super) fn show_room_title(&mut self, titles: &Titles) {
+        let name = visible(self.room.as_str());
+        if let Some(start) = self.title.strip_suffix(&*name) {
+            self.title = format!("{start}{}", visible(titles.shown(&self.room)));
         }
     }
 

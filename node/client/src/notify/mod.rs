@@ -27,6 +27,7 @@ use self::throttle::{Throttle, Turn};
 use super::clock::now_millis;
 use super::rpc::{Client, Events, Notification};
 use super::system::System;
+use super::team::titles::Titles;
 
 /// How long an open window has to show a message first.
 const OPEN_WINDOW_DELAY: Duration = Duration::from_secs(1);
@@ -104,7 +105,7 @@ impl Notifier {
         }
         let mut search = Search::new(self.spool.keys().await);
         while let Some(events) = search.more(&self.node).await {
-            join_all(events.iter().map(|event| self.resume_one(event))).await;
+            join_all(events.into_iter().map(|event| self.resume_one(event))).await;
         }
         for key in search.into_missing() {
             tracing::debug!("a notification from before the start is left out: no open room has its message");
@@ -112,9 +113,10 @@ impl Notifier {
         }
     }
 
-    async fn resume_one(&self, event: &NotifyEvent) {
-        if self.is_news_after_delay(event).await {
-            self.on_desktop(event).await;
+    async fn resume_one(&self, mut event: NotifyEvent) {
+        if self.is_news_after_delay(&event).await {
+            self.add_room_title(&mut event).await;
+            self.on_desktop(&event).await;
         } else {
             self.spool.remove(event.key).await;
         }
@@ -149,9 +151,18 @@ impl Notifier {
         }
     }
 
-    async fn notify(&self, event: NotifyEvent) {
+    async fn notify(&self, mut event: NotifyEvent) {
         if self.is_news_after_delay(&event).await {
+            self.add_room_title(&mut event).await;
             tokio::join!(self.on_desktop(&event), self.by_command(&event));
+        }
+    }
+
+    async fn add_room_title(&self, event: &mut NotifyEvent) {
+        if event.room.team().is_some()
+            && let Some(titles) = Titles::read(&self.node).await
+        {
+            event.show_room_title(&titles);
         }
     }
 

@@ -20,6 +20,7 @@ use crate::private::report::{has_plain_name, moved_on, moved_on_briefly, nick, p
 use crate::private::{self, via};
 use crate::rpc::{Client, Problem};
 use crate::slash::{self, ParsedLine};
+use crate::team::titles;
 
 /// How many held peers or moves a question names.
 const MAX_NAMED: usize = 3;
@@ -95,6 +96,13 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     {
         alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
         alerts.extend(super::former::alert(node, room).await);
+    }
+    if let Some(room) = current
+        && let Some(twins) = titles::twins_of(node, room).await
+    {
+        let summary = format!("another room was also created as {}", twins.label);
+        let alert = Alert::notice("same name", room, summary, format!("{twins}."));
+        alerts.push(Alert { hint: "/team, /team rename", ..alert });
     }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
     if node.home_guard().await == Ok(HomeGuard::Undecided) {

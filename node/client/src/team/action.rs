@@ -120,6 +120,20 @@ pub enum TeamAction {
         #[arg(short, long)]
         yes: bool,
     },
+    /// Give a room a title that everybody sees
+    ///
+    /// Commands, scripts and webhooks go on using the room's name.
+    Rename {
+        /// The room, such as acme/dev
+        #[arg(value_name = "TEAM/ROOM", value_parser = RoomName::parse_local)]
+        target: RoomName,
+        /// Up to 64 characters, such as "Design Team"
+        #[arg(required_unless_present = "off")]
+        title: Vec<String>,
+        /// Show the room's name again
+        #[arg(long, conflicts_with = "title")]
+        off: bool,
+    },
     /// Make a room read-only for everybody
     Archive {
         /// The room, such as acme/dev
@@ -175,18 +189,25 @@ impl TeamAction {
     pub fn parse(text: &str) -> Result<Self, String> {
         // Phones make a dash of two hyphens.
         let words = text.split_whitespace().map(|word| match word.strip_prefix(['–', '—']) {
-            Some(option) => format!("--{option}"),
-            None => word.to_owned(),
+            Some(option) if !option.is_empty() => format!("--{option}"),
+            _ => word.to_owned(),
         });
         let parsed = TeamCommandLine::try_parse_from(words).map_err(|error| explain(&error))?;
-        Ok(parsed.action.unwrap_or(Self::List))
+        let mut action = parsed.action.unwrap_or(Self::List);
+        if let Self::Rename { title, .. } = &mut action {
+            *title = vec![super::titles::unquoted(&title.join(" "))];
+        }
+        Ok(action)
     }
 
     /// The existing team that it is about.
     pub fn team(&self) -> Option<&str> {
         match self {
             Self::List | Self::Create { .. } => None,
-            Self::Room { target, .. } | Self::Archive { target, .. } | Self::Hide { target, .. } => target.team(),
+            Self::Room { target, .. }
+            | Self::Rename { target, .. }
+            | Self::Archive { target, .. }
+            | Self::Hide { target, .. } => target.team(),
             Self::Invite { team, .. }
             | Self::Invitations { team }
             | Self::Cancel { team, .. }

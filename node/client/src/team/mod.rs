@@ -7,6 +7,7 @@ pub mod mentions;
 mod name;
 pub mod report;
 pub mod sync;
+pub mod titles;
 
 use distchat_crdt::team::Invitation;
 use distchat_node::{OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
@@ -73,6 +74,10 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
         }
         TeamAction::Leave { team, .. } => {
             change(team.clone(), TeamChange::Leave, format!("you have left {team}")).await?
+        }
+        TeamAction::Rename { target, title, off } => {
+            let title = if off { None } else { Some(title.join(" ")) };
+            titles::rename(node, target, title).await?
         }
         TeamAction::Archive { target, off } => {
             let text = format!(

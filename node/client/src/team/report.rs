@@ -64,7 +64,10 @@ impl TeamReport {
             Self::List(teams) if teams.is_empty() => {
                 notice(format!("you are in no team; `{prefix}team create NAME` makes one"))
             }
-            Self::List(teams) => (teams.iter().flat_map(overview).collect(), None),
+            Self::List(teams) => {
+                let twins: Vec<String> = teams.iter().flat_map(|team| &team.twins).map(ToString::to_string).collect();
+                (teams.iter().flat_map(overview).collect(), (!twins.is_empty()).then(|| twins.join(". ")))
+            }
             Self::Members(team) if team.role.is_none() => notice(format!("{}: {}", team.name, standing(team))),
             Self::Members(team) => {
                 let alerts: Vec<String> = team.alerts.iter().map(TeamEvent::to_string).collect();
@@ -152,8 +155,11 @@ impl TeamReport {
 }
 
 fn team_json(team: &Team) -> Value {
-    let Team { name, standing, role, rooms, archived, relay, .. } = team;
-    json!({"team": name, "standing": standing, "role": role, "rooms": rooms, "archived": archived, "relay": relay})
+    let Team { name, standing, role, rooms, archived, relay, titles, twins, .. } = team;
+    json!({
+        "team": name, "standing": standing, "role": role, "rooms": rooms, "archived": archived, "relay": relay,
+        "titles": titles, "twins": twins,
+    })
 }
 
 fn member_json(member: &TeamMember) -> Value {
@@ -205,7 +211,11 @@ pub fn standing(team: &Team) -> String {
 }
 
 fn overview(team: &Team) -> impl Iterator<Item = String> {
-    let room = |room| format!("  {room}{}", if team.archived.contains(room) { " (archived)" } else { "" });
+    let room = move |room: &RoomName| {
+        let title = team.titles.get(room).map(|title| format!(" “{title}”")).unwrap_or_default();
+        let mark = if team.archived.contains(room) { " (archived)" } else { "" };
+        format!("  {room}{title}{mark}")
+    };
     [format!("{}: {}", team.name, standing(team))].into_iter().chain(team.rooms.iter().map(room))
 }
 

@@ -1,4 +1,4 @@
-//! Unread counts and alerts, for the terminal chat and the page. The node's updates do not carry them, so they are read again
+//! Unread counts, alerts and titles, for the terminal chat and the page. The node's updates do not carry them, so they are read again
 //! whenever they may have changed.
 //!
 //! A front end passes the node's updates to [`View::follow`], and gets what has changed from [`View::changed`].
@@ -13,6 +13,7 @@ pub use self::counts::UnreadCount;
 pub use self::watched::Watched;
 use crate::question::alert::{self, Alert};
 use crate::rpc::{Client, Notification};
+use crate::team::titles::Titles;
 
 /// The view of one window.
 pub struct View {
@@ -21,6 +22,7 @@ pub struct View {
     shown: Option<RoomName>,
     counts: Counts,
     alerts: Watched<Vec<Alert>>,
+    titles: Watched<Titles>,
 }
 
 /// A part of the view that is new.
@@ -28,11 +30,13 @@ pub struct View {
 pub enum ViewChange {
     Counted(UnreadCount),
     Alerts(Vec<Alert>),
+    Titles(Titles),
 }
 
 impl View {
     pub fn new(node: Client) -> Self {
-        Self { counts: Counts::new(node.clone()), alerts: alerts_in(&node, None), shown: None, node }
+        let titles = Watched::new(node.clone(), |node| async move { Titles::read(&node).await });
+        Self { counts: Counts::new(node.clone()), titles, alerts: alerts_in(&node, None), shown: None, node }
     }
 
     /// Says which room is on the screen.
@@ -66,11 +70,15 @@ impl View {
         match notification {
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                 self.counts.invalidate_all();
+                self.titles.poll();
                 self.alerts.invalidate();
             }
             Notification::Update(update) => {
                 if let Some(room) = counted_room(update) {
                     self.counts.invalidate(room);
+                }
+                if matches!(update, Update::Team { .. }) {
+                    self.titles.poll();
                 }
                 if needs_decision(update) {
                     self.alerts.invalidate();
@@ -84,6 +92,7 @@ impl View {
     pub async fn changed(&mut self) -> ViewChange {
         tokio::select! {
             alerts = self.alerts.changed() => ViewChange::Alerts(alerts),
+            titles = self.titles.changed() => ViewChange::Titles(titles),
             count = self.counts.next() => ViewChange::Counted(count),
         }
     }

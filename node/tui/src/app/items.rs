@@ -58,7 +58,7 @@ impl App {
             }
             (ListSource::Lines(room, page), ListContent::Lines(lines)) => self.line_items(room, page, lines),
             (ListSource::Files(room), ListContent::Files(report)) => {
-                (format!("files of {room}"), self.file_items(report))
+                (format!("files of {}", self.node.titles.shown(room)), self.file_items(report))
             }
             (ListSource::Invitees(room), _) => (
                 format!("invite to {}", room.team().unwrap_or(room.as_str())),
@@ -94,7 +94,12 @@ impl App {
     /// Returns the item of a message, in which the words of a search are marked.
     fn hit_item(&self, room: &RoomName, line: &Line, words: &str) -> Item {
         let millis = line.key.time.millis();
-        let place = format!("{} {} {} ", self.clock.date(millis), self.clock.time(millis), visible(room.as_str()));
+        let place = format!(
+            "{} {} {} ",
+            self.clock.date(millis),
+            self.clock.time(millis),
+            visible(self.node.titles.shown(room))
+        );
         let head = vec![
             (place, self.theme.dim),
             (with_bot(line, with_digits(line.author, &line.nick)), self.theme.nick(line.author)),
@@ -107,13 +112,14 @@ impl App {
 
     fn line_items(&self, room: &RoomName, page: &Page, lines: &[Line]) -> (String, Vec<Item>) {
         let shown = lines.iter().filter(|line| !line.muted && (line.own || !line.future));
+        let place = self.node.titles.shown(room);
         // `/history` shows whole messages, and other lists only the start of each.
         if let Page::Newest(_) = page {
             let items: Vec<_> =
                 shown.map(|line| Item::plain(self.text.dated(line), Choice::Jump(room.clone(), line.key))).collect();
-            return (format!("{room}: the newest {}", items.len()), items);
+            return (format!("{place}: the newest {}", items.len()), items);
         }
-        (format!("{room}: Enter goes to the message"), shown.map(|line| self.line_item(room, line)).collect())
+        (format!("{place}: Enter goes to the message"), shown.map(|line| self.line_item(room, line)).collect())
     }
 
     fn file_items(&self, report: &FileReport) -> Vec<Item> {
@@ -125,26 +131,29 @@ impl App {
 
     /// The best match comes first, then what is unread, and last the teams' rooms and conversations that are not listed.
     fn room_items(&self, content: &ListContent, filter: &str) -> Vec<Item> {
+        let titles = &self.node.titles;
         let typed = fold(filter.trim_start_matches(['#', '@']));
-        let mut rooms: Vec<_> = self.rooms.iter().filter(|room| matches_filter(room.name.as_str(), filter)).collect();
+        let mut rooms: Vec<_> =
+            self.rooms.iter().filter(|room| matches_filter(&titles.with_name(&room.name), filter)).collect();
         rooms.sort_by_cached_key(|room| {
-            let label = fold(room.name.label());
+            let shown = titles.shown(&room.name);
+            let label = fold(shown.split_once('/').map_or(shown, |(_, label)| label));
             let is_other = !self.rooms.is_current(&room.name);
-            let is_exact = label == typed || fold(room.name.as_str()) == typed;
+            let is_exact = label == typed || fold(room.name.label()) == typed || fold(room.name.as_str()) == typed;
             Reverse((is_exact, label.starts_with(&typed), is_other, room.mentions > 0, room.has_news()))
         });
 
         let mut items = Vec::new();
         for room in rooms {
-            let text = format!("{}{}", visible(room.name.as_str()), status::marks(room));
+            let text = format!("{}{}", visible(&titles.with_name(&room.name)), status::marks(room));
             items.push(Item::plain(text, Choice::Switch(room.name.clone())));
         }
         if let ListContent::TeamRooms(team_rooms) = content {
             for (name, is_received) in team_rooms {
                 let is_listed = self.rooms.contains(name);
-                if !is_listed && matches_filter(name.as_str(), filter) {
+                if !is_listed && matches_filter(&titles.with_name(name), filter) {
                     let label = if *is_received { "closed" } else { "left, no mentions arrive" };
-                    let text = format!("{} ({label})", visible(name.as_str()));
+                    let text = format!("{} ({label})", visible(&titles.with_name(name)));
                     items.push(Item::plain(text, Choice::Run(Command::Join(name.clone()))));
                 }
             }

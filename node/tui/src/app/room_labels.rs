@@ -3,26 +3,38 @@
 use distchat_client::escape::visible;
 use distchat_node::RoomName;
 
+use super::App;
 use crate::wrap::{columns, fit};
 
 /// How many columns a team's name keeps if there are several teams, however long that of its room is.
 const MIN_TEAM_WIDTH: usize = 4;
-const SEPARATORS: [char; 3] = ['-', '_', '.'];
+const SEPARATORS: [char; 4] = ['-', '_', '.', ' '];
+
+/// Returns a listed room's title, or else its name, in at most `width` columns.
+pub(super) fn of_room(app: &App, room: &RoomName, width: usize) -> String {
+    let titles = &app.node.titles;
+    let listed = app.rooms.names().map(|listed| titles.shown(listed));
+    label(titles.shown(room), listed, width)
+}
+
+fn is_team(prefix: &str) -> bool {
+    !matches!(prefix, "p" | "dm")
+}
 
 /// Returns a room's name in at most `width` columns. A team's name gives way first. `listed` are the rooms beside it.
-pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomName> + Clone, width: usize) -> String {
-    let parts = |name: &'a RoomName| name.as_str().split_once('/');
-    let Some((prefix, room_part)) = room.as_str().split_once('/') else {
-        return shorten(room.as_str(), listed.map(RoomName::as_str), width);
+fn label<'a>(room: &str, listed: impl Iterator<Item = &'a str> + Clone, width: usize) -> String {
+    let parts = |name: &'a str| name.split_once('/');
+    let Some((prefix, room_part)) = room.split_once('/') else {
+        return shorten(room, listed, width);
     };
     let prefixes = listed.clone().filter_map(parts).map(|(other, _)| other);
-    let siblings = listed.clone().filter_map(parts).filter(|(other, _)| *other == prefix).map(|(_, sibling)| sibling);
+    let siblings = listed.filter_map(parts).filter(|(other, _)| *other == prefix).map(|(_, sibling)| sibling);
     let without_slash = width.saturating_sub(1);
     // The widest room decides, so that the team reads the same in all its rows.
     let widest = siblings.clone().map(columns).max().unwrap_or(0);
     let left_over = without_slash.saturating_sub(widest);
     // A team that cannot be confused with another may shrink to `…`.
-    let is_only_team = room.team().is_some() && listed.filter_map(RoomName::team).all(|team| team == prefix);
+    let is_only_team = is_team(prefix) && prefixes.clone().all(|other| other == prefix || !is_team(other));
     let hides_team = is_only_team && left_over < MIN_TEAM_WIDTH && columns(prefix) > MIN_TEAM_WIDTH;
     let wanted_width = if hides_team { columns("…") } else { left_over.max(MIN_TEAM_WIDTH) };
     let prefix_width = wanted_width.min(without_slash);
@@ -93,11 +105,14 @@ mod tests {
 
     #[track_caller]
     fn check(names: &str, expect: &str) {
-        let rooms: Vec<RoomName> = names.split(' ').map(|name| RoomName::parse_local(name).unwrap()).collect();
-        let labels: Vec<String> = rooms.iter().map(|room| label(room, rooms.iter(), 16)).collect();
+        let rooms: Vec<&str> = names.split(' ').collect();
+        let labels: Vec<String> = rooms.iter().map(|room| label(room, rooms.iter().copied(), 16)).collect();
         assert_eq!(labels.join(" "), expect);
         for width in 0..20 {
-            assert!(rooms.iter().all(|room| columns(&label(room, rooms.iter(), width)) <= width.max(1)), "{width}");
+            assert!(
+                rooms.iter().all(|room| columns(&label(room, rooms.iter().copied(), width)) <= width.max(1)),
+                "{width}"
+            );
         }
     }
 

@@ -38,7 +38,7 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         if narrow {
             for other in app.rooms.iter().filter(|other| other.name != room.name && other.has_news()) {
                 let style = if other.mentions > 0 { theme.mention } else { theme.unread };
-                let label = room_labels::label(&other.name, app.rooms.names(), OTHER_ROOM_WIDTH);
+                let label = room_labels::of_room(app, &other.name, OTHER_ROOM_WIDTH);
                 say(format!("{label} {}", news(other)), style);
             }
         }

@@ -86,8 +86,13 @@ export class Composer {
     this.#parked.delete(room);
     this.#room = room;
     this.#setContext(parked?.context ?? null);
-    this.#input.placeholder = room ? `Message ${roomLabel(room)}` : "Choose a room, or “Join or create a room”";
+    this.showRoomName();
     this.#set(parked?.context.kind === "edit" ? parked.text : this.#drafts.get(room));
+  }
+
+  showRoomName() {
+    const room = this.#room;
+    this.#input.placeholder = room ? `Message ${roomLabel(room)}` : "Choose a room, or “Join or create a room”";
   }
 
   /** Reads the line that is being answered again: it may have been edited or deleted, or have expired. */

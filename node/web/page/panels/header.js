@@ -59,10 +59,11 @@ export function showOnline(count) {
 /** @type {(room: string, info: Room | undefined) => void} */
 export function showHeader(room, info) {
   const team = teamNameOf(room);
-  update(byId("room-name"), room, () =>
+  const label = roomLabel(room);
+  update(byId("room-name"), label, () =>
     team
-      ? [h("span", { class: "team-prefix" }, `${team}/`), new Text(room.slice(team.length + 1))]
-      : [new Text(roomLabel(room) || "No room")],
+      ? [h("span", { class: "team-prefix" }, `${team}/`), new Text(label.slice(team.length + 1))]
+      : [new Text(label || "No room")],
   );
   const isSame = room === shown?.name;
   shown = info;

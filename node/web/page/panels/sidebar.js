@@ -20,9 +20,9 @@ export function listedRooms({ rooms, room: current, positions }) {
     const isSilent = notify === "none";
     // Teams come before all other sections.
     const section = teamNameOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind);
-    return { name, kind, section, isSilent, mentions, count: isSilent ? mentions : unread };
+    return { name, shown: roomLabel(name), kind, section, isSilent, mentions, count: isSilent ? mentions : unread };
   });
-  return entries.sort((a, b) => a.section - b.section || a.name.localeCompare(b.name));
+  return entries.sort((a, b) => a.section - b.section || a.shown.localeCompare(b.shown));
 }
 
 /** @type {(room: {count: number, mentions: number}) => HTMLElement | false} */
@@ -52,7 +52,7 @@ export function showRooms(chat) {
   // A room may be listed before its team.
   const labels = new Map(rooms.flatMap(({ name }) => teamNameOf(name) ?? []).map((team) => [team, "Team ›"]));
   for (const team of teams) labels.set(team.name, teamLabel(team));
-  const entry = (/** @type {typeof entries[0]} */ { name, count, mentions, isSilent }) => {
+  const entry = (/** @type {typeof entries[0]} */ { name, shown, count, mentions, isSilent }) => {
     const attributes = {
       class: count ? "entry unread" : "entry",
       "aria-current": name === current && "page",
@@ -61,7 +61,7 @@ export function showRooms(chat) {
     };
 
     const team = teamNameOf(name);
-    const label = team ? [h("span", { class: "unseen" }, `${team}/`), name.slice(team.length + 1)] : [roomLabel(name)];
+    const label = team ? [h("span", { class: "unseen" }, `${team}/`), shown.slice(team.length + 1)] : [shown];
     const mark = archived.includes(name) ? h("small", {}, "archived") : isSilent && h("small", {}, "silent");
     return h("li", {}, h("button", attributes, h("bdi", {}, ...label), mark, badge({ count, mentions })));
   };

@@ -13,9 +13,9 @@ import { badge, listedRooms } from "./sidebar.js";
 /** This many matches fit without scrolling. */
 const SHOWN = 10;
 
-/** @type {(name: string, wanted: string) => number} */
-function rank(name, wanted) {
-  const parts = [name, name.slice(name.indexOf("/") + 1)].map(folded);
+/** @type {(place: Destination, wanted: string) => number} */
+function rank({ name, label = name }, wanted) {
+  const parts = [name, label].flatMap((whole) => [whole, whole.slice(whole.indexOf("/") + 1)]).map(folded);
   if (parts.includes(wanted)) return 0;
   if (parts.some((part) => part.startsWith(wanted))) return 1;
   return 2;
@@ -37,7 +37,7 @@ export async function showSwitcher(chat) {
     }));
   for (const room of closedRooms(chat.rooms).filter((name) => name !== chat.room)) {
     const detail = h("small", {}, absenceLabel(room, chat.rooms));
-    places.push({ name: room, detail, go: () => chat.command({ do: "join", room }) });
+    places.push({ name: room, label: roomLabel(room), detail, go: () => chat.command({ do: "join", room }) });
   }
   for (const name of ["Inbox", "Settings"]) places.push({ name, go: () => byId(`show-${name.toLowerCase()}`).click() });
 
@@ -62,8 +62,8 @@ export async function showSwitcher(chat) {
   const draw = () => {
     const wanted = folded(input.value.trim().replace(/^[#@]/, ""));
     found = places
-      .filter(({ name }) => wanted.split(" ").every((word) => folded(name).includes(word)))
-      .sort((a, b) => rank(a.name, wanted) - rank(b.name, wanted))
+      .filter(({ name, label = "" }) => wanted.split(" ").every((word) => folded(`${name} ${label}`).includes(word)))
+      .sort((a, b) => rank(a, wanted) - rank(b, wanted))
       .slice(0, SHOWN);
     list.replaceChildren(
       ...found.map((place, at) => {

@@ -57,6 +57,9 @@ export function showMembers(chat, members) {
           Set: (text) => command({ do: "set_topic", text: text === "-" ? "" : text }),
         }),
       ),
+    team &&
+      canWrite &&
+      button("Rename this room", async () => (await import("../teams/rename.js")).showRename(chat, room)),
     kind !== "direct" &&
       !team &&
       button("Move to a new room", () =>

@@ -2,6 +2,7 @@
 
 import { hasSecret } from "../composer/drafts.js";
 import { attempt, h } from "../dom.js";
+import { roomLabel } from "../words.js";
 import { teamNameOf } from "./list.js";
 
 /** @import { Attributes, Child } from "../dom.js" */
@@ -77,7 +78,8 @@ export function relayField(label, { required }) {
  */
 export function historyField(rooms, team = "") {
   const sources = rooms.filter(({ name, kind }) => kind !== "direct" && teamNameOf(name) !== team);
-  const select = h("select", {}, ...options([["", "No room"]]), ...options(sources.map(({ name }) => [name, name])));
+  const choices = options(sources.map(({ name }) => [name, roomLabel(name)]));
+  const select = h("select", {}, ...options([["", "No room"]]), ...choices);
   const element = h("label", { hidden: sources.length === 0 }, "Include the earlier messages of", select);
   return { element, room: () => select.value || null };
 }

@@ -1,6 +1,7 @@
 // The user's teams, as the program has last listed them.
 
 import { call } from "../connection.js";
+import { roomTitles } from "../words.js";
 
 /** @import { Room, Team } from "../types.js" */
 
@@ -17,6 +18,8 @@ export async function loadTeams() {
   // Answers can overtake each other.
   if (number < answered) return;
   teams = listed;
+  roomTitles.clear();
+  for (const [room, title] of teams.flatMap((team) => team.titles)) roomTitles.set(room, title);
   answered = number;
   changes.dispatchEvent(new Event("change"));
 }

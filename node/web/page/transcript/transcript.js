@@ -390,13 +390,18 @@ export class Transcript {
         this.#separate(row, before?.line);
     });
     this.#rows = rows;
+    this.showRoomName();
+    this.#selection.refresh();
+    if (focused && !kept.has(focused))
+      rows.find((row) => row.line.key === focused.line.key)?.element.focus({ preventScroll: true });
+  }
+
+  /** Names the room above its first line, if that is loaded. */
+  showRoomName() {
     const prefix = this.#reader.kind === "direct" ? "your messages with " : "";
     this.#log.dataset.start = this.#hasStart
       ? `This is the beginning of ${prefix}${roomLabel(this.#reader.room)}.`
       : "";
-    this.#selection.refresh();
-    if (focused && !kept.has(focused))
-      rows.find((row) => row.line.key === focused.line.key)?.element.focus({ preventScroll: true });
   }
 
   /** @type {(row: Row, before: Line | undefined) => void} */

@@ -107,6 +107,11 @@ pub(crate) enum Button {
         room: RoomName,
         archived: bool,
     },
+    /// Without `title`, the room goes by its name again.
+    RenameRoom {
+        room: RoomName,
+        title: Option<String>,
+    },
     /// Without `name`, it makes an invitation to pass on.
     InviteToTeam {
         team: String,
@@ -205,6 +210,10 @@ impl Button {
             Self::CreateTeamRoom { name, from, keep } => {
                 let target = RoomName::parse_local(&name).map_err(usage)?;
                 TeamAction::Room { target, keep: lifetime(keep)?, from, yes: false }.into()
+            }
+            Self::RenameRoom { room, title } => {
+                let off = title.is_none();
+                TeamAction::Rename { target: room, title: title.into_iter().collect(), off }.into()
             }
             Self::Archive { room, archived } => TeamAction::Archive { target: room, off: !archived }.into(),
             Self::InviteToTeam { team, name } => TeamAction::Invite { team, who: name.into_iter().collect() }.into(),

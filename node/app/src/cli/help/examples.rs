@@ -59,6 +59,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("distchat team admin acme ana", ""),
     ("distchat team owner acme ana", ""),
     ("distchat team leave acme", ""),
+    ("distchat team rename acme/dev Design Team", ""),
     ("distchat team archive acme/dev", ""),
     ("distchat team hide acme/dev --id 5f3a9c01", ""),
     ("distchat team hide acme/dev --id 5f3a9c01 --off", "show it again"),

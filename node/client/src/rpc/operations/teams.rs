@@ -1,6 +1,10 @@
 //! The operations on teams. Each corresponds to a method of [`distchat_node::Teams`].
 
-use distchat_node::{AuthorId, Key, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange, TeamEvent};
+use std::collections::BTreeMap;
+
+use distchat_node::{
+    AuthorId, Key, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange, TeamEvent, TwinRooms,
+};
 
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
@@ -33,6 +37,21 @@ operations! {
     fn create_team_room(&self, room: RoomName, lifetime: Option<Lifetime>, from: Option<RoomName>) -> RoomName {
         let created = self.node.teams().create_room(&room, lifetime, from.as_ref()).await?;
         Ok(created.name().clone())
+    }
+
+    #[operation("team-rename", Once)]
+    fn rename_team_room(&self, room: RoomName, title: Option<String>) {
+        Ok(self.node.teams().rename_room(&room, title.as_deref()).await?)
+    }
+
+    #[operation("team-titles", Read, answer = "titles")]
+    fn team_titles(&self) -> BTreeMap<RoomName, String> {
+        Ok(self.node.teams().titles().await?)
+    }
+
+    #[operation("team-twins", Read, answer = "twins")]
+    fn team_twins(&self, team: String) -> Vec<TwinRooms> {
+        Ok(self.node.teams().twins(&team).await?)
     }
 
     #[operation("team-invite", Once, answer = "invitation")]

@@ -1,0 +1,88 @@
+//! The titles of teams' rooms: giving one, and showing them.
+
+use std::collections::BTreeMap;
+
+use distchat_node::{RoomName, TeamError, TwinRooms};
+
+use super::{TeamReport, team_of};
+use crate::private::secret;
+use crate::rpc::{Client, Problem};
+
+/// The opening and closing quotation marks of keyboards and phones.
+const QUOTES: [(char, char); 4] = [('"', '"'), ('\'', '\''), ('“', '”'), ('„', '“')];
+
+/// What people see in place of rooms' names.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Titles {
+    /// Each title after its team's name, so that no title can pass for a public room or a person.
+    shown: BTreeMap<RoomName, String>,
+}
+
+impl Titles {
+    /// Returns `None` if the node cannot tell, as one of an older release. Rooms then go by their names.
+    pub(crate) async fn read(node: &Client) -> Option<Self> {
+        let mut shown = BTreeMap::new();
+        for (room, title) in node.team_titles().await.ok()? {
+            let with_team = format!("{}/{title}", room.team().unwrap_or_default());
+            shown.insert(room, with_team);
+        }
+        Some(Self { shown })
+    }
+
+    /// Returns `acme/Design Team`, or the room's name if it has no title. Not yet escaped.
+    pub fn shown<'a>(&'a self, room: &'a RoomName) -> &'a str {
+        self.shown.get(room).map_or(room.as_str(), String::as_str)
+    }
+
+    /// Like [`Self::shown`], followed by the name that commands take.
+    pub fn with_name(&self, room: &RoomName) -> String {
+        match self.shown.get(room) {
+            Some(shown) => format!("{shown} ({room})"),
+            None => room.to_string(),
+        }
+    }
+}
+
+/// Returns the team's room whose title a public room is named like, as `design-team` is like `Design Team`.
+pub(crate) async fn namesake(node: &Client, room: &RoomName) -> Option<RoomName> {
+    if !room.is_public() {
+        return None;
+    }
+    let letters = |name: &str| name.to_lowercase().replace(|c: char| c == ' ' || c.is_ascii_punctuation(), "");
+    let titles = node.team_titles().await.ok()?;
+    let (titled, _) = titles.into_iter().find(|(_, title)| letters(title) == letters(room.as_str()))?;
+    Some(titled)
+}
+
+/// Returns a room and its twins, if it has any.
+pub(crate) async fn twins_of(node: &Client, room: &RoomName) -> Option<TwinRooms> {
+    let team = room.team()?.to_owned();
+    let all = node.team_twins(team).await.ok()?;
+    all.into_iter().find(|twins| twins.rooms.contains_key(room))
+}
+
+/// Takes off the quotation marks that a shell would have taken off.
+pub(super) fn unquoted(text: &str) -> String {
+    let inside = QUOTES.into_iter().find_map(|(open, close)| text.strip_prefix(open)?.strip_suffix(close));
+    inside.unwrap_or(text).to_owned()
+}
+
+/// Gives a room a title, or takes its title away.
+pub(super) async fn rename(node: &Client, room: RoomName, title: Option<String>) -> Result<TeamReport, Problem> {
+    let has_secret = |text: &str| secret::find(text).is_some() || secret::has_relay_address(text);
+    if title.as_deref().is_some_and(has_secret) {
+        return Err(Problem::new("bad-label", "this looks like an invitation or a relay's address, not like a title"));
+    }
+    let team = node.team(team_of(&room)?).await?;
+    if !team.rooms.contains(&room) {
+        return Err(TeamError::UnknownRoom(room).into());
+    }
+    node.visit_room(&room).await?;
+    node.rename_team_room(room.clone(), title).await?;
+    let titles = node.team_titles().await?;
+    let text = match titles.get(&room) {
+        Some(title) => format!("everybody now sees {room} as “{title}”; in commands it stays {room}"),
+        None => format!("{room} has no title"),
+    };
+    Ok(TeamReport::Changed { team: team.name, text })
+}

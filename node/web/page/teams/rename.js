@@ -1,0 +1,36 @@
+// Gives a team's room a title.
+
+import { button, h } from "../dom.js";
+import { roomTitles } from "../words.js";
+import { CommandDialog } from "./command-dialog.js";
+import { keepResult } from "./banners.js";
+import { form, textInput } from "./fields.js";
+
+/**
+ * `parent` is the dialog to go back to.
+ * @type {(chat: import("../chat.js").Chat, room: string, parent?: CommandDialog) => void}
+ */
+export function showRename(chat, room, parent) {
+  const dialog = new CommandDialog(chat, `Rename ${room}`);
+  const input = textInput({ required: true, autofocus: true });
+  input.value = roomTitles.get(room) ?? "";
+  const rename = async (/** @type {string | null} */ title) => {
+    const output = await dialog.run({ do: "rename_room", room, title });
+    if (!output || !dialog.isOpen) return;
+    if (parent) {
+      parent.open();
+      parent.tell(output.notices);
+    } else {
+      dialog.close();
+      output.notices.forEach(keepResult);
+    }
+  };
+  const field = h("label", {}, "The title that all members see", input);
+  dialog.content.append(form("Save the title", () => rename(input.value), field));
+  if (roomTitles.has(room)) {
+    const remove = button("Remove the title", () => rename(null));
+    dialog.content.append(h("div", {}, remove));
+  }
+  dialog.open();
+  input.select();
+}
