@@ -31,7 +31,7 @@ pub(crate) enum Scope<'a> {
 pub(crate) async fn resolve(node: &Client, scope: Scope<'_>, who: &str) -> Result<Option<AuthorId>, Problem> {
     let wanted = with_key_for_conversation(node, who).await;
     let fitting = match scope {
-        Scope::Known => node.people_called(&wanted).await?,
+        Scope::Known => known_as(node, &wanted).await?,
         Scope::Team(team) => {
             let members = node.team(team.to_owned()).await?.members;
             matching(members.iter().map(|member| (member.person.author, member.person.nick.as_deref())), &wanted)
@@ -83,6 +83,27 @@ async fn with_descriptions<T>(
     found
 }
 
+/// Returns everybody whom a name may mean in an invitation. For a node of release 0.6, that follows from its teams.
+async fn known_as(node: &Client, who: &str) -> Result<Vec<AuthorId>, Problem> {
+    match node.people_called(who.to_owned()).await {
+        Err(problem) if problem.code == "node-too-old" => {}
+        answer => return answer,
+    }
+    if is_exact(who) || !node.capabilities().teams {
+        return Ok(Vec::new());
+    }
+    // The caller's own lookup reports the error.
+    let Ok(found) = node.find_person(who.to_owned()).await else { return Ok(Vec::new()) };
+    let mut authors = vec![found.author];
+    for member in node.teams().await?.into_iter().flat_map(|team| team.members) {
+        let is_namesake = !member.own && goes_by(member.person.nick.as_deref(), who);
+        if is_namesake && !authors.contains(&member.person.author) {
+            authors.push(member.person.author);
+        }
+    }
+    Ok(authors)
+}
+
 /// Replaces `dm/NAME` by the key of that conversation, if there is one.
 async fn with_key_for_conversation(node: &Client, who: &str) -> String {
     if names_conversation(who)
@@ -110,7 +131,7 @@ fn matching<'a>(people: impl Iterator<Item = (AuthorId, Option<&'a str>)>, who: 
 }
 
 /// Whether a typed name is this nick. Case does not matter, and `-` stands for a space.
-pub(crate) fn goes_by(nick: Option<&str>, who: &str) -> bool {
+fn goes_by(nick: Option<&str>, who: &str) -> bool {
     let folded = |name: &str| name.to_lowercase().replace(' ', "-");
     nick.is_some_and(|nick| folded(nick) == folded(bare(who)))
 }

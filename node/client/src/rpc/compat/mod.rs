@@ -6,7 +6,6 @@
 mod candidates;
 pub(super) mod capabilities;
 mod lines;
-mod people;
 pub(super) mod state;
 pub(super) mod teams;
 mod verbs;

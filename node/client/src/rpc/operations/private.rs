@@ -136,7 +136,7 @@ operations! {
     }
 
     #[operation("people-called", Read, answer = "authors")]
-    fn authors_called(&self, who: String) -> Vec<AuthorId> {
+    fn people_called(&self, who: String) -> Vec<AuthorId> {
         Ok(self.node.people_called(&who).await?)
     }
 
