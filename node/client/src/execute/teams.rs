@@ -229,7 +229,9 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
 async fn name_missing_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result<(), Problem> {
     let node = run.node();
     let team = node.team(team.to_owned()).await?;
-    let missing = files::survey(&node, &team, removed).await.at_risk;
+    let survey = files::survey(&node, &team, removed).await;
+    run.notices(survey.gap()).await;
+    let missing = survey.at_risk;
     if !missing.is_empty() {
         run.tell(Report::Team(TeamReport::MissingFiles { team: team.name, missing }.into())).await;
     }

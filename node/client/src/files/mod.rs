@@ -32,6 +32,7 @@ use distchat_node::FileState;
 use self::plan::SharePlan;
 use self::report::FileReport;
 use super::rpc::{Problem, Room};
+pub use crate::enumeration::join_first;
 
 /// How many members are looked at for the names of senders.
 const MEMBERS: usize = 1_000;
@@ -69,16 +70,6 @@ pub async fn list(room: &Room, limit: usize) -> Result<FileReport, Problem> {
     let nicks: BTreeMap<_, _> =
         room.members(MEMBERS).await?.into_iter().map(|member| (member.author, member.nick)).collect();
     Ok(FileReport::List { room: room.name().clone(), files, nicks })
-}
-
-/// Joins the first names, and counts the others.
-pub fn join_first(mut names: Vec<String>, most: usize) -> String {
-    let more = names.len().saturating_sub(most);
-    names.truncate(most);
-    if more > 0 {
-        names.push(format!("and {more} more"));
-    }
-    if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 
 /// Returns the entries of a folder, without those that cannot be read. An unreadable folder has none. Blocks.

@@ -1,16 +1,10 @@
 //! What the question before a removal, or before leaving a team, says about files that would be lost.
 
-use distchat_node::RoomName;
-
 use super::Question;
 use crate::command::{Agreed, Command};
-use crate::files::join_first;
 use crate::policy::Policy;
 use crate::rpc::{Client, Problem};
 use crate::team::{TeamAction, files};
-
-/// How many unchecked rooms are named.
-const MAX_NAMED: usize = 5;
 
 /// Adds the files at risk to the question about `action`, which names people by their keys.
 pub(crate) async fn with_files(
@@ -39,9 +33,8 @@ async fn before_removal(
     let team = node.team(team.to_owned()).await?;
     let departing = files::departing(&team, who);
     let survey = files::survey(node, &team, &departing).await;
-    if !survey.unchecked.is_empty() {
-        let rooms = join_first(survey.unchecked.iter().map(RoomName::to_string).collect(), MAX_NAMED);
-        question.text += &format!(" This computer could not check whether only they have files of {rooms}.");
+    if let Some(gap) = survey.gap() {
+        question.text += &format!(" {gap}");
     }
     if survey.at_risk.is_empty() {
         return Ok(question);

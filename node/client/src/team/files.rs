@@ -10,7 +10,7 @@ use distchat_node::{
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::files::join_first;
+use crate::enumeration::join_first;
 use crate::rpc::{Client, Problem};
 
 /// How long listing the files, and asking who holds them, may take together.
@@ -20,7 +20,7 @@ const FILES_PER_ROUND: usize = 32;
 /// After how long without a new byte the fetches are no longer waited for.
 const STALL_TIME: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How many files a sentence names.
+/// How many files or rooms a sentence names.
 const MAX_NAMED: usize = 10;
 
 /// A file of a departing member that nobody who stays is known to hold. A member who is offline may hold it.
@@ -34,7 +34,18 @@ pub struct FileAtRisk {
 pub(crate) struct Survey {
     pub(crate) at_risk: Vec<FileAtRisk>,
     /// The rooms that are not open here, or could not be read in time.
-    pub(crate) unchecked: Vec<RoomName>,
+    unchecked: Vec<RoomName>,
+}
+
+impl Survey {
+    /// Names the rooms that the survey has left out, if there are any.
+    pub(crate) fn gap(&self) -> Option<String> {
+        if self.unchecked.is_empty() {
+            return None;
+        }
+        let rooms = join_first(self.unchecked.iter().map(RoomName::to_string).collect(), MAX_NAMED);
+        Some(format!("This computer could not check who has the files of {rooms}."))
+    }
 }
 
 /// Returns the members with these keys, and those who are removed along with them.
