@@ -48,7 +48,7 @@ export function wireControls(chat) {
   const rename = async () => (await import("./panels/account.js")).rename(chat.reader(), chat.command);
   /** @type {Record<string, (control: HTMLElement) => unknown>} */
   const actions = {
-    "add-room": async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command, chat.joinTeam),
+    "add-room": async () => (await import("./panels/join.js")).showJoin(chat),
     "add-team": async () => (await import("./teams/start.js")).showStart(chat),
     rename,
     "choose-name": rename,

@@ -80,6 +80,7 @@ pub(super) const SOURCES: Sources = sources![
     "menu.js",
     "panels/account.js",
     "panels/alerts.js",
+    "panels/audiences.js",
     "panels/desktop.js",
     "panels/devices.js",
     "panels/drawers.js",

@@ -71,6 +71,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     ann.click("Cancel");
     ann.click_on("#add-room");
     ann.fill_labelled("Room name, or an invitation", "team");
+    ann.click_text_in("#audiences", "Only people I invite");
     ann.fill("#via", &relay.address);
     ann.press_in("#via", "Enter");
     ann.wait_containing("#room-name", "p/team");

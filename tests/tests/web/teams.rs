@@ -92,7 +92,8 @@ fn team_is_created_joined_and_managed_by_mouse() {
     assert_accessible(&mut ann);
     see(&mut bob, "dialog", "Create an invitation");
     bob.click("Rooms");
-    bob.fill_labelled("room’s name", "Ops");
+    bob.click("New room");
+    bob.fill_labelled("Room name, or an invitation", "Ops");
     bob.click("Create the room");
     bob.wait_text_in("#room-name", "design-team/ops");
 
@@ -100,7 +101,8 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.click("Close this room");
     bob.wait_text_in("#room-name", "design-team/general");
     bob.click("Browse all rooms");
-    bob.fill_labelled("room’s name", "Dev");
+    bob.click("New room");
+    bob.fill_labelled("Room name, or an invitation", "Dev");
     bob.select("Disappearing", "1d");
     bob.click("Create the room");
     see(&mut bob, "#room-state", "disappear after 1 day");

@@ -118,8 +118,9 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
     ann.wait_containing(".line[data-rule*=\"Old room: general\"]", "hello from");
     ann.click_on("#add-room");
     ann.fill_labelled("Room name, or an invitation", "ops");
+    ann.click_text_in("#audiences", "Only people I invite");
     ann.run("years.keepForSevenDays");
-    ann.click("Create as private");
+    ann.click("Create the room");
     ann.wait_containing("#room-state", "disappear after 7 days");
     ann.fill("#text", "zqdraft");
     let stored = ann.run("common.storedLocally");

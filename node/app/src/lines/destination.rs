@@ -14,6 +14,8 @@ pub(super) struct Destination {
     /// Whether the running command tries to enter.
     is_entering: bool,
     has_failed_to_enter: bool,
+    /// The refused `/join` of a public room. The user confirms it by entering it again.
+    held_join: Option<String>,
     /// The rooms that others have left for a successor, each with the warning for somebody who writes there.
     move_warnings: BTreeMap<RoomName, String>,
 }
@@ -32,6 +34,15 @@ impl Destination {
         self.has_failed_to_enter |= tries_to_enter;
     }
 
+    pub(super) fn hold_join(&mut self, line: String) {
+        self.held_join = Some(line);
+        self.has_failed_to_enter = true;
+    }
+
+    pub(super) fn is_held_join(&self, line: &str) -> bool {
+        self.held_join.as_deref() == Some(line)
+    }
+
     pub(super) fn command_started(&mut self, tries_to_enter: bool) {
         self.is_entering = tries_to_enter;
     }
@@ -40,6 +51,7 @@ impl Destination {
         let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
         if outcome.entered.is_some() {
             self.has_failed_to_enter = false;
+            self.held_join = None;
         } else if self.is_entering && has_failed {
             self.has_failed_to_enter = true;
         }

@@ -22,6 +22,7 @@ use distchat_client::exit::Failure;
 use distchat_client::outbox::{Finished, Outbox};
 use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
+use distchat_client::question::readers::PublicJoin;
 use distchat_client::question::{Question, switch, typed};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Client, Events, Notification, Problem};
@@ -241,6 +242,13 @@ impl Session {
             self.destination.line_refused(tries_to_enter);
             return self.refuse_unconfirmed(&question);
         }
+        if let Some(warning) = command.and_then(|command| self.public_join_warning(command))
+            && !self.destination.is_held_join(&line)
+        {
+            self.destination.hold_join(line);
+            let reason = format!("{warning}; for the public room, enter the line again");
+            return self.report_unsent(self.input.line_number(), "held-back".into(), &reason);
+        }
 
         if let Some(command) = command
             && let Some(room) = &room
@@ -263,6 +271,16 @@ impl Session {
                 self.outbox.command(room, command);
             }
         }
+    }
+
+    /// Returns a warning if a person opens a public room, and may mean one of their team.
+    fn public_join_warning(&self, command: &Command) -> Option<String> {
+        let is_person = self.input.is_typed() && self.printer.is_text();
+        if !is_person {
+            return None;
+        }
+        let open: Vec<RoomName> = self.node.rooms().into_iter().map(|info| info.name).collect();
+        PublicJoin::of(command, self.destination.room(), &open).map(|join| join.warning())
     }
 
     /// Tells the user if a line may not be meant for the current room. Returns whether the line is refused.

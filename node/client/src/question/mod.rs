@@ -5,6 +5,7 @@ pub mod alert;
 pub(crate) mod choices;
 pub(crate) mod departure;
 pub(crate) mod former;
+pub mod readers;
 pub mod room_name;
 pub(crate) mod successor;
 pub mod switch;
@@ -134,7 +135,13 @@ pub async fn about_line(
     let command = command?;
     if matches!(command, Command::Join(_)) {
         let open: Vec<RoomName> = node.rooms().into_iter().map(|info| info.name).collect();
-        return switch::check_join(line, command, &open);
+        if let Some(question) = switch::check_join(line, command, &open) {
+            return Some(question);
+        }
+        // A button that opens a public room has said who can read it.
+        let is_typed = line.starts_with('/');
+        let public_join = readers::PublicJoin::of(command, room, &open)?;
+        return is_typed.then(|| public_join.question(line));
     }
     let room = room.filter(|room| room.is_private())?;
     about_moved_room(node, line, command, room).await

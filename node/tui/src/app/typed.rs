@@ -5,9 +5,11 @@ use distchat_client::emoji;
 use distchat_client::execute::target;
 use distchat_client::execute::target::DefaultTarget;
 use distchat_client::private::{PrivateAction, secret};
+use distchat_client::question::readers::PublicJoin;
 use distchat_client::question::{self, Question, switch, typed};
 use distchat_client::report::COPIES_STAY;
 use distchat_client::slash;
+use distchat_client::team::TeamAction;
 use distchat_node::{Key, Page, Post, RoomName};
 
 use super::{App, Effect, IoRequest};
@@ -37,14 +39,11 @@ impl App {
         let command = parsed.as_ref().ok().and_then(Option::as_ref);
         let room = self.rooms.current_name().cloned();
 
-        let open_rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
-        // `/join plans` would open a public room, though the user may mean its namesake `p/plans`.
-        let namesake_question = command.and_then(|command| switch::check_join(&text, command, &open_rooms));
+        let join_question = command.and_then(|command| self.check_join(&text, command));
         let tries_to_switch =
-            namesake_question.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
-        let question = typed::check(&text, command, room.as_ref())
-            .or(namesake_question)
-            .or_else(|| self.check_room(&text, command?));
+            join_question.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
+        let question =
+            typed::check(&text, command, room.as_ref()).or(join_question).or_else(|| self.check_room(&text, command?));
         // An attempt to enter another room counts as failed until it has succeeded.
         if tries_to_switch {
             self.room_switch.doubt_room();
@@ -63,6 +62,16 @@ impl App {
             return self.open_list(ListSource::Invitees(room), ListContent::Unfetched);
         }
         self.command(command);
+    }
+
+    /// Returns a question if `/join plans` would open a public room, though the user may mean `p/plans` or `acme/plans`.
+    fn check_join(&self, text: &str, command: &Command) -> Option<Question> {
+        let mut rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
+        let public_join = PublicJoin::of(command, self.rooms.current_name(), &rooms);
+        // A closed room is not listed, but exists.
+        let team_room = public_join.as_ref().and_then(PublicJoin::team_room);
+        rooms.extend(team_room.filter(|room| self.node.state.is_closed(room)).cloned());
+        switch::check_join(text, command, &rooms).or_else(|| public_join.map(|join| join.question(text)))
     }
 
     /// Returns a question if the line may be meant for another room than the current one.
@@ -216,6 +225,7 @@ impl App {
                 self.room_switch.begin();
             }
             // These may lead to a private room, too.
+            Command::Team(ref action) if matches!(**action, TeamAction::Room { .. }) => self.room_switch.begin(),
             Command::NewRoomHere
             | Command::Private(
                 PrivateAction::Create(..)

@@ -1,54 +1,96 @@
-// Joining or creating a room.
+// The one dialog for joining or creating a room.
 
 import { hasSecret } from "../composer/drafts.js";
 import { call, tryLater } from "../connection.js";
-import { ask } from "../dialogs.js";
-import { button, h, sleep, update } from "../dom.js";
-import { LIFETIMES } from "../words.js";
+import { openDialog } from "../dialogs.js";
+import { attempt, button, h, sleep, update } from "../dom.js";
+import { textInput } from "../teams/fields.js";
+import { findTeam, loadTeams, teamNameOf } from "../teams/list.js";
+import { firstAudienceId, listAudiences, teamAudienceId } from "./audiences.js";
 
-/** @import { Command } from "../buttons.js" */
+/** @import { Chat } from "../chat.js" */
 /** @import { NearbyRoom } from "../types.js" */
+/** @import { Audience, Plan } from "./audiences.js" */
 
 const REFRESH_MS = 2000;
 
-/** @type {(room: string, command: Command, joinTeam: (invitation: string) => unknown) => Promise<void>} */
-export async function showJoin(room, command, joinTeam) {
-  const lifetimeSelect = h(
-    "select",
-    { id: "keep" },
-    ...Object.entries(LIFETIMES).map(([value, text]) => h("option", { value }, text)),
-  );
-  const relayInput = h("input", { id: "via", autocomplete: "off", spellcheck: "false", placeholder: "HOST:PORT:CODE" });
-  const relay = () => relayInput.value.replace(/\s/g, "");
-  const choices = {
-    Join: (/** @type {string} */ name) => {
-      if (/~team~/i.test(name)) return joinTeam(name);
-      if (name.includes("~") || hasSecret(name)) return command({ do: "accept", invitation: name });
-      if (lifetimeSelect.value)
-        throw new Error("Only a new private room can have disappearing messages: choose “Create as private”.");
-      if (relay()) throw new Error("Only a private room can use a relay: choose “Create as private”.");
-      return command({ do: "join_by_name", name });
-    },
-    "Create as private": (/** @type {string} */ name) =>
-      command({ do: "create_private", name, keep: lifetimeSelect.value || null, relay: relay() || null }),
-  };
-  const note = "Anybody on this network can join a room by its name. A private room needs an invitation.";
-  const nearby = h("section", { id: "nearby", hidden: true });
-  const extraFields = [
-    h("label", {}, "Disappearing messages (new private rooms only)", lifetimeSelect),
-    h("label", {}, "Relay address (optional, to use a new private room over the internet)", relayInput),
-    h("small", {}, note),
-    nearby,
-  ];
-  const close = ask("Join or create a room", "Room name, or an invitation", choices, ...extraFields);
-  relayInput.addEventListener("keydown", ({ key }) => {
-    const create = relayInput.closest("dialog")?.querySelector("form button:last-child");
-    if (key === "Enter" && create instanceof HTMLElement) create.click();
+/**
+ * Returns the plan for a text that leaves no choice of readers: an invitation, or a name such as `p/plans` or `acme/dev`.
+ * @type {(text: string, audiences: Audience[]) => Plan | undefined}
+ */
+function fixedPlan(text, audiences) {
+  const join = { label: "Join", note: "", fields: [] };
+  if (text.includes("~") || hasSecret(text)) return { ...join, button: { do: "accept", invitation: text } };
+  const name = text.toLowerCase().replace(/^#/, "");
+  if (/^(p|dm)\//.test(name)) return { ...join, button: { do: "join_by_name", name } };
+  const team = findTeam(teamNameOf(name));
+  if (!team) return undefined;
+  const audience = audiences.find(({ id }) => id === teamAudienceId(team.name));
+  if (!audience) return { ...join, button: { do: "join_by_name", name } };
+  const plan = audience.plan(name);
+  return { ...plan, note: `${audience.label} can read it. ${plan.note}` };
+}
+
+/** @type {(chat: Chat, firstId: string, done: () => void) => HTMLElement} */
+function roomForm(chat, firstId, done) {
+  const audiences = listAudiences(chat.rooms);
+  let chosen = audiences.find(({ id }) => id === firstId);
+  const choices = audiences.map((audience) => {
+    const choose = () => (chosen = audience);
+    const radio = h("input", { type: "radio", name: "audience", checked: audience === chosen, input: choose });
+    return h("label", {}, radio, audience.label);
   });
+  const input = textInput({ required: true, autofocus: true });
+  const question = h("fieldset", { id: "audiences" }, h("legend", {}, "Who can read it?"), ...choices);
+  const note = h("small");
+  const fields = h("div", { class: "stack" });
+  const send = h("button", { class: "primary" });
+
+  const typed = () => input.value.trim();
+  const currentPlan = () => fixedPlan(typed(), audiences) ?? chosen?.plan(typed());
+  const draw = () => {
+    const plan = currentPlan();
+    if (!plan) return;
+    question.hidden = fixedPlan(typed(), audiences) !== undefined;
+    note.textContent = plan.note;
+    fields.replaceChildren(...plan.fields);
+    fields.hidden = plan.fields.length === 0;
+    send.textContent = plan.label;
+    const lacksName = "name" in plan.button && !plan.button.name;
+    input.setCustomValidity(lacksName ? "A name needs a letter or a digit." : "");
+  };
+  const carryOut = async () => {
+    const plan = currentPlan();
+    if (/~team~/i.test(typed())) await chat.joinTeam(typed());
+    else if (plan) await chat.command(plan.button);
+    done();
+  };
+  /** @type {(event: Event) => Promise<void>} */
+  const submit = async (event) => {
+    event.preventDefault();
+    // A double click must not create two rooms.
+    send.disabled = true;
+    await attempt(carryOut);
+    send.disabled = false;
+  };
+  input.addEventListener("input", draw);
+  question.addEventListener("input", draw);
+  draw();
+  const name = h("label", {}, "Room name, or an invitation", input);
+  return h("form", { class: "stack", submit }, name, question, note, fields, h("div", {}, send));
+}
+
+/** @type {(chat: Chat, team?: string) => Promise<void>} */
+export async function showJoin(chat, team) {
+  // A page that has just loaded does not know the teams yet, and would start with a public room.
+  await loadTeams();
+  const form = roomForm(chat, firstAudienceId(chat.room, team), () => close());
+  const nearby = h("section", { id: "nearby", hidden: true });
+  const { close, closed } = openDialog("Join or create a room", form, nearby);
   /** @type {(room: NearbyRoom) => HTMLElement} */
   const entry = ({ name, peers }) => {
     const enter = async () => {
-      await command({ do: "join", room: name });
+      await chat.command({ do: "join", room: name });
       close();
     };
     const join = button(h("bdi", {}, name), enter, { class: "entry" });
@@ -56,11 +98,11 @@ export async function showJoin(room, command, joinTeam) {
     return h("li", {}, join);
   };
   const refresh = async () => {
-    const rooms = await call("nearby", { room: room || null });
+    const rooms = await call("nearby", { room: chat.room || null });
     nearby.hidden = rooms.length === 0;
     update(nearby, rooms, () => [h("h3", {}, "Others on this network are in"), h("ul", {}, ...rooms.map(entry))]);
   };
-  while (nearby.closest("dialog[open]")) {
+  while (!closed.aborted) {
     await refresh().catch(tryLater);
     await sleep(REFRESH_MS);
   }

@@ -41,7 +41,7 @@ export function showMembers(chat, members) {
     await chat.command({ do: "leave" }, room);
     // The command itself says what closing a team's room means.
     if (team) return;
-    const typed = kind === "public" ? "its name" : room;
+    const typed = kind === "public" ? "its name with “Anybody on this network”" : room;
     const way = `choose “Join or create a room”, and enter ${typed}`;
     toast(`The messages of ${roomLabel(room)} stay on this computer. To return, ${way}.`);
   };

@@ -35,17 +35,23 @@ export const row = (about, ...buttons) =>
   h("li", { class: "between" }, h("div", {}, ...about), h("div", { class: "buttons" }, ...buttons));
 
 /**
- * Asks for the name of a team or a room, and shows what becomes of it: `design-team` of "Design Team".
- * @type {(label: string, prefix?: string) => {element: HTMLElement, name: () => string}}
+ * Returns `design-team` for "Design Team", behind the prefix. It is empty if the text has no letter or digit.
+ * @type {(text: string, prefix?: string) => string}
  */
-export function nameField(label, prefix = "") {
+export function plainName(text, prefix = "") {
+  const typed = text.trim().toLowerCase();
+  const words = typed.slice(typed.startsWith(prefix) ? prefix.length : 0).match(/[\p{L}\p{N}][\p{L}\p{M}\p{N}]*/gu);
+  return words ? prefix + words.join("-") : "";
+}
+
+/**
+ * Asks for the name of a team, and shows what becomes of it.
+ * @type {(label: string) => {element: HTMLElement, name: () => string}}
+ */
+export function nameField(label) {
   const input = textInput({ required: true });
   const preview = h("small");
-  const name = () => {
-    const typed = input.value.trim().toLowerCase();
-    const words = typed.slice(typed.startsWith(prefix) ? prefix.length : 0).match(/[\p{L}\p{N}][\p{L}\p{M}\p{N}]*/gu);
-    return words ? prefix + words.join("-") : "";
-  };
+  const name = () => plainName(input.value);
   input.addEventListener("input", () => {
     if (hasSecret(input.value)) input.setCustomValidity("This looks like an invitation, not a name.");
     else input.setCustomValidity(name() ? "" : "A name needs a letter or a digit.");

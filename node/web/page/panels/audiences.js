@@ -1,0 +1,99 @@
+// The answers to "Who can read it?" for a new room. Each brings its own fields, and says what becomes of a name.
+
+import { h } from "../dom.js";
+import { historyField, options, plainName, textInput } from "../teams/fields.js";
+import { teamNameOf, teams } from "../teams/list.js";
+import { LIFETIMES } from "../words.js";
+
+/** @import { Button, Room, Team } from "../types.js" */
+
+/**
+ * What the form does when it is sent.
+ * @typedef {object} Plan
+ * @property {string} label The text of its button.
+ * @property {string} note
+ * @property {HTMLElement[]} fields The further fields that apply.
+ * @property {Button} button
+ */
+/** @typedef {{id: string, label: string, plan: (name: string) => Plan}} Audience */
+/** @typedef {{element: HTMLElement, value: () => string | null}} LifetimeField */
+
+const CREATE = "Create the room";
+
+/** @type {(team: string) => string} */
+export const teamAudienceId = (team) => `team ${team}`;
+
+/** @returns {LifetimeField} */
+function lifetimeField() {
+  const select = h("select", { id: "keep" }, ...options(Object.entries(LIFETIMES)));
+  const element = h("label", {}, "Disappearing messages (cannot be changed later)", select);
+  return { element, value: () => select.value || null };
+}
+
+/** @type {(team: Team, rooms: Room[], lifetime: LifetimeField) => Audience} */
+function wholeTeam(team, rooms, lifetime) {
+  const history = historyField(rooms, team.name);
+  const prefix = `${team.name}/`;
+  /** @type {Audience["plan"]} */
+  const plan = (typed) => {
+    const name = plainName(typed, prefix);
+    // A room that was made in a terminal may have a name such as `v1.0`.
+    const spellings = [typed.toLowerCase(), prefix + typed.toLowerCase(), name];
+    const room = spellings.find((spelling) => team.rooms.includes(spelling));
+    if (room)
+      return { label: "Open the room", note: `${room} exists already.`, fields: [], button: { do: "join", room } };
+    return {
+      label: CREATE,
+      note: name ? `It will be called ${name}.` : "",
+      fields: [lifetime.element, history.element],
+      button: { do: "create_team_room", name, from: history.room(), keep: lifetime.value() },
+    };
+  };
+  return { id: teamAudienceId(team.name), label: `Everybody in the team ${team.name}`, plan };
+}
+
+/** @type {(lifetime: LifetimeField) => Audience} */
+function invitedPeople(lifetime) {
+  const relay = textInput({ id: "via", placeholder: "HOST:PORT:CODE" });
+  const fields = [lifetime.element, h("label", {}, "Relay address (optional, to chat over the internet)", relay)];
+  /** @type {Audience["plan"]} */
+  const plan = (name) => ({
+    label: CREATE,
+    note: "A private room. It belongs to no team.",
+    fields,
+    // Mail breaks long lines.
+    button: { do: "create_private", name, keep: lifetime.value(), relay: relay.value.replace(/\s/g, "") || null },
+  });
+  return { id: "private", label: "Only people I invite", plan };
+}
+
+/** @type {Audience} */
+const ANYBODY = {
+  id: "public",
+  label: "Anybody on this network",
+  plan: (name) => ({
+    label: "Join",
+    note: "A public room. Whoever knows or guesses its name can read it.",
+    fields: [],
+    button: { do: "join_by_name", name },
+  }),
+};
+
+/** @type {(rooms: Room[]) => Audience[]} */
+export function listAudiences(rooms) {
+  const lifetime = lifetimeField();
+  const ofTeams = teams.filter((team) => team.role).map((team) => wholeTeam(team, rooms, lifetime));
+  return [...ofTeams, invitedPeople(lifetime), ANYBODY];
+}
+
+/**
+ * Returns the id of the answer that is selected at first. It is "anybody" only for a user who has no team, and is in no
+ * private room or conversation.
+ * @type {(room: string, wantedTeam?: string) => string}
+ */
+export function firstAudienceId(room, wantedTeam = teamNameOf(room)) {
+  // If the user cannot act in the wanted team, no other team takes its place.
+  const team = teams.find(({ name, role }) => role && (!wantedTeam || name === wantedTeam));
+  if (team) return teamAudienceId(team.name);
+  return teams.length > 0 || room.includes("/") ? "private" : "public";
+}
