@@ -3,6 +3,7 @@
 #![allow(rustdoc::private_intra_doc_links, reason = "only maintainers read this documentation, with its private items")]
 
 pub mod address;
+pub mod backup;
 pub mod catch_up;
 pub mod clock;
 pub mod command;

@@ -26,7 +26,7 @@ use std::{
     time::Duration,
 };
 
-use distchat_crdt::RoomName;
+use distchat_crdt::{AuthorId, RoomName};
 use libp2p::{Multiaddr, PeerId};
 
 use super::{
@@ -91,6 +91,16 @@ pub fn forgetting(profile: &Path) -> io::Result<Vec<RoomName>> {
         }
     }
     Ok(aliases)
+}
+
+/// Returns the author of the profile in a directory and the names of their teams, or `None` if they have no team. Blocks.
+///
+/// # Errors
+/// If the profile cannot be read.
+pub fn memberships(profile: &Path) -> io::Result<Option<(AuthorId, Vec<String>)>> {
+    let account = peek(profile)?;
+    let names: Vec<String> = account.teams.iter().map(|team| team.alias.clone()).collect();
+    Ok(if names.is_empty() { None } else { Some((account.me, names)) })
 }
 
 /// Copies a history to a new file, as it is at one moment, even if a node has it open. The copy keeps the history's version,

@@ -53,6 +53,7 @@ export function wireControls(chat) {
     rename,
     "choose-name": rename,
     "show-settings": async () => (await import("./panels/settings.js")).showSettings(chat),
+    "make-backup": async () => (await import("./panels/backup.js")).showBackup(),
     "show-inbox": () => showInbox(chat),
     "show-switcher": showSwitcher,
     "next-unread": () => openNextUnread(chat, 1),

@@ -30,6 +30,7 @@ export interface Operations {
   "keep-held": { takes: { room: string }; returns: null };
   "lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: Lines };
   "link-code": { takes: {}; returns: LinkCode };
+  "make-backup": { takes: {}; returns: string };
   "mark-unread": { takes: { room: string; key: string }; returns: null };
   "message-count": { takes: { room: string }; returns: number | null };
   "nearby": { takes: { room?: string | null }; returns: NearbyRoom[] };
@@ -121,7 +122,7 @@ export type SpanStyle = "strike" | "bold" | "italic" | "code" | "link";
 export type State = { me: string; guest: boolean; hosts: boolean; typing_off: boolean; old_node: boolean; rooms: Room[] };
 export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
 export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
-export type Team = { name: string; role: string | null; standing: string; joining: boolean; behind: boolean; members: TeamMember[]; former: string[]; rooms: string[]; archived: string[]; titles: [string, string][]; invitations: TeamInvitation[]; relay: string | null; log: TeamEvent[]; alerts: string[] };
+export type Team = { name: string; role: string | null; standing: string; joining: boolean; behind: boolean; needs_backup: boolean; members: TeamMember[]; former: string[]; rooms: string[]; archived: string[]; titles: [string, string][]; invitations: TeamInvitation[]; relay: string | null; log: TeamEvent[]; alerts: string[] };
 export type TeamEvent = { time_ms: number; text: string };
 export type TeamInvitation = { id: string; by: string; to: string | null; expires_ms: number };
 export type TeamMember = { author: string; nick: string; role: string; online: boolean; unaware: boolean };

@@ -81,6 +81,7 @@ pub(super) const SOURCES: Sources = sources![
     "panels/account.js",
     "panels/alerts.js",
     "panels/audiences.js",
+    "panels/backup.js",
     "panels/desktop.js",
     "panels/devices.js",
     "panels/drawers.js",

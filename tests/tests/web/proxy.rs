@@ -126,7 +126,7 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     assert!(lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_err()), "guests bypass the proxy");
 
     calls::connect(&mut phone);
-    for request in [json!({"do": "start-at-login", "on": false}), json!({"do": "quit"})] {
+    for request in [json!({"do": "start-at-login", "on": false}), json!({"do": "quit"}), json!({"do": "make-backup"})] {
         assert_eq!(calls::call(&mut phone, request)["problem"]["code"], "forbidden");
     }
 

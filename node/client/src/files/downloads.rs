@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 const VARIABLE: &str = "XDG_DOWNLOAD_DIR";
 
 /// Returns the folder that the environment or the desktop names, or else `~/Downloads`, or else the current one. Blocks.
-pub(super) fn folder() -> PathBuf {
+pub(crate) fn folder() -> PathBuf {
     let home = env::home_dir().unwrap_or_default();
     if let Ok(value) = env::var(VARIABLE)
         && let Some(folder) = absolute_path(&value, &home)

@@ -4,7 +4,7 @@
 //! *saves* it in one of the user's folders.
 
 pub mod batch;
-mod downloads;
+pub(crate) mod downloads;
 mod exclusion;
 mod extract;
 pub mod find;

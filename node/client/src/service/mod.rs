@@ -143,6 +143,17 @@ impl Service {
         command.iter().map(ToString::to_string).chain(profile).chain(options.iter().cloned()).collect()
     }
 
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Prepares a subcommand of this program for this profile.
+    pub(crate) fn command(&self, subcommand: &str) -> std::process::Command {
+        let mut command = std::process::Command::new(&self.own.program);
+        command.args(self.arguments(&[subcommand], &[]));
+        command
+    }
+
     pub fn installed_options(&self) -> Result<Option<Vec<String>>, Problem> {
         Ok(self.folder.installed()?.map(|launch| launch.options))
     }

@@ -1,9 +1,10 @@
-// The settings of the program on this computer: starting at login, and quitting.
+// The settings of the program on this computer: starting at login, a backup, and quitting.
 
 import { call, isConnected } from "../connection.js";
 import { confirm, openDialog, whileOpen } from "../dialogs.js";
 import { button, h, messageOf, update } from "../dom.js";
 import { roomLabel } from "../words.js";
+import { showBackup } from "./backup.js";
 
 async function quit() {
   await call("quit");
@@ -60,6 +61,7 @@ export class DesktopSection {
     h("label", { class: "between switch" }, "Start at login", this.#switch),
     h("small", {}, "With this on, you get messages as soon as you log in, without opening this page."),
     this.#problem,
+    h("p", { class: "between" }, "Your identity and messages in one file", button("Make a backup", showBackup)),
     this.#quit,
   );
 

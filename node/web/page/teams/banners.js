@@ -37,6 +37,7 @@ export function showTeamBanners(room, openTeam) {
   update(byId("read-only"), [room, why], () =>
     why ? [h("bdi", {}, why), button("Show the team", () => openTeam(teamNameOf(room) ?? "", "Rooms"))] : [],
   );
+  byId("backup-reminder").hidden = !teams.some((team) => team.needs_backup);
   const alerts = teams
     .flatMap(({ name, alerts }) => alerts.map((alert) => ({ name, text: `${name}: ${alert}.` })))
     .filter(({ text }) => !dismissed.has(text));

@@ -1,5 +1,6 @@
-//! What a user without a terminal needs: signing in from the icon, starting at login, and quitting.
+//! What a user without a terminal needs: signing in from the icon, starting at login, a backup, and quitting.
 
+pub(super) mod backup;
 pub(super) mod tickets;
 
 use distchat_client::rpc::{Problem, operations};
@@ -23,7 +24,7 @@ pub(super) struct Desktop {
 }
 
 impl Caller {
-    /// Fails for a phone, because a phone could not start the program again.
+    /// Fails for a phone, because a phone could neither start the program again nor put a backup away.
     pub(super) fn service(&self) -> Result<&Service, Problem> {
         if !matches!(self.user, User::Owner) {
             return Err(Problem::new("forbidden", "do that on the computer that runs DistributedChat"));

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use distchat_client::backup::record::BackupRecord;
 use distchat_client::exit::{DAMAGED, Failure, USAGE};
 use distchat_client::report::{BackupReport, Report};
 use distchat_client::rpc::{HistoryProblem, Step};
@@ -119,6 +120,10 @@ impl Restore {
             return Err(refused(UnpackError::Damaged));
         }
         copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| write_failure(job, &error))?;
+        // Whoever restores a backup has one, and needs no reminder.
+        if let Some(record) = BackupRecord::of_profile(&unpacked) {
+            record.save(&unpacked);
+        }
         let marker = unpacked.join(RESTORED_MARKER);
         owner_only::file().write(true).create(true).open(&marker).map_err(|error| write_failure(job, &error))?;
         sync_name(&marker).map_err(|error| write_failure(job, &error))?;

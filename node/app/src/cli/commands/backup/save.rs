@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use distchat_client::backup::record::{self, BackupRecord};
 use distchat_client::clock;
 use distchat_client::exit::{DAMAGED, Failure, NOTHING};
 use distchat_client::files::secrets::check_no_profile;
@@ -76,6 +77,8 @@ impl Backup {
         let write_failure = |error: io::Error| self.write_failure(&error);
         let scratch = Scratch::beside(&self.file).map_err(write_failure)?;
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
+        // This is read first, so that it names no team that the backup lacks.
+        let record = BackupRecord::of_profile(&job.directory);
         // The history is copied first. So the other files are at least as new, and list all the rooms that it has.
         let history = self.copy_history(job, &scratch)?;
         let has_history = history.is_some();
@@ -102,6 +105,9 @@ impl Backup {
         let metadata = writer.finish().and_then(|file| file.metadata()).map_err(write_failure)?;
         job.check_not_interrupted().map_err(write_failure)?;
         self.move_into_place(&unfinished).map_err(write_failure)?;
+        if let Some(record) = record {
+            record.save(&job.directory);
+        }
 
         let file = self.file.display().to_string();
         let readers = if is_private(&metadata) { "" } else { "; its disk lets other users read it" };
@@ -259,7 +265,7 @@ fn is_left_out(name: &Path) -> bool {
         return shared == Path::new("uploads") || ends_in(&["part", "wanted"]);
     }
     let name = name.to_string_lossy();
-    matches!(&*name, "lock" | "socket" | "notifications")
+    matches!(&*name, "lock" | "socket" | "notifications" | record::FILE)
         || ["history.", "history-", "search.sqlite3", "distchat.log"].iter().any(|start| name.starts_with(start))
         || ends_in(&["tmp", "lock"])
 }
