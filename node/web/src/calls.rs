@@ -33,7 +33,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     super::teams::OPERATIONS,
     super::lists::OPERATIONS,
     super::desktop::OPERATIONS,
-    super::desktop::backup::OPERATIONS,
+    super::desktop::BACKUP,
     compat::OPERATIONS,
 ];
 

@@ -107,7 +107,6 @@ fn join_in_a_team_asks_a_person_and_warns_a_script() {
     assert_eq!(texts(&ann, "builds"), ["green"]);
 
     let lines = Terminal::start(in_team.env("TERM", "dumb"), WIDE);
-    lines.wait_text("is open");
     enter(&lines, "/join bonuses");
     lines.wait_text("`/team room acme/bonuses` creates one");
     enter(&lines, "meant for the new room");
@@ -143,7 +142,7 @@ fn owner_is_reminded_until_a_backup_has_the_team() {
     page.click("Save to Downloads");
     page.wait_containing("#backup-status", &format!("Your backup is {}", file.display()));
     assert_eq!(page.violations(), json!([]));
-    page.click("Close");
+    page.click_on("#dialog header button");
     page.wait_hidden(REMINDER);
     assert_eq!(fs::read_to_string(older).unwrap(), "precious");
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);

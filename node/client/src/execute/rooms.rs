@@ -21,7 +21,7 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     let name = resolve(run, typed).await?;
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let already_open = node.room_info(&name);
-    let public_notice = public_notice(run, &name);
+    let public_warning = public_warning(run, &name);
     // Opening a conversation sends nothing, not even a name.
     let takes_nick = already_open.is_none() && !name.is_conversation();
     let nick = if takes_nick { run.context.nick.clone() } else { None };
@@ -34,23 +34,25 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     if let Some(info) = already_open {
         run.tell(Report::Switched(info)).await;
     }
-    if let Some(notice) = namesake_notice(&node, &name).or(public_notice) {
+    if let Some(notice) = namesake_notice(&node, &name) {
         run.tell(notice).await;
     } else if let Some(titled) = titles::namesake(&node, &name).await {
         run.notice(switch::namesake_warning(&name, &titled)).await;
+    } else if let Some(warning) = public_warning {
+        run.notice(warning).await;
     }
     Ok(())
 }
 
 /// Warns a script that may mean a room of its team. A person has been asked instead.
-fn public_notice(run: &Run, name: &RoomName) -> Option<Report> {
+fn public_warning(run: &Run, name: &RoomName) -> Option<String> {
     if run.policy().is_person_in_chat() {
         return None;
     }
     let current = run.context.current.as_ref()?;
     let open: Vec<RoomName> = run.node().rooms().into_iter().map(|info| info.name).collect();
     let public_join = PublicJoin::of(&Command::Join(name.clone()), Some(current), &open)?;
-    Some(Report::Notice(public_join.warning()))
+    Some(public_join.warning())
 }
 
 /// Returns the room that a user means.

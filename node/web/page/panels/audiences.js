@@ -3,7 +3,7 @@
 import { h } from "../dom.js";
 import { historyField, options, plainName, textInput } from "../teams/fields.js";
 import { teamNameOf, teams } from "../teams/list.js";
-import { LIFETIMES } from "../words.js";
+import { LIFETIMES, roomLabel } from "../words.js";
 
 /** @import { Button, Room, Team } from "../types.js" */
 
@@ -39,9 +39,16 @@ function wholeTeam(team, rooms, lifetime) {
     const name = plainName(typed, prefix);
     // A room that was made in a terminal may have a name such as `v1.0`.
     const spellings = [typed.toLowerCase(), prefix + typed.toLowerCase(), name];
-    const room = spellings.find((spelling) => team.rooms.includes(spelling));
+    const named = spellings.find((spelling) => team.rooms.includes(spelling));
+    const titled = team.rooms.find((room) => name !== "" && plainName(roomLabel(room), prefix) === name);
+    const room = named ?? titled;
     if (room)
-      return { label: "Open the room", note: `${room} exists already.`, fields: [], button: { do: "join", room } };
+      return {
+        label: "Open the room",
+        note: `${roomLabel(room)} exists already.`,
+        fields: [],
+        button: { do: "join", room },
+      };
     return {
       label: CREATE,
       note: name ? `It will be called ${name}.` : "",

@@ -1,8 +1,8 @@
 // The rooms of a team, and a new one.
 
 import { button, h, update } from "../dom.js";
-import { LIFETIMES, roomLabel, roomTitles } from "../words.js";
-import { form, historyField, nameField, options, row } from "./fields.js";
+import { roomLabel, roomTitles } from "../words.js";
+import { row } from "./fields.js";
 import { absenceLabel, isAdmin } from "./list.js";
 import { showRename } from "./rename.js";
 
@@ -30,18 +30,9 @@ export function roomsTab(dialog, name) {
       isAdmin(team) && action(isArchived ? "Unarchive" : "Archive", { do: "archive", room, archived: !isArchived }),
     );
   };
-  const room = nameField("The room’s name", `${name}/`);
-  const history = historyField(dialog.chat.rooms, name);
   const list = h("ul");
-  const keep = h("select", {}, ...options(Object.entries(LIFETIMES)));
-  const creation = form(
-    "Create the room",
-    () => dialog.run({ do: "create_team_room", name: room.name(), from: history.room(), keep: keep.value || null }),
-    h("h3", {}, "A new room for all members"),
-    room.element,
-    h("label", {}, "Disappearing messages (cannot be changed later)", keep),
-    history.element,
-  );
+  const create = async () => (await import("../panels/join.js")).showJoin(dialog.chat, name);
+  const creation = h("div", {}, button("New room", create, { class: "primary" }));
   const show = (/** @type {Team} */ team) => {
     const { role, rooms, archived } = team;
     creation.hidden = !role;

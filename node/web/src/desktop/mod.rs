@@ -3,7 +3,7 @@
 pub(super) mod backup;
 pub(super) mod tickets;
 
-use distchat_client::rpc::{Problem, operations};
+use distchat_client::rpc::{Operation, Problem, operations};
 use distchat_client::service::Service;
 use distchat_node::{Delivery, Page, RoomName};
 use serde::Serialize;
@@ -11,6 +11,8 @@ use serde::Serialize;
 use super::access::User;
 use super::calls::Caller;
 use super::lines::escaped;
+
+pub(super) const BACKUP: &[Operation<Caller>] = backup::OPERATIONS;
 
 /// How many of a room's newest lines are searched for undelivered ones.
 const RECENT_LINES: usize = 200;

@@ -6,6 +6,7 @@ use distchat_client::team::report::{name, role, standing};
 use distchat_node::{AuthorId, RoomName, TeamStanding};
 use serde::Serialize;
 
+use super::desktop::backup;
 use super::{calls::Caller, lines::escaped};
 
 #[derive(Serialize)]
@@ -19,6 +20,8 @@ pub(super) struct Team {
     joining: bool,
     /// Whether this node must catch up with a member before the user can act in the team.
     behind: bool,
+    /// Whether the user owns it, and has no backup of that.
+    needs_backup: bool,
     members: Vec<TeamMember>,
     /// Who has left it, or was removed.
     former: Vec<AuthorId>,
@@ -82,6 +85,7 @@ impl From<distchat_node::Team> for Team {
             standing: standing(&team),
             joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
             behind: team.standing == TeamStanding::Behind,
+            needs_backup: false,
             members: members.collect(),
             former: Vec::new(),
             invitations: invitations.collect(),
@@ -116,7 +120,12 @@ pub(super) async fn list(node: &Client) -> Result<Vec<Team>, Problem> {
     if !node.capabilities().teams {
         return Ok(Vec::new());
     }
-    let mut teams: Vec<Team> = node.teams().await?.into_iter().map(Team::from).collect();
+    let of_node = node.teams().await?;
+    let at_risk = backup::teams_at_risk(node, &of_node).await?;
+    let mut teams: Vec<Team> = of_node.into_iter().map(Team::from).collect();
+    for team in &mut teams {
+        team.needs_backup = at_risk.contains(&team.name);
+    }
     for known in former::list(node, None).await {
         for team in teams.iter_mut().filter(|team| known.former_teams.contains(&team.name)) {
             team.former.push(known.person.author);
