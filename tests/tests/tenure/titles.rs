@@ -35,9 +35,9 @@ fn title_reaches_members_and_commands_keep_the_name() {
     click(&window, "acme/Design Team (acme/dev)");
     wait_room(&window, "acme/Design");
 
+    assert_has(&run_plain(ann.launch(), &["team", "rename", "acme/dve", "Typo"], "", 8), "there is no room acme/dve");
     let too_long = "x".repeat(65);
     for (room, title, why) in [
-        ("acme/dve", "Typo", "there is no room acme/dve"),
         ("acme/dev", " ", "1 to 64"),
         ("acme/dev", "\u{1b}[2J", "1 to 64"),
         ("acme/dev", too_long.as_str(), "1 to 64"),

@@ -4,7 +4,7 @@ use distchat_crdt::{RoomName, private::MAX_LABEL};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, titles::MAX_TITLE_CHARS};
+use super::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, MAX_TITLE_CHARS};
 
 /// Why a member does not let somebody in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]

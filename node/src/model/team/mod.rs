@@ -17,6 +17,7 @@ use super::person::Person;
 pub(crate) const MAX_TEAMS: usize = 16;
 pub(crate) const MAX_MEMBERS: usize = 300;
 pub(crate) const MAX_ROOMS: usize = 128;
+const MAX_TITLE_CHARS: usize = 64;
 
 /// A team, as far as this node knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

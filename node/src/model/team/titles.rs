@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, fmt};
 use distchat_crdt::RoomName;
 use serde::{Deserialize, Serialize};
 
+use super::MAX_TITLE_CHARS;
 use crate::model::{person::Person, text::is_ignorable};
 
-pub(crate) const MAX_TITLE_CHARS: usize = 64;
 /// A character takes at most four bytes of UTF-8.
 pub(crate) const MAX_TITLE_BYTES: usize = 4 * MAX_TITLE_CHARS;
 

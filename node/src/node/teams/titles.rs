@@ -3,9 +3,12 @@
 //! The invariant: no two rooms of a team are shown under the same name. Members who are apart cannot know of each other's
 //! names, so a clash is resolved when the titles are read.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-use distchat_crdt::{RoomName, Timestamp, Topic, clock::FUTURE_LIMIT_MS, team::TeamRoom};
+use distchat_crdt::{RoomName, Timestamp, Topic, clock::FUTURE_LIMIT_MS};
 
 use crate::{
     account::teams::{TeamRecord, report::Report},
@@ -39,12 +42,13 @@ impl TitleReader {
         let horizon = Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS);
         let mut titles = self.store.titles(record.roster.clone(), horizon).await?;
         let account = self.account.read();
+        let shared = shared_labels(record);
         let mut rooms = Vec::new();
         for room in &record.team().rooms {
             let Some(entry) = account.rooms.get(room.topic) else { continue };
             let title = titles.remove(&room.topic);
             let mut twin_creator = None;
-            if title.is_none() && has_twin(record, room) {
+            if title.is_none() && shared.contains(room.name.label()) {
                 let people = self.observer.people(Some(room.by)).await?;
                 let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
                 twin_creator = Some(report.person(room.by));
@@ -76,8 +80,7 @@ impl TitleReader {
     /// Front ends poll this, so it reads the history only if the roster has twins.
     pub(super) async fn twins(&self, record: &TeamRecord) -> Result<Vec<TwinRooms>, RoomError> {
         let is_member = record.role(self.account.me()).is_some();
-        let has_twins = record.team().rooms.iter().any(|room| has_twin(record, room));
-        if !is_member || !has_twins {
+        if !is_member || shared_labels(record).is_empty() {
             return Ok(Vec::new());
         }
         Ok(self.read(record).await?.twins())
@@ -104,11 +107,18 @@ impl TitleReader {
     }
 }
 
-fn has_twin(record: &TeamRecord, room: &TeamRoom) -> bool {
-    let label = room.name.label();
-    // A full name begins with its label. Testing that first saves parsing nearly all names.
-    let mut similar = record.team().rooms.iter().filter(|other| other.name.as_str().starts_with(label));
-    similar.any(|other| other.topic != room.topic && other.name.label() == label)
+/// The labels that several rooms of a team have.
+fn shared_labels(record: &TeamRecord) -> BTreeSet<&str> {
+    let mut seen = BTreeSet::new();
+    let mut shared = BTreeSet::new();
+    for room in &record.team().rooms {
+        let label = room.name.label();
+        let is_new = seen.insert(label);
+        if !is_new {
+            shared.insert(label);
+        }
+    }
+    shared
 }
 
 struct NamedRoom {

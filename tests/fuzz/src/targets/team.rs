@@ -21,6 +21,7 @@ use crate::codec::{decode, encode};
 const MAX_MEMBERS: usize = 0;
 const MAX_ROOMS: usize = 0;
 const MAX_TEAMS: usize = 0;
+const MAX_TITLE_CHARS: usize = 0;
 
 static TEAM: LazyLock<TeamId> = LazyLock::new(|| super::roster::founded().id());
 static AUTHORS: LazyLock<[AuthorId; 2]> = LazyLock::new(|| [1, 2].map(|seed| Keypair::from_seed([seed; 32]).author()));
