@@ -23,6 +23,7 @@
 //! | `hooks` | a post through a webhook, against one through the socket |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
 //! | `forgetting` | a room that forgets: latency, two years on a fast clock, and erasing beside another room; needs libfaketime |
+//! | `team-export` | time and peak memory of `team export`, for a tenth of `--lines` and for all |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
 //! | `page` | the web page in Chromium, on `--messages`: first screen, typing in a busy room, scrolling |
 //! | `guests` | 100 guests of the web page send 50 messages a second |
@@ -92,7 +93,7 @@ use tokio::task::block_in_place;
 
 use crate::joiner::Sources;
 
-const ROWS: [&str; 27] = [
+const ROWS: [&str; 28] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -107,6 +108,7 @@ const ROWS: [&str; 27] = [
     "hooks",
     "private",
     "forgetting",
+    "team-export",
     "echo",
     "page",
     "guests",
@@ -133,7 +135,7 @@ struct Options {
     rows: Vec<String>,
     /// How many messages the histories have that rows start from.
     messages: usize,
-    /// How many lines the row `writer` posts.
+    /// How many lines the rows `writer` and `team-export` post.
     lines: usize,
     /// How often a row is measured.
     times: usize,
@@ -227,6 +229,10 @@ async fn main() -> Result<()> {
                 "forgetting" => println!("  skipped: needs libfaketime and /proc of Linux"),
                 #[cfg(target_os = "linux")]
                 "forgetting" => private::forgetting::run(&scratch).await?,
+                #[cfg(not(target_os = "linux"))]
+                "team-export" => println!("  skipped: needs /proc of Linux"),
+                #[cfg(target_os = "linux")]
+                "team-export" => Box::pin(private::export::run(&scratch, options.lines)).await?,
                 "page" => {
                     let short = history::of(kept, 1000).await?;
                     let long = history::of(kept, options.messages).await?;

@@ -1,6 +1,8 @@
 //! What privacy costs: a private room and a conversation against a public room, and envelopes that are for others.
 
 #[cfg(target_os = "linux")]
+pub(crate) mod export;
+#[cfg(target_os = "linux")]
 pub(crate) mod forgetting;
 #[cfg(target_os = "linux")]
 pub(crate) mod teams;

@@ -8,6 +8,7 @@ use distchat_node::{
 use serde::Serialize;
 
 use super::clock;
+use super::files::export::ExportSummary;
 use super::files::report::FileReport;
 use super::report::{self, BackupReport, OutputLine, Report, Row};
 use super::rpc::{HistoryProblem, VerifiedRoom};
@@ -98,6 +99,7 @@ enum Object<'a> {
         messages: u64,
         file: Option<&'a str>,
     },
+    TeamExported(&'a ExportSummary),
     BackedUp(&'a BackupReport),
     Restored {
         #[serde(flatten)]
@@ -190,7 +192,7 @@ enum Object<'a> {
 }
 
 #[derive(Serialize)]
-struct MessageObject<'a> {
+pub(crate) struct MessageObject<'a> {
     room: &'a RoomName,
     id: MessageId,
     author: AuthorId,
@@ -268,7 +270,7 @@ struct ImportedObject<'a> {
     imported: &'a Imported,
 }
 
-fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
+pub(crate) fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
     let message = Message::from(line);
     MessageObject {
         room,
@@ -426,7 +428,8 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Help => {
             return COMMANDS.iter().map(|Slash { usage, help, .. }| notice(&format!("{usage:16} {help}"))).collect();
         }
-        Report::Indexing { .. } => return Vec::new(),
+        Report::Indexing { .. } | Report::Exporting(_) => return Vec::new(),
+        Report::TeamExported(summary) => Object::TeamExported(summary),
         Report::Question(question) => return question.text.lines().map(notice).collect(),
         Report::Notice(text) => return vec![notice(text)],
         Report::Error { code, message } => Object::Error { code, message },

@@ -165,7 +165,8 @@ impl TextView {
             // The user knows what they have just sent.
             Report::Posted { .. } => {}
             // The command in the shell shows this as a progress bar.
-            Report::Indexing { .. } => {}
+            Report::Indexing { .. } | Report::Exporting(_) => {}
+            Report::TeamExported(summary) => lines.extend(summary.notices().iter().map(|text| notice(text))),
             Report::OnDisks { receipt, .. } => {
                 let on = receipt.on.len();
                 let of = receipt.of;

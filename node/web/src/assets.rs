@@ -108,6 +108,7 @@ pub(super) const SOURCES: Sources = sources![
     "teams/banners.js",
     "teams/command-dialog.js",
     "teams/dialog.js",
+    "teams/export.js",
     "teams/fields.js",
     "teams/invitations.js",
     "teams/list.js",

@@ -31,6 +31,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     screen::OPERATIONS,
     completion::OPERATIONS,
     super::teams::OPERATIONS,
+    super::teams::EXPORT,
     super::lists::OPERATIONS,
     super::desktop::OPERATIONS,
     super::desktop::BACKUP,

@@ -2,11 +2,14 @@
 
 use distchat_node::{AuthorId, RoomName};
 use futures::future::try_join_all;
+use tokio::sync::watch;
 
 use super::run::Run;
 use super::waiting::ANSWER_OF_MEMBERS;
 use super::{closed, people, private};
 use crate::command::Command;
+use crate::files::FileAction;
+use crate::files::export::{self, ExportProgress, ExportRequest};
 use crate::policy::{Asking, Stdin};
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::PrivateReport;
@@ -167,6 +170,7 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     let mut removed = Vec::new();
     match Box::pin(team::run(&node, action.clone())).await? {
         TeamOutcome::Created(room) => private::conclude(run, vec![PrivateReport::Joined(room)]).await?,
+        TeamOutcome::ToExport { team, folder } => Box::pin(export_team(run, ExportRequest { team, folder })).await?,
         TeamOutcome::Reported(reports) => {
             for report in reports {
                 if let TeamReport::Removed { person, .. } = &report {
@@ -200,6 +204,31 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     if action.is_change() {
         waiting.linger(&node).await;
     }
+    Ok(())
+}
+
+/// Exports a team. That may take hours, so a chat and the page run it as a transfer, beside what the user does next.
+async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Problem> {
+    let policy = run.policy();
+    // A chat's transfers belong to its current room.
+    let can_transfer = policy.has_buttons() || run.context.current.is_some();
+    if can_transfer && !policy.is_shell() {
+        run.outcome.transfer = Some(FileAction::Export(request));
+        return Ok(());
+    }
+    let node = run.node();
+    let (sender, mut progress) = watch::channel(ExportProgress::default());
+    let mut exporting = Box::pin(export::run(&node, request, None, &sender));
+    let summary = loop {
+        tokio::select! {
+            summary = &mut exporting => break summary?,
+            Ok(()) = progress.changed(), if policy.is_shell() => {
+                let latest = *progress.borrow_and_update();
+                run.tell(Report::Exporting(latest)).await;
+            }
+        }
+    };
+    run.tell(Report::TeamExported(summary.into())).await;
     Ok(())
 }
 

@@ -6,6 +6,7 @@
 pub mod batch;
 pub(crate) mod downloads;
 mod exclusion;
+pub mod export;
 mod extract;
 pub mod find;
 pub mod get;
@@ -48,6 +49,8 @@ pub enum FileAction {
     Get(Option<String>),
     /// Stop the fetch of this file, or else all transfers in the room.
     Cancel(Option<String>),
+    /// Export a team.
+    Export(export::ExportRequest),
     List,
 }
 

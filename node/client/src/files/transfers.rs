@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use distchat_node::{AUTO_FETCH, ByteSize, FileError, FileState, RoomName, SharedFile};
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::batch::Batch;
+use super::export::{self, ExportProgress, ExportRequest};
 use super::get::SaveTarget;
 use super::plan::SharePlan;
 use super::report::FileReport;
@@ -25,6 +28,8 @@ const MAX_TRANSFERS: usize = 64;
 pub const LISTED: usize = 1_000;
 /// From which size on the user is told that a file is being read.
 const MIN_SIZE_TO_ANNOUNCE: u64 = 50_000_000;
+/// How often the user is told how far an export has come.
+const EXPORT_NEWS_INTERVAL: Duration = Duration::from_secs(10);
 
 pub struct Transfers {
     running: FuturesUnordered<BoxFuture<'static, Vec<Report>>>,
@@ -203,6 +208,7 @@ impl TransferJob {
             FileAction::Send(plan) => return self.send(plan, reports).await,
             FileAction::Get(text) => return self.get(text.unwrap_or_default()).await,
             FileAction::Cancel(which) => self.cancel(which).await?,
+            FileAction::Export(request) => self.export(request).await?,
             FileAction::List => Report::File(super::list(&self.room, LISTED).await?.into()),
         };
         reports.push(report);
@@ -305,6 +311,23 @@ impl TransferJob {
             return Err(FileError::Cancelled.into());
         };
         reports
+    }
+
+    async fn export(&self, request: ExportRequest) -> Result<Report, Problem> {
+        let activity = format!("exporting {}", request.team);
+        self.tell(Report::Notice(format!("{activity}; /cancel in this room stops that"))).await;
+        let progress = watch::Sender::new(ExportProgress::default());
+        let mut exporting = Box::pin(export::run(self.room.client(), request, self.download_dir.clone(), &progress));
+        loop {
+            match self.stop.run_until_cancelled(timeout(EXPORT_NEWS_INTERVAL, &mut exporting)).await {
+                None => return Err(FileError::Cancelled.into()),
+                Some(Ok(summary)) => return Ok(Report::TeamExported(summary?.into())),
+                Some(Err(_elapsed)) => {
+                    let latest = *progress.borrow();
+                    self.tell(Report::Notice(format!("{activity}: {} of {} messages", latest.done, latest.of))).await;
+                }
+            }
+        }
     }
 
     async fn cancel(&self, which: Option<String>) -> Result<Report, Problem> {

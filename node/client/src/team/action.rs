@@ -1,5 +1,7 @@
 //! The commands for teams. `distchat team` and `/team` share this grammar.
 
+use std::path::PathBuf;
+
 use clap::{Parser, Subcommand};
 use distchat_node::{Lifetime, RoomName, Secret};
 
@@ -158,6 +160,17 @@ pub enum TeamAction {
         #[arg(long)]
         off: bool,
     },
+    /// Save all rooms as web pages and JSON, with their files
+    ///
+    /// Anybody can read the pages in a browser. Deleted, hidden and disappearing messages are left out. Nothing is
+    /// replaced: if DIR has other files, the export gets a new folder in it.
+    Export {
+        /// The team
+        team: String,
+        /// The folder to write to; without it, a new one in your Downloads folder
+        #[arg(value_name = "DIR")]
+        folder: Option<PathBuf>,
+    },
     /// Show or change the team's relay
     Via {
         /// The team
@@ -184,9 +197,23 @@ fn explain(error: &clap::Error) -> String {
     secret::hide(&format!("{}; the commands are {}", cause.join(" "), commands.join(", ")))
 }
 
+/// Reads `export TEAM DIR`. The folder is the rest of the line, since it may have spaces.
+fn export_to_folder(text: &str) -> Option<TeamAction> {
+    let (team, folder) = text.trim().strip_prefix("export ")?.trim_start().split_once(' ')?;
+    let has_option = text.split_whitespace().any(|word| word.starts_with("--"));
+    if has_option {
+        return None;
+    }
+    let folder = folder.trim_start().trim_matches(['"', '\'']);
+    Some(TeamAction::Export { team: team.to_owned(), folder: Some(folder.into()) })
+}
+
 impl TeamAction {
     /// Reads what follows `/team`.
     pub fn parse(text: &str) -> Result<Self, String> {
+        if let Some(export) = export_to_folder(text) {
+            return Ok(export);
+        }
         // Phones make a dash of two hyphens.
         let words = text.split_whitespace().map(|word| match word.strip_prefix(['–', '—']) {
             Some(option) if !option.is_empty() => format!("--{option}"),
@@ -212,6 +239,7 @@ impl TeamAction {
             | Self::Invitations { team }
             | Self::Cancel { team, .. }
             | Self::Members { team }
+            | Self::Export { team, .. }
             | Self::Log { team }
             | Self::Remove { team, .. }
             | Self::Admin { team, .. }
@@ -246,6 +274,7 @@ impl TeamAction {
             Self::List
                 | Self::Invitations { .. }
                 | Self::Members { .. }
+                | Self::Export { .. }
                 | Self::Log { .. }
                 | Self::Via { address: None, .. }
         )

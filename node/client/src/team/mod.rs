@@ -22,6 +22,11 @@ use super::{
 pub enum TeamOutcome {
     Created(RoomName),
     Reported(Vec<TeamReport>),
+    /// The caller exports the team, and shows the progress.
+    ToExport {
+        team: String,
+        folder: Option<std::path::PathBuf>,
+    },
 }
 
 pub(crate) fn team_of(room: &RoomName) -> Result<String, TeamError> {
@@ -47,6 +52,7 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
         TeamAction::Room { target, keep, from, .. } => {
             return node.create_team_room(target, keep, from).await.map(TeamOutcome::Created);
         }
+        TeamAction::Export { team, folder } => return Ok(TeamOutcome::ToExport { team, folder }),
         TeamAction::List => TeamReport::List(node.teams().await?),
         TeamAction::Members { team } => TeamReport::Members(node.team(team).await?),
         TeamAction::Invitations { team } => TeamReport::Invitations(node.team(team).await?),

@@ -2,6 +2,7 @@
 
 import { button, h, update } from "../dom.js";
 import { roomLabel, roomTitles } from "../words.js";
+import { exportSection } from "./export.js";
 import { row } from "./fields.js";
 import { absenceLabel, isAdmin } from "./list.js";
 import { showRename } from "./rename.js";
@@ -39,5 +40,5 @@ export function roomsTab(dialog, name) {
     const shown = [role, rooms, archived, team.titles, rooms.map(absence)];
     update(list, shown, () => rooms.map((listed) => entry(listed, team)));
   };
-  return { element: h("div", { class: "stack" }, list, creation), show };
+  return { element: h("div", { class: "stack" }, list, creation, exportSection(dialog, name)), show };
 }

@@ -134,6 +134,9 @@ pub(crate) enum Button {
         team: String,
         author: AuthorId,
     },
+    ExportTeam {
+        team: String,
+    },
     LeaveTeam {
         team: String,
     },
@@ -225,6 +228,7 @@ impl Button {
             Self::RemoveFromTeam { team, author } => {
                 TeamAction::Remove { team, who: vec![author.to_string()], fetch: false, yes: false }.into()
             }
+            Self::ExportTeam { team } => TeamAction::Export { team, folder: None }.into(),
             Self::LeaveTeam { team } => TeamAction::Leave { team, yes: false }.into(),
             Self::SetTeamRelay { team, relay } => {
                 let address = relay.unwrap_or_else(|| "off".to_owned().into());

@@ -5,11 +5,13 @@ mod output;
 
 use distchat_client::command::Command;
 use distchat_client::execute::{self, ExecutionContext, target};
+use distchat_client::files::FileAction;
 use distchat_client::policy::Policy;
 use distchat_client::private::secret;
 use distchat_client::question::{self, Answer, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Problem, operations};
+use distchat_client::team::TeamAction;
 use distchat_client::{emoji, nearby, slash};
 use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
@@ -227,6 +229,9 @@ impl Caller {
                 report => texts.push(report),
             }
         }
+        if let Some(FileAction::Export(request)) = outcome.transfer {
+            texts.push(self.web.exporter.run(&self.web.node, request.team).await?);
+        }
         output.render(&texts);
         Ok(output)
     }
@@ -252,6 +257,10 @@ pub(super) fn parse_command(line: String) -> Result<Command, Problem> {
             "nothing was sent: the message is empty, or had an invitation in it and was not kept",
         )),
         Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
+        // The page names no paths, and later messages would wait behind a typed command.
+        Ok(Some(Command::Team(action))) if matches!(*action, TeamAction::Export { .. }) => {
+            Err(Problem::new("usage", "click the team's name, then “Rooms” and “Export all rooms”"))
+        }
         Ok(Some(Command::Lines(Page::Newest(count)))) => Ok(Command::Lines(Page::Newest(count.min(LOAD_SIZE)))),
         Ok(Some(command)) => Ok(command),
     }

@@ -1,13 +1,18 @@
 //! What the page shows of teams.
 
+mod export;
+
 use distchat_client::private::former;
-use distchat_client::rpc::{Client, Problem, operations};
+use distchat_client::rpc::{Client, Operation, Problem, operations};
 use distchat_client::team::report::{name, role, standing};
 use distchat_node::{AuthorId, RoomName, TeamStanding};
 use serde::Serialize;
 
+pub(super) use self::export::Exporter;
 use super::desktop::backup;
 use super::{calls::Caller, lines::escaped};
+
+pub(super) const EXPORT: &[Operation<Caller>] = export::OPERATIONS;
 
 #[derive(Serialize)]
 pub(super) struct Team {

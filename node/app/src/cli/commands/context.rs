@@ -103,6 +103,12 @@ impl Context {
                 progress.get_or_insert_with(|| ProgressDisplay::new("indexing", of)).set(done, of);
                 continue;
             }
+            if let Report::Exporting(latest) = report {
+                progress
+                    .get_or_insert_with(|| ProgressDisplay::new("exporting", latest.of))
+                    .set(latest.done, latest.of);
+                continue;
+            }
             progress = None;
             match report {
                 Report::Question(asked) => question = Some(asked),

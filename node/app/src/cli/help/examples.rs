@@ -63,6 +63,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("distchat team archive acme/dev", ""),
     ("distchat team hide acme/dev --id 5f3a9c01", ""),
     ("distchat team hide acme/dev --id 5f3a9c01 --off", "show it again"),
+    ("distchat team export acme acme-export", "then open acme-export/index.html"),
     ("distchat team via acme", "show the relay"),
     ("distchat team via acme ADDRESS", "use the address that `distchat relay` printed"),
     ("distchat accept", "then paste the invitation"),

@@ -1,0 +1,117 @@
+//! What the user is told about an export, as text and as JSON.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use distchat_node::{Line, RoomName};
+use serde::Serialize;
+
+use super::destination::INDEX;
+use super::pages::{ExportedRoom, MISSING_FILES};
+use crate::text::plural::count;
+
+/// How many missing files the summary names. [`MISSING_FILES`] has all.
+const NAMED_FILES: usize = 5;
+
+#[derive(Clone, Debug, Serialize)]
+pub struct ExportSummary {
+    team: String,
+    directory: String,
+    rooms: u64,
+    messages: u64,
+    files: u64,
+    left_out: LeftOut,
+}
+
+/// What a team has, or may have, and its export has not.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct LeftOut {
+    deleted: u64,
+    hidden: u64,
+    files: u64,
+    #[serde(skip)]
+    first_files: Vec<String>,
+    pub(super) disappearing_rooms: BTreeSet<RoomName>,
+    /// The rooms that this profile does not store.
+    pub(super) absent_rooms: Vec<RoomName>,
+    /// The rooms that could not catch up.
+    pub(super) rooms_behind: Vec<RoomName>,
+}
+
+impl ExportSummary {
+    pub(super) fn new(team: String, folder: &Path, rooms: &[ExportedRoom], left_out: LeftOut) -> Self {
+        Self {
+            team,
+            directory: folder.display().to_string(),
+            rooms: rooms.len() as u64,
+            messages: rooms.iter().map(|room| room.messages).sum(),
+            files: rooms.iter().map(|room| room.files).sum(),
+            left_out,
+        }
+    }
+
+    /// The caller must escape them.
+    pub(crate) fn notices(&self) -> Vec<String> {
+        let mut notices = vec![format!(
+            "{} is exported, with {}, {} and {}, and without encryption: open {}",
+            self.team,
+            count(self.rooms, "room"),
+            count(self.messages, "message"),
+            count(self.files, "file"),
+            Path::new(&self.directory).join(INDEX).display(),
+        )];
+        notices.extend(self.left_out.phrases().iter().map(|phrase| format!("left out: {phrase}")));
+        notices
+    }
+}
+
+impl LeftOut {
+    pub(super) fn note_line(&mut self, line: &Line) {
+        if line.hidden_by.is_some() {
+            self.hidden += 1;
+        } else if line.body.is_deleted() {
+            self.deleted += 1;
+        } else {
+            self.disappearing_rooms.extend(line.earlier.clone());
+        }
+    }
+
+    pub(super) fn note_file(&mut self, name: &str) {
+        self.files += 1;
+        if self.first_files.len() < NAMED_FILES {
+            self.first_files.push(name.to_owned());
+        }
+    }
+
+    /// Returns a phrase for each kind of thing that is left out. They are raw.
+    pub(super) fn phrases(&self) -> Vec<String> {
+        let mut phrases = Vec::new();
+        if self.deleted > 0 {
+            phrases.push(count(self.deleted, "deleted message"));
+        }
+        if self.hidden > 0 {
+            phrases.push(count(self.hidden, "hidden message"));
+        }
+        if self.files > 0 {
+            let files = count(self.files, "file");
+            let names = self.first_files.join(", ");
+            let more = if self.files > NAMED_FILES as u64 { ", …" } else { "" };
+            phrases.push(format!("{files} that could not be downloaded ({names}{more}); {MISSING_FILES} says why"));
+        }
+        if !self.disappearing_rooms.is_empty() {
+            phrases.push(format!("the disappearing messages of {}", listed(&self.disappearing_rooms)));
+        }
+        if !self.absent_rooms.is_empty() {
+            phrases.push(format!("{}, of which this computer has no messages", listed(&self.absent_rooms)));
+        }
+        if !self.rooms_behind.is_empty() {
+            let rooms = listed(&self.rooms_behind);
+            phrases.push(format!("any newer messages in {rooms}, which could not catch up with another member"));
+        }
+        phrases
+    }
+}
+
+fn listed<'a>(rooms: impl IntoIterator<Item = &'a RoomName>) -> String {
+    rooms.into_iter().map(RoomName::as_str).collect::<Vec<_>>().join(", ")
+}

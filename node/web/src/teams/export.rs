@@ -1,0 +1,43 @@
+//! Exporting a team from the page. The export goes to the downloads of the computer that runs the program.
+
+use distchat_client::files::export::{self, ExportProgress, ExportRequest};
+use distchat_client::report::Report;
+use distchat_client::rpc::{Client, Problem, operations};
+use tokio::sync::{Mutex, watch};
+
+use crate::calls::Caller;
+
+/// Runs one export at a time, for all pages.
+#[derive(Default)]
+pub(crate) struct Exporter {
+    running: Mutex<()>,
+    progress: watch::Sender<ExportProgress>,
+}
+
+impl Exporter {
+    pub(crate) async fn run(&self, node: &Client, team: String) -> Result<Report, Problem> {
+        let Ok(_running) = self.running.try_lock() else {
+            let why = "an export is still running: it appears in the Downloads folder when it is done";
+            return Err(Problem::new("too-many-transfers", why));
+        };
+        let request = ExportRequest { team, folder: None };
+        let exported = Box::pin(export::run(node, request, None, &self.progress)).await;
+        self.progress.send_replace(ExportProgress::default());
+        Ok(Report::TeamExported(exported?.into()))
+    }
+
+    fn progress(&self) -> ExportProgress {
+        *self.progress.borrow()
+    }
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// Returns how many lines the running export has read, and of how many. Both are 0 until it has counted them.
+    #[operation("team-export-progress", Read, page = Owner)]
+    fn team_export_progress(&self) -> (u64, u64) {
+        let progress = self.web.exporter.progress();
+        Ok((progress.done, progress.of))
+    }
+}

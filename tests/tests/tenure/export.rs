@@ -1,0 +1,178 @@
+//! `team export`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use distchat_tests::{Browser, Launch, Machine, skip};
+use serde_json::{Value, json};
+
+use crate::files::eventually;
+use crate::private::{run, texts};
+use crate::team::{GENERAL, create_team};
+use crate::via::{assert_has, first_of_kind, run_plain};
+use crate::web::Server;
+use crate::years::{files, line, share};
+
+const MARKUP: &str = "<script>alert(\"x\")</script> & `<i>`";
+
+#[track_caller]
+fn export(launch: &Launch, folder: &Path) -> Value {
+    first_of_kind(&run(launch, &["team", "export", "acme", folder.to_str().unwrap()]), "team_exported")
+}
+
+#[track_caller]
+fn read(path: PathBuf) -> String {
+    fs::read_to_string(path).unwrap()
+}
+
+fn messages(folder: &Path) -> Vec<Value> {
+    let lines = read(folder.join("rooms/general/messages.jsonl"));
+    lines.lines().map(|object| serde_json::from_str(object).unwrap()).collect()
+}
+
+/// Waits for a line, and returns its id.
+#[track_caller]
+fn wait_id(launch: &Launch, text: &str) -> String {
+    eventually(text, || line(launch, GENERAL, text).is_some());
+    line(launch, GENERAL, text).unwrap()["id"].as_str().unwrap().to_owned()
+}
+
+#[test]
+#[ignore = "slow"]
+fn export_has_what_members_see_and_names_the_rest() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").start();
+    let mut bob = machine.chat("bob").nick("<b>Bob").start();
+    create_team(&[&ann, &bob], "");
+    run(ann.launch(), &["team", "rename", GENERAL, "<u>Lobby"]);
+    run(ann.launch(), &["team", "room", "acme/alerts", "--keep", "1h"]);
+    run(ann.launch(), &["send", "acme/alerts", "zqfleeting"]);
+
+    // Each line gets a reply, which quotes it.
+    let [first, deleted, hidden] =
+        [(MARKUP, "one"), ("zqdeleted", "two"), ("zqhidden", "three")].map(|(text, reply)| {
+            bob.say(text);
+            let id = wait_id(ann.launch(), text);
+            ann.send("/react 👍");
+            ann.send(&format!("/reply {reply}"));
+            wait_id(ann.launch(), reply);
+            id
+        });
+    run(bob.launch(), &["delete", GENERAL, "--id", &deleted]);
+    run(ann.launch(), &["team", "hide", GENERAL, "--id", &hidden]);
+    share(ann.launch(), GENERAL, "../../../../a #1.txt", b"small");
+    share(ann.launch(), GENERAL, "zqname.txt", b"zqcontent");
+    run(ann.launch(), &["delete", GENERAL]);
+    // Ann does not fetch a large file unasked.
+    let share_large = |name: &str, content: &[u8]| {
+        share(bob.launch(), GENERAL, name, content);
+        eventually(name, || texts(ann.launch(), GENERAL).concat().contains(name));
+    };
+    let large = vec![1; 6 << 20];
+    share_large("large.bin", &large);
+    eventually("the deletion has arrived", || line(ann.launch(), GENERAL, "zqdeleted").is_none());
+
+    let parent = machine.directory().join("exports");
+    let folder = parent.join("first");
+    let summary = export(ann.launch(), &folder);
+    assert_eq!(summary["messages"], 6, "{summary}");
+    assert_eq!(summary["files"], 2, "{summary}");
+    assert_eq!(summary["left_out"]["deleted"], 2);
+    assert_eq!(summary["left_out"]["hidden"], 1);
+    assert_eq!(summary["left_out"]["disappearing_rooms"], json!(["acme/alerts"]));
+    for path in files(&parent) {
+        let relative = path.strip_prefix(&folder).unwrap().to_str().unwrap();
+        let content = read(path.clone());
+        assert!(!relative.contains("zq") && !content.contains("zq"), "{relative}");
+        if relative.ends_with(".html") {
+            assert_eq!(["<script", "<b>", "<i>", "<u>"].into_iter().find(|tag| content.contains(*tag)), None);
+        }
+    }
+
+    let room = folder.join("rooms/general");
+    let exported = messages(&folder);
+    assert_eq!(exported[0]["text"], MARKUP);
+    assert_eq!(exported[0]["reactions"][0]["authors"], json!([ann.author()]));
+    assert_eq!(exported[1]["thread"], first);
+    let content_of = |name: &str| {
+        let message = exported.iter().find(|message| message["file"]["name"] == name).unwrap();
+        fs::read(room.join(message["file"]["path"].as_str().unwrap())).unwrap()
+    };
+    assert_eq!(content_of("a #1.txt"), b"small");
+    assert!(content_of("large.bin") == large);
+    let thread = read(room.join(format!("threads/{first}.html")));
+    for part in ["&lt;script&gt;", "&lt;b&gt;Bob", "&lt;u&gt;Lobby", "👍", ">one<"] {
+        assert_has(&thread, part);
+    }
+    assert!(!thread.contains(">two<"));
+    assert_has(&read(room.join("pages/1.html")), "-a%20%231.txt\"");
+    assert_has(&read(folder.join("index.html")), "1 hidden message");
+
+    // A file without a holder is named, and not waited for. The chat takes a path with a space.
+    share_large("lost.bin", &vec![2; large.len()]);
+    bob.stop();
+    let second = parent.join("the second");
+    let summary = ann.ask(&format!("/team export acme {}", second.display()), "team_exported");
+    assert_eq!(summary["left_out"]["files"], 1);
+    assert_has(&read(second.join("missing-files.txt")), "lost.bin");
+}
+
+#[test]
+#[ignore = "slow"]
+fn long_room_is_paged_and_nothing_is_replaced() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    run(&ann, &["team", "create", "acme"]);
+    run(&ann, &["team", "room", "acme/empty"]);
+    let numbers: Vec<String> = (0..1024).map(|number| number.to_string()).collect();
+    run_plain(&ann, &["send", GENERAL, "--lines"], &(numbers.join("\n") + "\n"), 0);
+
+    let folder = machine.directory().join("export");
+    let path = folder.to_str().unwrap();
+    run_plain(&ann, &["team", "export", "acne", path], "", 2);
+    assert!(!folder.exists());
+    assert_has(&run_plain(&ann, &["team", "export", "acme", path], "", 0), "2 rooms, 1024 messages");
+    let exported: Vec<Value> = messages(&folder).iter().map(|message| message["text"].clone()).collect();
+    assert_eq!(exported, numbers);
+    let [first, last] = [1, 2].map(|number| read(folder.join(format!("rooms/general/pages/{number}.html"))));
+    assert_eq!(first.matches("<article").count(), 1000);
+    assert_eq!(last.matches("<article").count(), 24);
+    assert_has(&first, r#"rel="next" href="2.html""#);
+    assert!(!last.contains(r#"rel="next""#));
+    assert_has(&read(folder.join("rooms/empty/pages/1.html")), "No messages");
+
+    let index = folder.join("index.html");
+    fs::write(&index, "mine").unwrap();
+    assert_has(&run_plain(&ann, &["team", "export", "acme", index.to_str().unwrap()], "", 2), "no folder");
+    let summary = export(&ann, &folder);
+    let again = Path::new(summary["directory"].as_str().unwrap());
+    assert_eq!(again.parent(), Some(folder.as_path()));
+    assert_eq!(messages(again), messages(&folder));
+    assert_eq!(read(index), "mine");
+}
+
+#[test]
+#[ignore = "slow"]
+fn page_exports_by_mouse_and_a_browser_reads_the_result() {
+    let Some(lan) = skip::lan_or_skip(1) else { return };
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let host = lan.host(0);
+    let downloads = host.directory().join("exports");
+    let ann = host.chat("me").nick("Ann").env("XDG_DOWNLOAD_DIR", downloads.to_str().unwrap());
+    let server = Server::start(ann.clone(), &[]);
+    run(&ann, &["team", "create", "acme"]);
+    run(&ann, &["send", GENERAL, MARKUP]);
+
+    let mut browser = Browser::open(host, &server.url, (1280, 800));
+    browser.click_on(".team-name button");
+    browser.click_text_in(".tabs", "Rooms");
+    browser.click("Export all rooms");
+    browser.wait_text_in(".results", "acme is exported");
+
+    let index = files(&downloads).into_iter().find(|path| path.ends_with("index.html")).unwrap();
+    browser.goto(&format!("file://{}", index.display()));
+    browser.click_on("section h3 a");
+    browser.wait_text_in("article", "<script>alert(\"x\")</script>");
+}
