@@ -62,7 +62,8 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
     (
         "7",
         "Not finished in time. `--wait`: the message or file is saved here, but not yet by enough others; `--sync`, \
-         `link`: messages may still be missing; `get --timeout`: the time is up; `accept`, `team`, `retire`: waiting for a \
+         `link`: messages may still be missing; `get`: the time is up, or nobody online has a former member's \
+         file; `accept`, `team`, `retire`: waiting for a \
          member to come online",
     ),
     (
