@@ -452,3 +452,95 @@ fn release_without_teams_attaches_to_a_daemon_with_teams() {
     }
     assert!(!lines.events().iter().any(|event| event.to_string().contains("swordfish")));
 }
+
+/// Bob runs release 0.6, while Ann, who owns the team, does what only later releases can.
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn released_member_stays_in_the_team_and_in_sync() {
+    use distchat_tests::Chat;
+
+    use crate::{
+        common::ask_until,
+        files::eventually,
+        private::{author, run},
+        team::{GENERAL, create_team},
+        years::{attempt, is_on_disk},
+    };
+
+    fn wait_line(chat: &Chat, room: &str, text: &str) {
+        eventually(text, || attempt(chat.launch(), &["history", room]).stdout.concat().contains(text));
+    }
+
+    fn assert_in_sync(ann: &Chat, bob: &Chat, step: &str) {
+        for (from, to) in [(ann, bob), (bob, ann)] {
+            let text = format!("after {step}, from {}", from.author());
+            run(from.launch(), &["send", GENERAL, &text]);
+            wait_line(to, GENERAL, &text);
+            from.send("/join acme/general");
+        }
+        // A fingerprint also covers the kinds of messages that Bob does not know.
+        eventually(&format!("the replicas are equal after {step}"), || {
+            ann.fingerprint().fingerprint == bob.fingerprint().fingerprint
+        });
+    }
+
+    let machine = Machine::loopback();
+    let released = other(machine.chat("bob"));
+    if !has_command(&released, "team") {
+        return;
+    }
+    let mut bob = released.start();
+    let [mut ann, mut eve] = ["ann", "eve"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &bob, &eve], "");
+    let backup = machine.directory().join("backup").display().to_string();
+    run(ann.launch(), &["backup", &backup]);
+
+    run(ann.launch(), &["team", "rename", GENERAL, "Town Hall"]);
+    bob.say("rude words");
+    let rude = ann.wait_text("rude words");
+    run(ann.launch(), &["team", "hide", GENERAL, "--id", &rude.id]);
+    let export = machine.directory().join("export");
+    run(ann.launch(), &["team", "export", "acme", export.to_str().unwrap()]);
+    assert!(export.join("index.html").exists());
+    assert_in_sync(&ann, &bob, "tidying");
+    wait_line(&bob, GENERAL, "rude words");
+
+    run(ann.launch(), &["team", "remove", "acme", "eve", "--fetch", "--yes"]);
+    assert_in_sync(&ann, &bob, "the removal");
+    eve.stop();
+    // This build's command, with the released node behind the socket.
+    assert!(succeeds(machine.chat("bob").plain(), &["team", "log", "acme"]).contains("ann removed eve"));
+
+    bob.stop();
+    run(ann.launch(), &["team", "room", "acme/hr"]);
+    run(ann.launch(), &["send", "acme/hr", "in her room"]);
+    ann.stop();
+    bob.restart();
+    run(bob.launch(), &["team", "room", "acme/hr"]);
+    run(bob.launch(), &["send", "acme/hr", "in his room"]);
+    ann.restart();
+    wait_line(&bob, "acme/hr-2", "in her room");
+    wait_line(&ann, "acme/hr-2", "in his room");
+
+    // The backup knows of none of this, so Ann gets all of it back from Bob.
+    ann.stop();
+    std::fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
+    run(ann.launch(), &["restore", &backup]);
+    run(ann.launch(), &["retire", "--yes"]);
+    let new_key = author(ann.launch());
+    ann.restart();
+    eve.restart();
+    for chat in [&ann, &bob] {
+        ask_until(chat, "/team members acme", "team_members", |list| {
+            let [owner, member] = list["members"].as_array().unwrap().as_slice() else { return false };
+            owner["author"] == new_key && owner["role"] == "owner" && member["author"] == bob.author()
+        });
+    }
+    assert_in_sync(&ann, &bob, "the new key");
+    ask_until(&ann, "/team", "teams", |list| list["teams"][0]["titles"][GENERAL] == "Town Hall");
+    assert!(!succeeds(ann.launch().clone(), &["history", GENERAL]).contains("rude words"));
+    for text in ["after the removal", "after the new key"] {
+        assert!(!is_on_disk(eve.launch(), text));
+    }
+}
