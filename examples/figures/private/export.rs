@@ -65,7 +65,7 @@ async fn fill(data_dir: &Path, count: usize) -> Result<()> {
 fn measure(launch: &Launch, scratch: &Path, lines: usize) -> Result<Cost> {
     let mut daemon = launch.clone().options(["daemon"]).start();
     // The answer comes once the room's index is loaded.
-    let loaded = launch.clone().options(["fingerprint", "acme/general"]).run(b"");
+    let loaded = launch.clone().room("acme/general").run(b"/fingerprint\n");
     ensure!(loaded.code == Some(0), "{loaded:?}");
     gauge::forget_peak(daemon.pid());
     let daemon_before = gauge::rss(daemon.pid());

@@ -75,7 +75,7 @@ fn export_has_what_members_see_and_names_the_rest() {
     let parent = machine.directory().join("exports");
     let folder = parent.join("first");
     let summary = export(ann.launch(), &folder);
-    assert_eq!(summary["messages"], 6, "{summary}");
+    assert_eq!(summary["messages"], 8, "{summary}");
     assert_eq!(summary["files"], 2, "{summary}");
     assert_eq!(summary["left_out"]["deleted"], 2);
     assert_eq!(summary["left_out"]["hidden"], 1);
@@ -90,7 +90,8 @@ fn export_has_what_members_see_and_names_the_rest() {
     }
 
     let room = folder.join("rooms/general");
-    let exported = messages(&folder);
+    // The first two messages are greetings.
+    let exported = messages(&folder).split_off(2);
     assert_eq!(exported[0]["text"], MARKUP);
     assert_eq!(exported[0]["reactions"][0]["authors"], json!([ann.author()]));
     assert_eq!(exported[1]["thread"], first);

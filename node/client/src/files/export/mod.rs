@@ -51,13 +51,17 @@ pub async fn run(
     progress: &watch::Sender<ExportProgress>,
 ) -> Result<ExportSummary, Problem> {
     let team = node.team(request.team).await?;
-    check(node, &team)?;
+    check(node, &team).await?;
     let folder = request.folder;
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
-    let disappearing: Vec<RoomName> = node.profile_state().await?.lifetimes().map(|(room, _)| room.clone()).collect();
     let mut left_out = LeftOut::default();
-    let rooms = open_rooms(node, &team, &disappearing, &mut left_out).await?;
+    let mut rooms = open_rooms(node, &team, &mut left_out).await?;
+    // Disappearing messages would outlive their lifetime in an export. The node notes a room's lifetime when it opens it.
+    let disappearing: Vec<RoomName> = node.profile_state().await?.lifetimes().map(|(room, _)| room.clone()).collect();
+    for room in rooms.extract_if(.., |room| disappearing.contains(room.name())) {
+        left_out.disappearing_rooms.insert(room.name().clone());
+    }
     left_out.rooms_behind = Box::pin(catch_up_rooms(node, &team, &rooms)).await?;
     let mut total = 0;
     for room in &rooms {
@@ -78,8 +82,11 @@ pub async fn run(
     .await
 }
 
-fn check(node: &Client, team: &Team) -> Result<(), Problem> {
-    if !node.capabilities().hiding {
+async fn check(node: &Client, team: &Team) -> Result<(), Problem> {
+    // The operation for the whole log came with the same release as hidden lines.
+    let shows_hidden_lines =
+        node.team_log(team.name.clone()).await.is_err_and(|problem| problem.code == "node-too-old");
+    if shows_hidden_lines {
         let why = "an older distchat is running, which would export hidden messages: restart it, and try again";
         return Err(Problem::new("node-too-old", why));
     }
@@ -89,22 +96,14 @@ fn check(node: &Client, team: &Team) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Returns the rooms to export, and notes the others.
-async fn open_rooms(
-    node: &Client,
-    team: &Team,
-    disappearing: &[RoomName],
-    left_out: &mut LeftOut,
-) -> Result<Vec<Room>, Problem> {
+/// Returns the rooms that this profile has, and notes the others.
+async fn open_rooms(node: &Client, team: &Team, left_out: &mut LeftOut) -> Result<Vec<Room>, Problem> {
     let stored = node.stored_rooms().await?;
     let mut rooms = Vec::new();
     for name in &team.rooms {
         let is_open = node.room_info(name).is_some();
         let has_messages = stored.iter().any(|room| room.name == *name && room.messages > 0);
-        if disappearing.contains(name) {
-            // Their authors were promised that no copy stays.
-            left_out.disappearing_rooms.insert(name.clone());
-        } else if is_open || has_messages {
+        if is_open || has_messages {
             rooms.push(node.visit_room(name).await?);
         } else {
             // Opening a room that the user has forgotten would fetch it again.
