@@ -192,7 +192,7 @@ enum Object<'a> {
 }
 
 #[derive(Serialize)]
-pub(crate) struct MessageObject<'a> {
+struct MessageObject<'a> {
     room: &'a RoomName,
     id: MessageId,
     author: AuthorId,
@@ -270,7 +270,7 @@ struct ImportedObject<'a> {
     imported: &'a Imported,
 }
 
-pub(crate) fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
+fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
     let message = Message::from(line);
     MessageObject {
         room,

@@ -28,29 +28,15 @@ use crate::escape::visible_start;
 #[derive(Clone, Debug)]
 pub enum Report {
     /// The node is running.
-    Ready {
-        author: AuthorId,
-        peer_id: String,
-        name: String,
-        listen: Vec<Multiaddr>,
-    },
+    Ready { author: AuthorId, peer_id: String, name: String, listen: Vec<Multiaddr> },
     /// Something happened in the library.
     Event(Event),
     /// A line has arrived.
-    Added {
-        room: RoomName,
-        line: Arc<Line>,
-    },
+    Added { room: RoomName, line: Arc<Line> },
     /// A line that a command was asked to print.
-    Line {
-        room: RoomName,
-        line: Arc<Line>,
-    },
+    Line { room: RoomName, line: Arc<Line> },
     /// A line was edited or deleted.
-    Revised {
-        room: RoomName,
-        revision: Revision,
-    },
+    Revised { room: RoomName, revision: Revision },
     /// Something about a private room or a conversation.
     Private(PrivateReport),
     /// Something about home networks.
@@ -64,77 +50,33 @@ pub enum Report {
     /// Something about a file.
     File(Box<FileReport>),
     /// A message that a command has sent, and that is on this machine's disk.
-    Posted {
-        room: RoomName,
-        line: Box<Line>,
-    },
+    Posted { room: RoomName, line: Box<Line> },
     /// On whose disks that message is.
-    OnDisks {
-        room: RoomName,
-        message: MessageId,
-        receipt: Receipt,
-    },
+    OnDisks { room: RoomName, message: MessageId, receipt: Receipt },
     /// Where the web page is served.
-    Web {
-        url: String,
-        guest_url: Option<String>,
-        phone_url: Option<String>,
-    },
+    Web { url: String, guest_url: Option<String>, phone_url: Option<String> },
     /// Who this is, and which process runs the node if it is another one.
-    Id {
-        author: AuthorId,
-        profile: String,
-        directory: Option<PathBuf>,
-        process: Option<u32>,
-    },
+    Id { author: AuthorId, profile: String, directory: Option<PathBuf>, process: Option<u32> },
     /// The rooms of this profile, and those that others are in.
-    Catalogue {
-        rooms: Vec<Row>,
-    },
+    Catalogue { rooms: Vec<Row> },
     /// What a file contained, and what was imported of it.
-    Imported {
-        file: String,
-        tally: Tally,
-        rooms: Vec<(RoomName, Imported)>,
-    },
+    Imported { file: String, tally: Tally, rooms: Vec<(RoomName, Imported)> },
     /// A room was written to a file.
-    Exported {
-        room: RoomName,
-        messages: u64,
-        file: Option<String>,
-    },
+    Exported { room: RoomName, messages: u64, file: Option<String> },
     /// The profile was written to a file.
     BackedUp(BackupReport),
     /// A profile was made from a backup.
-    Restored {
-        backup: BackupReport,
-        author: AuthorId,
-        directory: PathBuf,
-    },
+    Restored { backup: BackupReport, author: AuthorId, directory: PathBuf },
     /// Problems of the database itself.
-    Damaged {
-        problems: Vec<HistoryProblem>,
-    },
+    Damaged { problems: Vec<HistoryProblem> },
     /// The result of verifying a room.
     Judged(VerifiedRoom),
     /// Lines of a room that the user has asked for.
-    Lines {
-        room: RoomName,
-        page: Page,
-        lines: Vec<Line>,
-    },
+    Lines { room: RoomName, page: Page, lines: Vec<Line> },
     /// A room's fingerprint.
-    Fingerprint {
-        room: RoomName,
-        info: FingerprintInfo,
-    },
+    Fingerprint { room: RoomName, info: FingerprintInfo },
     /// Who is connected, what they are called in the rooms, and where this node can be reached.
-    Peers {
-        peers: Vec<PeerInfo>,
-        nicks: BTreeMap<AuthorId, String>,
-        listen: Vec<Multiaddr>,
-        far: Vec<FarPeer>,
-    },
+    Peers { peers: Vec<PeerInfo>, nicks: BTreeMap<AuthorId, String>, listen: Vec<Multiaddr>, far: Vec<FarPeer> },
     /// The remembered addresses.
     Addresses(Vec<Remembered>),
     /// What the rooms take on disk.
@@ -142,51 +84,31 @@ pub enum Report {
     /// The counters of the network.
     Counters(Counters),
     /// Who is in a room, and who was.
-    Members {
-        room: RoomName,
-        members: Vec<Member>,
-    },
+    Members { room: RoomName, members: Vec<Member> },
     /// The results of a search.
     Found(Found),
     /// A search waits for the index, which has `done` out of `of` messages.
-    Indexing {
-        done: u64,
-        of: u64,
-    },
+    Indexing { done: u64, of: u64 },
     /// How far the export of a team has come.
     Exporting(super::files::export::ExportProgress),
+    /// A team has been exported.
     TeamExported(Box<super::files::export::ExportSummary>),
     /// What concerns the user.
     Inbox(InboxReport),
     /// All messages of the inbox were marked as read.
     InboxRead,
     /// A line with its replies.
-    Thread {
-        room: RoomName,
-        thread: Box<Thread>,
-    },
+    Thread { room: RoomName, thread: Box<Thread> },
     /// A room was marked as unread.
-    Unread {
-        room: RoomName,
-        from: Key,
-    },
+    Unread { room: RoomName, from: Key },
     /// What notifies the user in a room.
-    Notify {
-        room: RoomName,
-        level: NotifyLevel,
-    },
+    Notify { room: RoomName, level: NotifyLevel },
     /// The open rooms.
-    Rooms {
-        rooms: Vec<RoomInfo>,
-        current: Option<RoomName>,
-    },
+    Rooms { rooms: Vec<RoomInfo>, current: Option<RoomName> },
     /// The current room is now this one, which was open before.
     Switched(RoomInfo),
     /// How many messages of a room are known to exist but are not here.
-    Missing {
-        room: RoomName,
-        missing: u64,
-    },
+    Missing { room: RoomName, missing: u64 },
     /// Nothing was done yet. A front end that cannot ask shows the text as a notice.
     Question(Box<Question>),
     /// The list of commands.
@@ -198,10 +120,7 @@ pub enum Report {
     /// There is a node again.
     Back,
     /// Something went wrong.
-    Error {
-        code: Cow<'static, str>,
-        message: String,
-    },
+    Error { code: Cow<'static, str>, message: String },
 }
 
 /// What concerns the user, in all rooms.

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use distchat_node::{AuthorId, Body, ByteSize, Key, Line, MessageId, Quote, Reactions, RoomName, SharedFile};
+use distchat_node::{AuthorId, Body, BotName, ByteSize, Key, Line, MessageId, Quote, Reactions, RoomName, SharedFile};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::html::{self, escaped};
 use crate::clock::{self, Clock};
 use crate::escape;
-use crate::json::{MessageObject, message};
 
 /// With these digits of its id before it, the longest name of a file still fits into 255 bytes.
 const FILE_ID_DIGITS: usize = 12;
@@ -29,8 +28,28 @@ pub(super) struct Entry {
 
 #[derive(Serialize)]
 struct EntryObject<'a> {
-    #[serde(flatten)]
-    message: MessageObject<'a>,
+    room: &'a RoomName,
+    id: MessageId,
+    author: AuthorId,
+    nick: &'a str,
+    time: String,
+    text: &'a str,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    action: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    edited: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pinned: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    future: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    after_removal: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    retired: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bot: Option<&'a BotName>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reply_to: Option<MessageId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     thread: Option<MessageId>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -58,21 +77,35 @@ impl Entry {
     }
 
     pub(super) fn json(&self, room: &RoomName, names: &Names) -> serde_json::Result<String> {
-        let reactions = self.line.reactions.iter().map(
+        let line = &self.line;
+        let reactions = line.reactions.iter().map(
             |reactions| json!({"emoji": reactions.emoji, "authors": reactions.authors, "nicks": nicks(reactions, names)}),
         );
         let object = EntryObject {
-            message: message(room, &self.line),
-            thread: self.line.thread.map(|first| first.id),
+            room,
+            id: line.key.id,
+            author: line.author,
+            nick: &line.nick,
+            time: clock::rfc3339(line.key.time.millis()),
+            text: line.text(),
+            action: line.body.is_action(),
+            edited: line.edited,
+            pinned: line.pinned,
+            future: line.future,
+            after_removal: line.after_removal,
+            retired: line.retired,
+            bot: line.bot.as_ref(),
+            reply_to: line.quote.as_ref().map(|quote| quote.key.id),
+            thread: line.thread.map(|first| first.id),
             reactions: reactions.collect(),
-            file: self.line.body.file().map(|status| self.file_json(&status.file)),
+            file: line.body.file().map(|status| self.file_json(&status.file)),
         };
         serde_json::to_string(&object).map(escape::json)
     }
 
     fn file_json(&self, file: &SharedFile) -> Value {
         let path = self.file_problem.is_none().then(|| file_path(file));
-        json!({"name": file.name, "size": file.size, "caption": file.caption, "path": path, "problem": self.file_problem})
+        json!({"name": file.name, "size": file.size, "path": path, "problem": self.file_problem})
     }
 
     /// `link_to` returns the address of a line on its room's pages. The result suits a thread's page, too.
