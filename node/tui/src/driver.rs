@@ -212,7 +212,7 @@ impl Chat {
             }
             Some(()) = OptionFuture::from(frame) => {
                 self.draw()?;
-                // The pause begins only now, so that slow frames leave time for events.
+                // `FRAME_INTERVAL` counts from the end of drawing, so that slow frames leave time for events.
                 self.drawn_at = Instant::now();
                 next_frame = None;
             }
@@ -230,7 +230,7 @@ impl Chat {
             },
             Some(()) = OptionFuture::from(self.lingering.as_mut()) => return Ok(Flow::Quit),
         }
-        self.app.want();
+        self.app.request_what_is_due();
         self.view.show(self.app.rooms.current_name());
         if self.lines_to_copy.is_none() {
             self.frame_due = self.frame_due.into_iter().chain(next_frame).min();
@@ -283,10 +283,10 @@ impl Chat {
     fn handle_events(&mut self, first: Notification) {
         let begun = Instant::now();
         self.app.node.capabilities = self.node.capabilities();
-        self.on_notification(first);
+        self.handle_event(first);
         // Tokio's cooperative budget would end the batch much too early. If the events end here, the next step notices.
         while let Some(Some(event)) = tokio::task::unconstrained(self.events.next()).now_or_never() {
-            self.on_notification(event);
+            self.handle_event(event);
             if begun.elapsed() >= BATCH_TIME {
                 break;
             }
@@ -294,7 +294,7 @@ impl Chat {
         self.events_due = Instant::now() + GATHER_TIME;
     }
 
-    fn on_notification(&mut self, notification: Notification) {
+    fn handle_event(&mut self, notification: Notification) {
         self.view.follow(&notification);
         match notification {
             Notification::Update(update) => self.app.update(update),
@@ -394,7 +394,8 @@ impl Chat {
         for effect in std::mem::take(&mut self.app.effects) {
             match effect {
                 Effect::Request(request @ IoRequest::MarkInInbox { .. }) => {
-                    // Polling once queues the mark at the node, so that a later "mark all as read" cannot overtake it.
+                    // A future does nothing until it is polled. Polling it now queues the mark at the node,
+                    // so that a later "mark all as read" cannot overtake it.
                     let mut marking = self.answer(request);
                     let early_result = tokio::task::unconstrained(&mut marking).now_or_never();
                     match early_result {
@@ -531,7 +532,7 @@ fn effect_result(finished: Finished) -> Option<EffectResult> {
         // These notices warn of mentions that have not reached their person.
         Finished::Mentions(notices) if notices.is_empty() => None,
         Finished::Mentions(notices) => Some(EffectResult::Failed(notices.join("; "))),
-        // The chat has an alert instead.
+        // These warn of former colleagues who can read the room. The chat shows an alert for that.
         Finished::Readers(_) => None,
         Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),
         Finished::Command { from, outcome } => Some(EffectResult::Ran { from, outcome }),

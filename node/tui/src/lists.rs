@@ -43,7 +43,7 @@ pub(crate) enum ListContent {
     Lines(Vec<Line>),
     Files(Box<FileReport>),
     People(BTreeMap<AuthorId, String>),
-    /// All rooms of the user's teams, and whether each is open. Only an open room can bring mentions.
+    /// All rooms of the user's teams, and whether the node runs each. Only then can a room bring mentions.
     TeamRooms(Vec<(RoomName, bool)>),
     /// The answer is still to come, or the list shows only what the chat knows anyway.
     Unfetched,

@@ -1,6 +1,6 @@
 //! The chat's state of a room.
 //!
-//! The *reading position* is the key up to which the user has read. The *unread divider* is the line drawn above new messages.
+//! The *reading position* is the key up to which the user has read. The *unread divider* is the rule drawn above new messages.
 //! A *late* line was delayed on its way. It may stand before the reading position, and is unread all the same.
 
 use std::collections::BTreeMap;
@@ -82,7 +82,7 @@ pub(super) struct RoomView {
     pub(super) topic: Option<RoomTopic>,
     /// The text that is being typed, while another room is shown.
     pub(super) draft: String,
-    /// The place up to which everything was read. `None` until it is known.
+    /// The place up to which everything was read. `None` until it is known, which compares as less than any key.
     pub(super) read: Option<Key>,
     /// The message after which the unread divider stands.
     pub(super) unread_divider: Option<Key>,
@@ -326,7 +326,7 @@ impl RoomView {
         // A mark moves forwards as the user reads, so only one that appears or moves back is new.
         let is_new_mark = mark.is_some_and(|mark| self.unread_from.is_none_or(|known| mark < known));
         self.unread_from = mark;
-        // Only a new mark moves the reading position back.
+        // Only a new mark moves the reading position back. Otherwise the later one holds: the chat's or the node's.
         if is_new_mark && read <= self.read {
             self.read = read;
             self.unread_divider = read;
@@ -355,7 +355,7 @@ impl RoomView {
         }
     }
 
-    /// Finds out what is new since the reader's last visit. In a room seen for the first time, nothing is.
+    /// Finds out what is new since the user last read the room. In a room seen for the first time, nothing is.
     fn first_look(&mut self, now: u64) {
         match self.read {
             // This is set even if nothing is new yet: what was written in the meantime comes from others, who may not be
@@ -370,7 +370,7 @@ impl RoomView {
 
     /// Takes a line that has arrived. Returns whether it is new to the user, and mentions them. `is_on_screen` says that the
     /// room is shown in a terminal that has the focus.
-    pub(super) fn arrived(&mut self, line: &Arc<Line>, is_on_screen: bool) -> bool {
+    pub(super) fn add_line(&mut self, line: &Arc<Line>, is_on_screen: bool) -> bool {
         if self.names.get(&line.author).is_none() {
             self.names_stale = true;
         }

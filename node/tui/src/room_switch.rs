@@ -1,7 +1,12 @@
 //! Keeps a text that is meant for one room from going to another.
 //!
 //! Users type on without waiting for a command such as `/join p/plans`. If the command is slow or fails, the previous room
-//! is still on the screen.
+//! is still on the screen. There are two safeguards:
+//!
+//! | State | The chat | From | Until |
+//! | --- | --- | --- | --- |
+//! | *pending* | sends nothing | a command that may lead to a private room | all commands have ended |
+//! | *in doubt* | asks before it posts | the user expects another room | the pending command succeeds, the room on the screen changes, or the user chooses to stay |
 
 use distchat_node::RoomName;
 
@@ -15,37 +20,37 @@ pub(super) struct RoomSwitch {
 }
 
 impl RoomSwitch {
-    /// Whether a command that may lead to a private room is under way. Nothing is sent meanwhile.
     pub(super) fn is_pending(&self) -> bool {
         self.is_pending
     }
 
-    pub(super) fn begin(&mut self) {
+    pub(super) fn command_started(&mut self) {
         self.is_pending = true;
     }
 
-    pub(super) fn end(&mut self, has_succeeded: bool) {
+    pub(super) fn commands_ended(&mut self, has_succeeded: bool) {
         if self.is_pending && has_succeeded {
-            self.confirm_room();
+            self.is_room_in_doubt = false;
         }
         self.is_pending = false;
     }
 
-    /// Whether the user may believe that they are in another room. The chat then asks before it posts.
     pub(super) fn is_room_in_doubt(&self) -> bool {
         self.is_room_in_doubt
     }
 
-    pub(super) fn doubt_room(&mut self) {
+    pub(super) fn user_expects_other_room(&mut self) {
         self.is_room_in_doubt = true;
     }
 
-    pub(super) fn confirm_room(&mut self) {
+    pub(super) fn user_knows_room(&mut self) {
         self.is_room_in_doubt = false;
     }
 
-    pub(super) fn set_way_back(&mut self, room: Option<RoomName>) {
-        self.way_back = room;
+    /// `/join` puts its room on the screen in place of `previous`, before the node has opened it.
+    pub(super) fn join_shown_early(&mut self, previous: Option<RoomName>) {
+        self.way_back = previous;
+        self.is_room_in_doubt = false;
     }
 
     pub(super) fn take_way_back(&mut self) -> Option<RoomName> {

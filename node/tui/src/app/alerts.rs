@@ -56,9 +56,9 @@ struct DeferredNotification {
 }
 
 impl Alerts {
-    /// Returns a question if a typed line would go to a room from which others have moved on.
-    pub(super) fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-        self.present.iter().find_map(|alert| alert.check(line, command, room))
+    /// Returns a question if a typed text would go to a room from which others have moved on.
+    pub(super) fn check(&self, typed: &str, command: &Command, room: &RoomName) -> Option<Question> {
+        self.present.iter().find_map(|alert| alert.check(typed, command, room))
     }
 
     /// Returns the rows for a room.
@@ -80,8 +80,7 @@ fn is_obsolete(question: &Question, alerts: &[Alert]) -> bool {
 }
 
 impl App {
-    /// Notifies the user of an invitation.
-    pub(super) fn notify(&mut self, author: AuthorId, key: Key, title: String, text: String) {
+    pub(super) fn notify_of_invitation(&mut self, author: AuthorId, key: Key, title: String, text: String) {
         let source = Source { author, is_bot: false, room: None };
         self.notify_in_turn(source, title, text, ThrottledNotification { key, line: None });
     }
@@ -136,7 +135,7 @@ impl App {
     }
 
     /// Shows the deferred and the throttled notifications whose time has come.
-    pub(super) fn notify_of_deferred(&mut self) {
+    pub(super) fn show_due_notifications(&mut self) {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
             if self.is_still_unread(&due.room, &due.line) {
@@ -150,7 +149,7 @@ impl App {
     fn is_still_unread(&mut self, name: &RoomName, line: &Line) -> bool {
         let is_unread_in_room = self.rooms.named_mut(name).is_some_and(|room| {
             let is_late_and_unread = line.delay.is_some() && room.unread > 0;
-            room.read < Some(line.key) || is_late_and_unread
+            room.read.is_none_or(|read| read < line.key) || is_late_and_unread
         });
         self.inbox.is_unread(line.key).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
     }

@@ -52,7 +52,7 @@ pub(crate) enum EffectResult {
     Reconnected(Vec<String>),
     /// Something went wrong that the user should know about.
     Failed(String),
-    /// The results of a search, and where the messages are that it does not cover.
+    /// The results of a search. `elsewhere` is a notice that the messages of the user's old key were not searched.
     Found { words: String, results: Results, elsewhere: Option<String> },
     /// The result of [`IoRequest::List`].
     Listed { source: ListSource, result: Result<ListContent, Problem> },
@@ -140,7 +140,7 @@ impl App {
             }
             EffectResult::Inbox(result) => self.inbox.loaded(result),
             EffectResult::MarkedInInbox(result) => {
-                self.inbox.marked();
+                self.inbox.mark_answered();
                 if let Err(problem) = result {
                     self.error_notice(&problem.message);
                 }
@@ -174,10 +174,10 @@ impl App {
     pub(crate) fn last_command_done(&mut self, outcome: &Outcome) {
         let has_succeeded =
             !outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
-        self.room_switch.end(has_succeeded);
+        self.room_switch.commands_ended(has_succeeded);
     }
 
-    /// Says that a post has failed. If its room's input is empty, puts the text back there, and selects the line that it is about.
+    /// Says that a post has failed. If its room's input is empty, puts the text back there, and selects its target.
     fn not_posted(&mut self, name: &RoomName, mut post: Post, why: &str) {
         let text = slash::line(&post);
         let is_current = self.rooms.is_current(name);
@@ -333,7 +333,7 @@ impl App {
         let Some(previous) = self.room_switch.take_way_back() else { return };
         if self.rooms.contains(&previous) {
             self.switch(&previous);
-            self.room_switch.doubt_room();
+            self.room_switch.user_expects_other_room();
         }
     }
 }

@@ -297,7 +297,7 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
     if width == 0 || height == 0 {
         return;
     }
-    let Some(page) = with_look(app, width, |transcript, look| page::page(transcript, look, height)) else {
+    let Some(page) = with_look(app, width, |transcript, look| page::lay_out(transcript, look, height)) else {
         let text = fit("no room is open; /join ROOM opens one", width);
         buffer.set_string(area.x, area.y, text, app.theme.dim);
         return;

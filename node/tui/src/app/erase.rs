@@ -31,7 +31,7 @@ impl RecentTexts {
 
 impl App {
     /// Erases the earlier texts of a message that the user has revised. Must be called before the transcript takes the revision.
-    pub(super) fn own_revision(&mut self, room: &RoomName, revision: &Revision) {
+    pub(super) fn erase_revised_texts(&mut self, room: &RoomName, revision: &Revision) {
         let mut old = self.recent_texts.remove(revision.to);
         self.recent_texts.add(revision.to, &revision.text);
         if let Some(room) = self.rooms.named_mut(room) {

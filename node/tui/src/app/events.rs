@@ -17,7 +17,7 @@ impl App {
     pub(crate) fn update(&mut self, update: Update) {
         self.inbox.note_update(&update);
         let report = match update {
-            Update::Notification { room, line } => return self.notification(&room, line),
+            Update::Notification { room, line } => return self.notify_unless_seen(&room, line),
             Update::Transfer { room, .. } => return self.files_changed(&room),
             Update::State(change) => return self.state_changed(&change),
             Update::Line { room, change } => return self.lines_changed(&room, change),
@@ -27,7 +27,7 @@ impl App {
         match report {
             Some(Report::Event(event)) => self.event(event),
             Some(Report::Revised { room, revision }) if revision.author == self.own => {
-                self.own_revision(&room, &revision)
+                self.erase_revised_texts(&room, &revision)
             }
             Some(report) if self.is_shown_in_transcript(&report) => {}
             Some(Report::Private(private)) => self.private_news(&private),
@@ -62,13 +62,13 @@ impl App {
     fn private_news(&mut self, private: &PrivateReport) {
         let (_, Some(text)) = private.text(COMMAND_PREFIX) else { return };
         match private {
-            // The delivery mark behind the message shows that others carry it to its addressee.
+            // The delivery mark after the message shows that others carry it to its addressee.
             PrivateReport::Carried { .. } => return,
             // A proposed relay is shown as a question instead.
             PrivateReport::Relay(_) => return,
             PrivateReport::Invited(invitation) => {
                 let excerpt = visible_start(&text, NOTIFICATION_CHARS);
-                self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), excerpt);
+                self.notify_of_invitation(invitation.from.author, invitation.key, "invitation".to_owned(), excerpt);
             }
             PrivateReport::Replaced { room, .. } => {
                 // The partner has a new key. A question catches the next Enter, which would send what was typed for the old key.
@@ -215,7 +215,7 @@ impl App {
         if message.future && !message.own {
             return room.hide_until_due(message);
         }
-        let is_new_mention = room.arrived(&message, is_on_screen);
+        let is_new_mention = room.add_line(&message, is_on_screen);
         // A node with an inbox decides itself which lines notify.
         let chat_decides = !self.node.capabilities.inbox;
         if chat_decides && is_new_mention && !is_on_screen && !room.is_silenced {

@@ -73,7 +73,7 @@ impl InboxView {
     }
 
     /// Takes note that the node has stored a mark, or has failed to.
-    pub(super) fn marked(&mut self) {
+    pub(super) fn mark_answered(&mut self) {
         self.pending_marks = self.pending_marks.saturating_sub(1);
         self.reload.is_stale = true;
     }
@@ -188,7 +188,7 @@ impl App {
     }
 
     /// Notifies the user of a line, as the node asks, unless they see it or have seen it.
-    pub(super) fn notification(&mut self, name: &RoomName, line: Box<Line>) {
+    pub(super) fn notify_unless_seen(&mut self, name: &RoomName, line: Box<Line>) {
         let is_looking = self.room().filter(|room| self.focused && room.name == *name).is_some_and(|room| {
             let shown = room.active_transcript();
             let is_in_next_frame = shown.is_up_to_date() && shown.newest() == Some(line.key);

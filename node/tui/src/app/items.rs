@@ -67,7 +67,7 @@ impl App {
             (ListSource::Inbox, _) => ("inbox: Enter opens, Tab marks read or unread".to_owned(), self.inbox_items()),
             (ListSource::Rooms, _) => ("go to a room".to_owned(), self.room_items(content, filter)),
             (ListSource::People, _) => ("people".to_owned(), self.people_items(filter)),
-            (ListSource::Person(author), _) => (self.person(*author), self.person_items(*author)),
+            (ListSource::Person(author), _) => (self.person_name(*author), self.person_items(*author)),
             // This cannot happen: these lists are always opened with their own kind of content.
             (ListSource::Search { .. } | ListSource::Lines(..) | ListSource::Files(_), _) => Default::default(),
         };
@@ -137,10 +137,12 @@ impl App {
             self.rooms.iter().filter(|room| matches_filter(&titles.with_name(&room.name), filter)).collect();
         rooms.sort_by_cached_key(|room| {
             let shown = titles.shown(&room.name);
-            let label = fold(shown.split_once('/').map_or(shown, |(_, label)| label));
+            let title_or_label = fold(shown.split_once('/').map_or(shown, |(_, after_slash)| after_slash));
+            // A room with a title is still found by its name, with or without the part before the slash.
+            let is_name = fold(room.name.label()) == typed || fold(room.name.as_str()) == typed;
+            let is_exact = title_or_label == typed || is_name;
             let is_other = !self.rooms.is_current(&room.name);
-            let is_exact = label == typed || fold(room.name.label()) == typed || fold(room.name.as_str()) == typed;
-            Reverse((is_exact, label.starts_with(&typed), is_other, room.mentions > 0, room.has_news()))
+            Reverse((is_exact, title_or_label.starts_with(&typed), is_other, room.mentions > 0, room.has_news()))
         });
 
         let mut items = Vec::new();
@@ -149,10 +151,10 @@ impl App {
             items.push(Item::plain(text, Choice::Switch(room.name.clone())));
         }
         if let ListContent::TeamRooms(team_rooms) = content {
-            for (name, is_received) in team_rooms {
+            for (name, is_run_by_node) in team_rooms {
                 let is_listed = self.rooms.contains(name);
                 if !is_listed && matches_filter(&titles.with_name(name), filter) {
-                    let label = if *is_received { "closed" } else { "left, no mentions arrive" };
+                    let label = if *is_run_by_node { "closed" } else { "left, no mentions arrive" };
                     let text = format!("{} ({label})", visible(&titles.with_name(name)));
                     items.push(Item::plain(text, Choice::Run(Command::Join(name.clone()))));
                 }

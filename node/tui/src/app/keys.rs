@@ -78,7 +78,7 @@ impl App {
             }
             (KeyCode::Char('d'), Ctrl) if self.input.editor.is_empty() => self.effects.push(Effect::Quit),
             (KeyCode::Char('l'), Ctrl) => self.effects.push(Effect::Redraw),
-            // With text behind the cursor, Ctrl-K deletes that text.
+            // With text after the cursor, Ctrl-K deletes that text.
             (KeyCode::Char('k'), Ctrl) if self.input.editor.is_at_end() => {
                 self.open_list(ListSource::Rooms, ListContent::Unfetched)
             }
@@ -164,7 +164,7 @@ impl App {
         let selected = self.room().and_then(|room| room.selected);
         let next = draw::with_look(self, width, |transcript, look| {
             // Keys can come faster than frames, so the visible range is brought up to date first.
-            page::page(transcript, look, height);
+            page::lay_out(transcript, look, height);
             let next = transcript.neighbour(selected, direction)?;
             page::reveal(transcript, look, next, height);
             Some(next)

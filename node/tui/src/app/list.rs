@@ -90,7 +90,7 @@ impl App {
     }
 
     /// Requests the content of the open list, if that is stale.
-    pub(super) fn want_list(&mut self) {
+    pub(super) fn request_list(&mut self) {
         if let Some(Popup::List(list)) = &self.popup {
             let has_begun = self.list_reload.begin();
             if has_begun {

@@ -324,17 +324,17 @@ impl App {
     }
 
     /// Makes the requests that follow from the present state. The driver calls this after every input.
-    pub(super) fn want(&mut self) {
+    pub(super) fn request_what_is_due(&mut self) {
         self.end_typing();
-        self.want_list();
-        self.want_thread();
+        self.request_list();
+        self.request_thread();
         self.effects.extend(self.inbox.begin_load().map(Effect::Request));
-        self.want_transcripts_and_positions();
+        self.request_transcripts_and_positions();
     }
 
     /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and the
     /// saving of reading positions.
-    fn want_transcripts_and_positions(&mut self) {
+    fn request_transcripts_and_positions(&mut self) {
         let in_first_load =
             self.rooms.iter().filter(|room| !room.transcript.is_loaded() && room.transcript.is_loading());
         let mut first_loads_left = MAX_FIRST_LOADS.saturating_sub(in_first_load.count());
@@ -363,7 +363,7 @@ impl App {
 
     /// Does what is due once a second.
     pub(super) fn tick(&mut self) {
-        self.notify_of_deferred();
+        self.show_due_notifications();
         self.drop_expired();
         self.inbox.tick();
         self.list_reload.tick();

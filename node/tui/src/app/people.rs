@@ -49,7 +49,7 @@ impl App {
         self.open_list(source, ListContent::Unfetched);
     }
 
-    pub(super) fn person(&self, author: AuthorId) -> String {
+    pub(super) fn person_name(&self, author: AuthorId) -> String {
         match self.room().and_then(|room| room.names.get(&author)) {
             Some(member) => with_digits(author, &member.nick),
             None => author.short(),

@@ -39,7 +39,7 @@ impl App {
             return self.questions.push_back(asked);
         }
         self.error_notice("too many questions are open, so this one is cancelled");
-        self.give_back(asked.room.as_ref(), &asked.question.line);
+        self.return_to_input(asked.room.as_ref(), &asked.question.line);
     }
 
     /// Handles a key if a question is open. Returns whether one is.
@@ -73,7 +73,7 @@ impl App {
             if is_confirmation && !self.input.editor.is_empty() {
                 self.notice("cancelled: nothing was done; the arrow keys choose an answer");
             }
-            return self.give_back(room.as_ref(), &question.line);
+            return self.return_to_input(room.as_ref(), &question.line);
         };
         match &room {
             Some(name) if !self.rooms.contains(name) => {
@@ -83,14 +83,14 @@ impl App {
             None => {}
         }
         if answer.keeps_line {
-            self.give_back(room.as_ref(), &question.line);
+            self.return_to_input(room.as_ref(), &question.line);
         }
         self.command(answer.command);
     }
 
     /// Puts a typed line that was not carried out back into the input of its room, or into the input history if the input
     /// has a text already. `None` is the current room.
-    pub(super) fn give_back(&mut self, room: Option<&RoomName>, line: &str) {
+    pub(super) fn return_to_input(&mut self, room: Option<&RoomName>, line: &str) {
         if line.is_empty() {
             return;
         }

@@ -17,6 +17,7 @@ pub(super) fn of_room(app: &App, room: &RoomName, width: usize) -> String {
     label(titles.shown(room), listed, width)
 }
 
+/// Whether the part of a name before its slash is a team. The others mark a private room or a conversation.
 fn is_team(prefix: &str) -> bool {
     !matches!(prefix, "p" | "dm")
 }
@@ -33,14 +34,18 @@ fn label<'a>(room: &str, listed: impl Iterator<Item = &'a str> + Clone, width: u
     // The widest room decides, so that the team reads the same in all its rows.
     let widest = siblings.clone().map(columns).max().unwrap_or(0);
     let left_over = without_slash.saturating_sub(widest);
-    // A team that cannot be confused with another may shrink to `…`.
-    let is_only_team = is_team(prefix) && prefixes.clone().all(|other| other == prefix || !is_team(other));
-    let hides_team = is_only_team && left_over < MIN_TEAM_WIDTH && columns(prefix) > MIN_TEAM_WIDTH;
-    let wanted_width = if hides_team { columns("…") } else { left_over.max(MIN_TEAM_WIDTH) };
-    let prefix_width = wanted_width.min(without_slash);
+    let prefix_width = wanted_prefix_width(prefix, prefixes.clone(), left_over).min(without_slash);
     let short_prefix = shorten(prefix, prefixes, prefix_width);
     let short_room_part = shorten(room_part, siblings, without_slash.saturating_sub(columns(&short_prefix)));
     format!("{short_prefix}/{short_room_part}")
+}
+
+/// Returns the columns for the part before the slash, if its rooms leave `left_over` of them.
+fn wanted_prefix_width<'a>(prefix: &str, mut listed: impl Iterator<Item = &'a str>, left_over: usize) -> usize {
+    // A team that cannot be confused with another may shrink to `…`.
+    let is_only_team = is_team(prefix) && listed.all(|other| other == prefix || !is_team(other));
+    let hides_team = is_only_team && left_over < MIN_TEAM_WIDTH && columns(prefix) > MIN_TEAM_WIDTH;
+    if hides_team { columns("…") } else { left_over.max(MIN_TEAM_WIDTH) }
 }
 
 /// Shortens a name so that it differs from the others:
@@ -67,7 +72,7 @@ fn shorten<'a>(name: &str, others: impl Iterator<Item = &'a str> + Clone, width:
     visible(&fit(&format!("{head}{end}"), width)).into_owned()
 }
 
-/// Returns the word in which a name departs from the start `shared`, with the mark of a cut behind it.
+/// Returns the word in which a name departs from the start `shared`, followed by `…`.
 fn distinguishing_word(name: &str, shared: &str, width: usize) -> String {
     let rest = name.get(word_start(shared).unwrap_or(0)..).unwrap_or_default();
     let word = rest.split(SEPARATORS).next().unwrap_or_default();

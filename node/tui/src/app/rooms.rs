@@ -135,7 +135,7 @@ impl App {
             self.popup = None;
         }
         self.input.completion = None;
-        self.room_switch.confirm_room();
+        self.room_switch.user_knows_room();
         if !self.rooms.contains(name) {
             self.list_room(name.clone());
         }
@@ -176,6 +176,7 @@ impl App {
         self.switch(name);
         if let Some(room) = self.room_mut() {
             room.selected = Some(key);
+            // Not `close_thread`, which would clear the selection.
             room.thread = None;
             room.reading_pause.get_or_insert(ReadingPause::Jumped);
             room.move_unread_divider();

@@ -155,7 +155,8 @@ fn online(room: &RoomView) -> String {
 pub(super) fn greeting(app: &App) -> Option<String> {
     let info = app.room()?.info.as_ref()?;
     let is_nameless = info.nick.is_none() && app.node.state.nick.is_none();
-    let is_due = app.hints.are_shown() || app.hints.login.is_some();
+    let would_publish_login_name = app.hints.login.is_some();
+    let is_due = app.hints.are_shown() || would_publish_login_name;
     if !is_nameless || !is_due {
         return None;
     }
@@ -196,7 +197,7 @@ pub(super) fn news(room: &RoomView) -> String {
     }
 }
 
-/// Returns what stands behind a room's name in a list.
+/// Returns what follows a room's name in a list.
 pub(super) fn marks(room: &RoomView) -> String {
     let silenced = if room.is_silenced { " ⊘" } else { "" };
     if room.unread > 0 { format!("{silenced} {}", news(room)) } else { silenced.to_owned() }

@@ -43,7 +43,7 @@ impl App {
         }
     }
 
-    pub(super) fn want_thread(&mut self) {
+    pub(super) fn request_thread(&mut self) {
         if let Some(room) = self.room_mut().filter(|room| room.is_open())
             && let Some(thread) = &mut room.thread
             && let Some((number, load)) = thread.transcript.begin_load()

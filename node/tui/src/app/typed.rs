@@ -1,4 +1,4 @@
-//! Handles the lines that are typed.
+//! Handles what the user enters: a text to post, or a command. A post's *target* is the message that it refers to.
 
 use distchat_client::command::Command;
 use distchat_client::emoji;
@@ -37,20 +37,9 @@ impl App {
         self.input.history.add(&text, self.rooms.current_name());
         let parsed = slash::read_typed(emoji::expand(&text)).command();
         let command = parsed.as_ref().ok().and_then(Option::as_ref);
-        let room = self.rooms.current_name().cloned();
-
-        let join_question = command.and_then(|command| self.check_join(&text, command));
-        let tries_to_switch =
-            join_question.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
-        let question =
-            typed::check(&text, command, room.as_ref()).or(join_question).or_else(|| self.check_room(&text, command?));
-        // An attempt to enter another room counts as failed until it has succeeded.
-        if tries_to_switch {
-            self.room_switch.doubt_room();
-        }
-
-        if let Some(question) = question {
-            return self.ask(room, question);
+        let was_questioned = self.ask_if_doubtful(&text, command);
+        if was_questioned {
+            return;
         }
         let command = match parsed {
             Ok(Some(command)) => command,
@@ -58,23 +47,47 @@ impl App {
             Err(complaint) => return self.error_notice(&secret::hide(&complaint.message)),
         };
         let invites_without_names = matches!(command, Command::Private(PrivateAction::Invite(None)));
-        if invites_without_names && let Some(room) = room.filter(RoomName::is_private) {
+        if invites_without_names && let Some(room) = self.rooms.current_name().filter(|room| room.is_private()).cloned()
+        {
             return self.open_list(ListSource::Invitees(room), ListContent::Unfetched);
         }
         self.command(command);
+    }
+
+    /// Asks about an entered text that may be a slip, and returns whether it has asked. `command` is `None` for an invalid text.
+    fn ask_if_doubtful(&mut self, text: &str, command: Option<&Command>) -> bool {
+        let room = self.rooms.current_name().cloned();
+        let about_text = typed::check(text, command, room.as_ref());
+        let about_join = command.and_then(|command| self.check_join(text, command));
+        let about_room = command.and_then(|command| self.check_room(text, command));
+
+        // This comes after `check_room`, because it concerns only the texts that follow.
+        let tries_to_switch =
+            about_join.is_some() || switch::is_attempt(text, room.as_ref(), switch::LineOrigin::Screen);
+        if tries_to_switch {
+            self.room_switch.user_expects_other_room();
+        }
+
+        let Some(question) = about_text.or(about_join).or(about_room) else { return false };
+        self.ask(room, question);
+        true
     }
 
     /// Returns a question if `/join plans` would open a public room, though the user may mean `p/plans` or `acme/plans`.
     fn check_join(&self, text: &str, command: &Command) -> Option<Question> {
         let mut rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
         let public_join = PublicJoin::of(command, self.rooms.current_name(), &rooms);
-        // A closed room is not listed, but exists.
-        let team_room = public_join.as_ref().and_then(PublicJoin::team_room);
-        rooms.extend(team_room.filter(|room| self.node.state.is_closed(room)).cloned());
-        switch::check_join(text, command, &rooms).or_else(|| public_join.map(|join| join.question(text)))
+        // The team's room of that name may be closed, and so not listed. The user is offered to go there, and not to create it.
+        if let Some(team_room) = public_join.as_ref().and_then(PublicJoin::team_room)
+            && self.node.state.is_closed(team_room)
+        {
+            rooms.push(team_room.clone());
+        }
+        let about_namesake = switch::check_join(text, command, &rooms);
+        about_namesake.or_else(|| public_join.map(|join| join.question(text)))
     }
 
-    /// Returns a question if the line may be meant for another room than the current one.
+    /// Returns a question if the text may be meant for another room than the current one.
     fn check_room(&self, text: &str, command: &Command) -> Option<Question> {
         let room = self.rooms.current_name()?;
         if self.room_switch.is_room_in_doubt()
@@ -102,12 +115,11 @@ impl App {
         }
     }
 
-    /// Writes into the current room. If it is not clear which message the post is about, gives the line back.
+    /// Writes into the current room. If the post's target is not clear, puts the typed text back into the input.
     fn post(&mut self, mut post: Post) {
-        let is_revision = post.is_revision();
-        let is_about_a_line = post.target_mut().is_some();
-        if is_about_a_line {
-            match self.target(&post) {
+        let needs_target = post.target_mut().is_some();
+        if needs_target {
+            match self.choose_target(&post) {
                 Ok(key) => {
                     if let Some(target) = post.target_mut() {
                         *target = key;
@@ -125,13 +137,8 @@ impl App {
         {
             return self.begin_edit(*to);
         }
-        if is_revision {
-            // The user is told at every deletion, but at an edit only if they do not know yet.
-            let is_edit = matches!(post, Post::Edit { .. });
-            if !is_edit || !self.knows_that_copies_stay {
-                self.notice(COPIES_STAY);
-            }
-            self.knows_that_copies_stay = true;
+        if post.is_revision() {
+            self.warn_that_copies_stay(&post);
         }
 
         let Some(room) = self.room_mut() else {
@@ -139,7 +146,7 @@ impl App {
         };
         let name = room.name.clone();
         room.selected = None;
-        // A hide goes as a command, whose result tells the admin who can still read the message.
+        // `/team hide` goes as a command, because only a command has a report: it says who can still read the message.
         if matches!(post, Post::Hide { .. }) {
             self.effects.push(Effect::Command(Command::Post(post)));
             return;
@@ -159,7 +166,16 @@ impl App {
         self.effects.push(Effect::Post { room: name, post });
     }
 
-    /// Puts a line's text into the input, to be changed there.
+    /// The user is told at every deletion, but at an edit only if they do not know yet.
+    fn warn_that_copies_stay(&mut self, revision: &Post) {
+        let is_edit = matches!(revision, Post::Edit { .. });
+        if !is_edit || !self.knows_that_copies_stay {
+            self.notice(COPIES_STAY);
+        }
+        self.knows_that_copies_stay = true;
+    }
+
+    /// Puts a message's text into the input, to be changed there.
     fn begin_edit(&mut self, to: Key) {
         let Some(room) = self.room_mut() else { return };
         room.selected = Some(to);
@@ -178,9 +194,9 @@ impl App {
 
     /// Carries out a command, or prepares the chat for it and passes it to the outbox.
     pub(super) fn command(&mut self, mut command: Command) {
-        // If the room was in doubt, the user has been asked by now.
+        // If the room was in doubt, `check_room` has stopped such a command, and the user has chosen to go ahead.
         if command.acts_here() {
-            self.room_switch.confirm_room();
+            self.room_switch.user_knows_room();
         }
         if matches!(command, Command::Post(_) | Command::Nick(_)) {
             self.hints.dismiss();
@@ -196,15 +212,15 @@ impl App {
             Command::Unread(None) => return self.mark_as_unread(),
             Command::Help => return self.help(),
             Command::Search(words) => return self.request(IoRequest::Search(words)),
-            // Only the node knows whether an alias or an invitation leads to a room, so the screen switches afterwards.
-            Command::Join(ref name)
-                if (name.is_alias() || secret::is_meant(name.as_str())) && !self.rooms.contains(name) =>
-            {
-                self.room_switch.begin();
+            ref command if self.may_lead_to_private_room(command) => {
+                // What is typed next is meant for the successor, and not for those who are left out of it.
+                if command.makes_successor() {
+                    self.room_switch.user_expects_other_room();
+                }
+                self.room_switch.command_started();
             }
             Command::Join(ref name) => {
-                self.room_switch.set_way_back(self.rooms.current_name().cloned());
-                self.room_switch.confirm_room();
+                self.room_switch.join_shown_early(self.rooms.current_name().cloned());
                 // What is typed from now on is meant for that room.
                 self.switch(name);
                 if let Some(room) = self.room_mut() {
@@ -219,27 +235,32 @@ impl App {
                     }
                 }
             }
-            // The next lines are meant for the successor.
-            ref command if command.makes_successor() => {
-                self.room_switch.doubt_room();
-                self.room_switch.begin();
-            }
-            // These may lead to a private room, too.
-            Command::Team(ref action) if matches!(**action, TeamAction::Room { .. }) => self.room_switch.begin(),
-            Command::NewRoomHere
-            | Command::Private(
-                PrivateAction::Create(..)
-                | PrivateAction::Accept(_)
-                | PrivateAction::Message { .. }
-                | PrivateAction::Rebind { .. },
-            ) => self.room_switch.begin(),
             Command::Lines(Page::Newest(ref mut count)) => *count = MAX_HISTORY.min(*count),
             _ => {}
         }
         self.effects.push(Effect::Command(command));
     }
 
-    /// Whether the outbox, and not the chat, finds out which line a post is about.
+    /// Only the node knows to which room such a command leads, if any. So the screen switches once it has ended.
+    fn may_lead_to_private_room(&self, command: &Command) -> bool {
+        match command {
+            Command::Join(name) => {
+                let is_alias_or_invitation = name.is_alias() || secret::is_meant(name.as_str());
+                is_alias_or_invitation && !self.rooms.contains(name)
+            }
+            Command::Team(action) if matches!(**action, TeamAction::Room { .. }) => true,
+            Command::NewRoomHere
+            | Command::Private(
+                PrivateAction::Create(..)
+                | PrivateAction::Accept(_)
+                | PrivateAction::Message { .. }
+                | PrivateAction::Rebind { .. },
+            ) => true,
+            _ => command.makes_successor(),
+        }
+    }
+
+    /// Whether the outbox chooses a post's target, in place of [`Self::choose_target`].
     fn leaves_target_to_outbox(&self, post: &Post) -> bool {
         let Some(room) = self.room() else { return false };
         if room.selected.is_some() {
@@ -249,17 +270,19 @@ impl App {
         if matches!(post, Post::Retraction { .. }) && self.may_be_sharing {
             return true;
         }
-        // The outbox also finds a line that is not loaded. That is safe only if its result tells the user which line it chose.
-        let result_names_the_line = !post.is_revision() && DefaultTarget::of(post).past_participle.is_some();
+        // `/pin` and `/unpin` may mean a message that is not loaded, which only the outbox can find. The user need not see it
+        // first: the result names it, and a pin can be undone.
+        let is_pin = matches!(post, Post::Pin { .. });
         let is_at_newest = room.thread.is_none() && room.transcript.is_up_to_date();
-        result_names_the_line && is_at_newest
+        is_pin && is_at_newest
     }
 
-    /// Returns the line that a post is about: the selected one, or else its [`DefaultTarget`]. Everybody sees the post, so the
-    /// user must have seen which line it refers to.
-    fn target(&mut self, post: &Post) -> Result<Key, String> {
+    /// Returns the selected message, or else the post's [`DefaultTarget`]. The user must see what they answer, so if the selected
+    /// message is off the screen, this scrolls there and fails. Only their own message may be revised unseen.
+    fn choose_target(&mut self, post: &Post) -> Result<Key, String> {
         let room = self.room_mut().ok_or(NO_ROOM)?;
-        let DefaultTarget { fits, wanted: what, .. } = DefaultTarget::of(post);
+        let DefaultTarget { fits, wanted, .. } = DefaultTarget::of(post);
+        // An admin must point at the message to hide.
         let has_default = !matches!(post, Post::Hide { .. });
         let entries = room.active_transcript().entries();
         match room.selected {
@@ -274,7 +297,7 @@ impl App {
             }
             None if has_default && room.active_transcript().is_up_to_date() => {
                 let newest = entries.values().rfind(|line| fits(line));
-                newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {what}"))
+                newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {wanted}"))
             }
             None => Err("no message is selected: select one with Ctrl-Up".into()),
         }

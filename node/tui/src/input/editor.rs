@@ -78,7 +78,7 @@ impl Editor {
         row + 1 == self.area.lines().len()
     }
 
-    /// Whether no text is behind the cursor.
+    /// Whether no text comes after the cursor.
     pub(crate) fn is_at_end(&self) -> bool {
         self.is_in_last_line() && self.after_cursor().is_empty()
     }

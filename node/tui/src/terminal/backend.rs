@@ -35,7 +35,7 @@ fn is_border(cell: &Cell) -> bool {
 
 /// Forces a full rewrite of each row that has text of doubtful width, or had in the last frame. `before` holds the
 /// numbers of the last frame's doubtful rows, and gets those of this frame.
-pub(super) fn write_doubtful_rows(buffer: &mut Buffer, before: &mut BTreeSet<usize>) {
+pub(super) fn mark_doubtful_rows(buffer: &mut Buffer, before: &mut BTreeSet<usize>) {
     let width = usize::from(buffer.area.width).max(1);
     let rows = || buffer.content.chunks(width).enumerate();
     let doubtful_rows: BTreeSet<usize> = rows()
@@ -195,7 +195,7 @@ mod tests {
         for text in ["e\u{301}b", "cb"] {
             let drawn = terminal.draw(|frame| {
                 frame.buffer_mut().set_string(0, 0, text, ratatui::style::Style::new());
-                write_doubtful_rows(frame.buffer_mut(), &mut before);
+                mark_doubtful_rows(frame.buffer_mut(), &mut before);
             });
             drawn.unwrap();
         }

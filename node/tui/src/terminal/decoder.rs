@@ -24,7 +24,7 @@ pub(super) struct Decoder {
     decoded: Vec<TerminalInput>,
     /// Whether the terminal has sent text that is not UTF-8.
     has_sent_latin1: bool,
-    /// Whether an answer has just ended with an escape. Most terminals send a backslash behind it.
+    /// Whether an answer has just ended with an escape. Most terminals send a backslash after it.
     expects_backslash: bool,
 }
 
@@ -50,7 +50,7 @@ impl Decoder {
         self.pending.push(byte);
         // An empty arm waits for more bytes.
         match &self.pending[..] {
-            // The key Esc is this byte with nothing behind it.
+            // The key Esc is this byte with nothing after it.
             [ESCAPE] if has_more => {}
             [ESCAPE] => self.decode_key(),
             start if BACKGROUND.starts_with(start) => {}

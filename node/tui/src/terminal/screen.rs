@@ -76,7 +76,7 @@ pub(crate) struct Screen {
     bytes: FrameBuffer,
     /// Whether the terminal may no longer show the last frame.
     stale: bool,
-    /// See [`backend::write_doubtful_rows`].
+    /// See [`backend::mark_doubtful_rows`].
     doubtful: BTreeSet<usize>,
     frames: mpsc::Sender<Vec<u8>>,
     writer: Option<std::thread::JoinHandle<()>>,
@@ -125,7 +125,7 @@ impl Screen {
         self.terminal.draw(|frame| {
             draw(frame);
             gate::sanitize(frame.buffer_mut());
-            backend::write_doubtful_rows(frame.buffer_mut(), doubtful);
+            backend::mark_doubtful_rows(frame.buffer_mut(), doubtful);
         })?;
         self.bytes.queue(EndSynchronizedUpdate)?;
         permit.send(self.bytes.take());

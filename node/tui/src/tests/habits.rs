@@ -139,7 +139,7 @@ fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
 fn first_position_does_not_wait_for_another_room() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, "first")]);
     scene.comes(message(1, 2, "second"));
-    scene.app.want();
+    scene.app.request_what_is_due();
     let saves = std::mem::take(&mut scene.app.effects);
     assert!(saves.iter().any(|effect| matches!(effect, Effect::Request(IoRequest::SavePosition { .. }))), "{saves:?}");
     scene.open("rust");
@@ -182,10 +182,10 @@ fn unread_mark_of_another_window_stays_until_the_user_writes() {
 fn position_that_cannot_be_saved_is_not_tried_again_and_again() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
     scene.comes(message(1, 2, "two"));
-    scene.app.want();
+    scene.app.request_what_is_due();
     scene.app.effects.clear();
     scene.app.done(EffectResult::PositionReported { room: room_name("general"), is_saved: false });
-    scene.app.want();
+    scene.app.request_what_is_due();
     let repeats =
         |effect: &Effect| matches!(effect, Effect::Count(_) | Effect::Request(IoRequest::SavePosition { .. }));
     assert!(!scene.app.effects.iter().any(repeats), "{:?}", scene.app.effects);
@@ -195,7 +195,7 @@ fn position_that_cannot_be_saved_is_not_tried_again_and_again() {
 fn unread_mark_keeps_a_position_that_waits_to_be_saved() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
     scene.comes(message(1, 2, "two"));
-    scene.app.want();
+    scene.app.request_what_is_due();
     scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(IoRequest::SavePosition { .. })));
     scene.arrives(message(2, 2, "three"));
     scene.key(KeyCode::Char('u'), KeyModifiers::ALT);
@@ -230,7 +230,7 @@ fn slow_load_of_the_inbox_does_not_undo_a_mark() {
     let unread = InboxReport { items: vec![serde_json::from_value(item).unwrap()], ..InboxReport::default() };
     let mut scene = Scene::new(80, 24).with_history([mention]);
     let begins_load = |scene: &mut Scene| {
-        scene.app.want();
+        scene.app.request_what_is_due();
         std::mem::take(&mut scene.app.effects)
             .iter()
             .any(|effect| matches!(effect, Effect::Request(IoRequest::Inbox(_))))

@@ -295,7 +295,7 @@ impl Scene {
         for _ in 0..100 {
             self.draw();
             self.app.tick();
-            self.app.want();
+            self.app.request_what_is_due();
             let mut effects = std::mem::take(&mut self.app.effects);
             // The chat repeats these as long as there are no receipts, or there are peers.
             effects

@@ -175,7 +175,7 @@ impl Transcript {
 
     /// Whether nothing comes after that place.
     pub(super) fn is_last(&self, key: Key) -> bool {
-        self.is_to_end() && self.newest() <= Some(key)
+        self.is_to_end() && self.newest().is_none_or(|newest| newest <= key)
     }
 
     /// Returns the messages that are held back.
@@ -283,7 +283,7 @@ impl Transcript {
             self.add_loaded(load, loaded);
         }
         for line in meanwhile {
-            self.place(line);
+            self.insert_or_hold(line);
         }
         self.drop_far();
     }
@@ -343,12 +343,12 @@ impl Transcript {
         if !self.is_following() && self.visible.is_some_and(|visible| key > visible.last) {
             self.new_below += 1;
         }
-        self.place(Arc::clone(line));
+        self.insert_or_hold(Arc::clone(line));
         self.drop_far();
     }
 
-    /// Inserts a message if its place is in the window.
-    fn place(&mut self, line: Arc<Line>) {
+    /// Inserts a message if its place is in the window, or puts it into `held` if it would move the rows being read.
+    fn insert_or_hold(&mut self, line: Arc<Line>) {
         let key = line.key;
         if !self.covers(key) {
             return;
@@ -398,7 +398,7 @@ impl Transcript {
         if is_reaction_of_others && self.shows(line.key) && !self.is_following() {
             self.held.insert(line.key, line);
         } else {
-            self.place(line);
+            self.insert_or_hold(line);
         }
     }
 

@@ -85,7 +85,7 @@ pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, hei
 /// Scrolls the transcript by `step` rows, up if negative.
 pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, height: usize) {
     // Keys can come faster than frames, so the visible range is brought up to date first.
-    page(transcript, look, height);
+    lay_out(transcript, look, height);
     let Some(VisibleRange { first, row_offset, .. }) = transcript.visible_range() else { return };
     transcript.release_held();
     let distance = step.unsigned_abs();
@@ -107,7 +107,7 @@ pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, 
 }
 
 /// Returns the rows at the reader's position, for a screen of that height, and notes them as the visible range.
-pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) -> Vec<PageRow> {
+pub(crate) fn lay_out(transcript: &mut Transcript, look: &Look<'_>, height: usize) -> Vec<PageRow> {
     let mut position = transcript.position;
     let rows = match position {
         ScrollPosition::Following => None,

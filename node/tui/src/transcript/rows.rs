@@ -28,7 +28,7 @@ const MIN_WIDTH_FOR_WIDE_NAMES: usize = 96;
 const INLINE_NAME_WIDTH: usize = 20;
 const NAME_WIDTH: usize = 16;
 const WIDE_NAME_WIDTH: usize = 18;
-/// The width of the time of day, with the blank behind it.
+/// The width of the time of day, with the blank after it.
 const TIME_WIDTH: usize = 6;
 /// How many characters of a quoted message are shown, and how many of a reaction.
 const QUOTE_CHARS: usize = 200;
