@@ -54,7 +54,7 @@ impl Caller {
     /// Returns the result as JSON.
     pub(super) async fn perform(&self, mut request: Value) -> Result<String, Problem> {
         if let Some(guest) = self.user.guest() {
-            guest.admit_call()?;
+            guest.charge_call()?;
         }
         decode_keys(&mut request);
         if let Some(operation) = Operation::find(TABLES, verb_of(&request)) {

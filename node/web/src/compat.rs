@@ -55,7 +55,7 @@ operations! {
             }
         }
         if let Some(guest) = self.user.guest() {
-            guest.admit_post()?;
+            guest.charge_post()?;
             let key = self.web.room(&room).post_as(guest.identity.id, post, None).await?;
             return Ok(Some(HexKey(key)));
         }

@@ -265,7 +265,7 @@ impl UpdateBatch {
                 }
                 web.hub.push(Audience::Owner, &Push::Left { room });
             }
-            update => forward(&web.hub, update),
+            update => handle_for_owner(&web.hub, update),
         }
     }
 
@@ -349,7 +349,7 @@ fn attention_push(update: &Update) -> Option<Push> {
 }
 
 /// Handles the updates that concern only the owner's pages, and need no batch.
-fn forward(hub: &Hub, update: Update) {
+fn handle_for_owner(hub: &Hub, update: Update) {
     if let Update::State(change) = &update
         && let Some(room) = change.room().cloned()
     {

@@ -87,7 +87,7 @@ struct Web {
     /// For how long the node has had no peer.
     solitude: Mutex<Solitude>,
     uploads: files::Uploads,
-    exporter: teams::Exporter,
+    exporter: teams::TeamExporter,
 }
 
 impl Web {
@@ -138,7 +138,7 @@ impl Server {
             roster,
             solitude,
             uploads: files::Uploads::default(),
-            exporter: teams::Exporter::default(),
+            exporter: teams::TeamExporter::default(),
         });
         if let Some(room) = options.guests {
             web.hosting.begin(&web, room).await?;

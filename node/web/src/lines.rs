@@ -173,7 +173,7 @@ impl Quote {
     }
 }
 
-/// A bot's prefix stays in the text.
+/// Only `display_text` says that an admin has hidden a line. It is not used otherwise, because it drops a bot's prefix.
 fn quoted_text(line: &distchat_node::Line) -> String {
     if line.hidden_by.is_some() { line.display_text().into_owned() } else { line.body.to_string() }
 }
@@ -248,7 +248,7 @@ pub(super) struct Found {
     /// Whether messages are still being indexed, so that hits may be missing.
     pub(super) indexing: bool,
     more: bool,
-    /// Says where the messages are that the search does not cover. Guests are not told.
+    /// A notice that the messages of the owner's old key were not searched. Guests do not get it.
     elsewhere: Option<String>,
 }
 

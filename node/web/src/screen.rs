@@ -263,8 +263,8 @@ impl OwnerParts {
             return;
         }
         self.view.follow(notification);
-        // At these updates the hub tells the page to fetch the list, so the copy here is renewed, too. With an older copy than
-        // the page's, a poll would miss that the list has changed back.
+        // At these updates the hub has the page fetch its teams or requests, so the copies here are read again, too.
+        // Otherwise a change that is undone before the next poll would look like none, and the page would keep showing it.
         match notification {
             Notification::Update(Update::Team { .. }) => self.teams.invalidate(),
             Notification::Update(update) if view::needs_decision(update) => self.waiting.invalidate(),

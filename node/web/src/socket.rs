@@ -44,7 +44,7 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(35);
 pub(super) struct State {
     me: AuthorId,
     guest: bool,
-    /// Whether guests are admitted.
+    /// Whether a room is open to guests.
     hosts: bool,
     /// Whether the owner has turned typing indicators off. A guest's browser has its own switch.
     typing_off: bool,
@@ -140,7 +140,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 }
                 let state = Push::State(state(web, user)).encode();
                 // After the server has ended, the node closes its rooms. A state without rooms would keep the user from
-                // typing on, so it is not sent. If this were checked first, the server could end before the state is read.
+                // typing on, so it is not sent. The check follows the reading, since the server may end in between.
                 if web.has_ended() {
                     let is_all_answered = open_calls.is_empty();
                     if is_all_answered {

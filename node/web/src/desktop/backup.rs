@@ -1,4 +1,4 @@
-//! Making a backup. It has the key, so it goes straight to this computer's disk, and never to a browser.
+//! Making a backup. It contains the user's secret key, so it goes straight to this computer's disk, and never to a browser.
 
 use std::path::Path;
 

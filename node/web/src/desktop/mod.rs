@@ -26,7 +26,7 @@ pub(super) struct Desktop {
 }
 
 impl Caller {
-    /// Fails for a phone, because a phone could neither start the program again nor put a backup away.
+    /// Fails for a phone: from there, the user could neither start the program after quitting, nor reach a backup's file.
     pub(super) fn service(&self) -> Result<&Service, Problem> {
         if !matches!(self.user, User::Owner) {
             return Err(Problem::new("forbidden", "do that on the computer that runs DistributedChat"));

@@ -87,7 +87,7 @@ pub(super) async fn upload(
         if size > MAX_UPLOAD {
             return Err(FileError::TooLarge(MAX_UPLOAD).into());
         }
-        guest.admit_post()?;
+        guest.charge_post()?;
     } else {
         check_partner(&site.web, room.name(), partner).await?;
         // The owner must not share the profile's own secrets by mistake.

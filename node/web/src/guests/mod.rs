@@ -29,7 +29,7 @@ pub(super) const SEARCH: &[Operation<Caller>] = search::OPERATIONS;
 const MAX_GUESTS: usize = 200;
 /// How many pages a guest may have open.
 const MAX_PAGES: usize = 4;
-/// The most characters in a guest's name. With [`GUEST_MARK`] behind it, that makes a nick of 32.
+/// The most characters in a guest's name. With [`GUEST_MARK`] after it, that makes a nick of 32.
 const MAX_NAME: usize = 24;
 /// The largest file, in bytes, that a guest may share or make the node fetch.
 pub(super) const MAX_UPLOAD: u64 = 25_000_000;
@@ -95,6 +95,7 @@ impl Guest {
         Ok(nick)
     }
 
+    /// The guest counts as online while the permit is kept.
     pub(super) fn open_page(&self) -> Result<OwnedSemaphorePermit, Problem> {
         let why = format!("you have {MAX_PAGES} pages of this chat open, which is the limit: close one");
         self.pages.clone().try_acquire_owned().map_err(|_| Problem::new("too-many-pages", why))
@@ -104,16 +105,17 @@ impl Guest {
         self.pages.available_permits() < MAX_PAGES
     }
 
-    pub(super) fn admit_post(&self) -> Result<(), Problem> {
-        admit(&self.posts_refilled_at, POSTS, "guests can send one message a second: wait a moment")
+    /// Counts a post against the guest's rate limit, and fails if that is reached.
+    pub(super) fn charge_post(&self) -> Result<(), Problem> {
+        take_token(&self.posts_refilled_at, POSTS, "guests can send one message a second: wait a moment")
     }
 
-    pub(super) fn admit_call(&self) -> Result<(), Problem> {
-        admit(&self.calls_refilled_at, CALLS, "too much at once: wait a moment")
+    pub(super) fn charge_call(&self) -> Result<(), Problem> {
+        take_token(&self.calls_refilled_at, CALLS, "too much at once: wait a moment")
     }
 }
 
-/// Checks a name, and returns it without the [`GUEST_MARK`]. Guests see the mark behind their name, and may type it, too.
+/// Checks a name, and returns it without the [`GUEST_MARK`]. Guests see the mark after their name, and may type it, too.
 fn check_name(name: &str) -> Result<&str, Problem> {
     let unmarked = name.trim().trim_end_matches(GUEST_MARK);
     match check_nick(unmarked) {
@@ -123,7 +125,7 @@ fn check_name(name: &str) -> Result<&str, Problem> {
 }
 
 /// Takes one token from a token bucket, which is kept as the time at which it is full again.
-fn admit(full_at: &Mutex<Instant>, limit: RateLimit, why: &str) -> Result<(), Problem> {
+fn take_token(full_at: &Mutex<Instant>, limit: RateLimit, why: &str) -> Result<(), Problem> {
     let mut full_at = lock(full_at);
     let now = Instant::now();
     let next = now.max(*full_at) + limit.interval;
@@ -190,7 +192,7 @@ impl Guests {
         Ok(())
     }
 
-    /// Admits a guest, and returns their cookie.
+    /// Lets a guest in, and returns their cookie.
     pub(super) async fn join(&self, web: &Web, code: &str, name: &str) -> Result<Credential, Problem> {
         let _changing = self.changing.lock().await;
         self.check_entry(web, code)?;

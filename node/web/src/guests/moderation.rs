@@ -87,7 +87,7 @@ impl Traces {
     /// Reads the room backwards, as far as the author's first message.
     async fn of(author: AuthorId, room: &Room) -> Result<Self, Problem> {
         let mut traces = Self::default();
-        let mut has_later_pin = BTreeSet::new();
+        let mut lines_with_pin_met = BTreeSet::new();
         let mut before = None;
         loop {
             let page = room.export(before).await?;
@@ -100,7 +100,7 @@ impl Traces {
                     && let Some(line) = target
                 {
                     // The messages come newest first, so the first pin that is met for a line is its last.
-                    let is_last_pin = has_later_pin.insert(line);
+                    let is_last_pin = lines_with_pin_met.insert(line);
                     if is_last_pin && message.author() == author {
                         traces.pinned.insert(line);
                     }

@@ -89,6 +89,7 @@ operations! {
         {
             check_partner(&self.web, room, partner).await?;
         }
+        // Whether the typed text returns to the input, because the chosen answer does something else first.
         let mut gives_back = false;
         let command = match self.question_about(&line, &parsed, room.as_ref()).await {
             None => parsed,
@@ -184,7 +185,7 @@ impl Caller {
         if let Some(guest) = self.user.guest() {
             // Checked here, too, because an answer to a question brings a command of its own.
             check_for_guest(&command)?;
-            guest.admit_post()?;
+            guest.charge_post()?;
             // The shared commands would rename the host, and search all of the host's rooms.
             match command {
                 Command::Nick(name) => {
@@ -229,6 +230,7 @@ impl Caller {
                 report => texts.push(report),
             }
         }
+        // `execute` leaves long work on files to its caller. Of that, the page offers only the export of a team.
         if let Some(FileAction::Export(request)) = outcome.transfer {
             texts.push(self.web.exporter.run(&self.web.node, request.team).await?);
         }
@@ -257,7 +259,7 @@ pub(super) fn parse_command(line: String) -> Result<Command, Problem> {
             "nothing was sent: the message is empty, or had an invitation in it and was not kept",
         )),
         Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
-        // The page names no paths, and later messages would wait behind a typed command.
+        // Only a button exports. A typed command could name any folder, and would hold up the page's outbox until it is done.
         Ok(Some(Command::Team(action))) if matches!(*action, TeamAction::Export { .. }) => {
             Err(Problem::new("usage", "click the team's name, then “Rooms” and “Export all rooms”"))
         }
@@ -278,8 +280,8 @@ pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
     if lacks_target(&post) {
         return Err(Problem::new("forbidden", "guests do that with the buttons of a message"));
     }
-    let is_about_a_line = post.target_mut().is_some();
-    if post.is_line() || is_about_a_line { Ok(()) } else { Err(forbidden()) }
+    let has_target = post.target_mut().is_some();
+    if post.is_line() || has_target { Ok(()) } else { Err(forbidden()) }
 }
 
 /// Whether a post is about a line that has yet to be chosen, as with a typed `/react`.

@@ -87,6 +87,7 @@ impl Output {
 
     /// Adds reports as text.
     pub(super) fn render(&mut self, reports: &[Report]) {
+        // A dialog with rows would cover the room that was just entered.
         let shows_rows = !matches!(self.form, Form::NoticesOnly) && self.entered.is_none();
         let mut view = TextView::new(Clock::local());
         for report in reports {

@@ -9,19 +9,21 @@ use crate::calls::Caller;
 
 /// Runs one export at a time, for all pages.
 #[derive(Default)]
-pub(crate) struct Exporter {
+pub(crate) struct TeamExporter {
     running: Mutex<()>,
     progress: watch::Sender<ExportProgress>,
 }
 
-impl Exporter {
+impl TeamExporter {
     pub(crate) async fn run(&self, node: &Client, team: String) -> Result<Report, Problem> {
         let Ok(_running) = self.running.try_lock() else {
             let why = "an export is still running: it appears in the Downloads folder when it is done";
             return Err(Problem::new("too-many-transfers", why));
         };
         let request = ExportRequest { team, folder: None };
-        let exported = Box::pin(export::run(node, request, None, &self.progress)).await;
+        // With neither a folder nor this, the export goes to the system's folder for downloads.
+        let download_dir = None;
+        let exported = Box::pin(export::run(node, request, download_dir, &self.progress)).await;
         self.progress.send_replace(ExportProgress::default());
         Ok(Report::TeamExported(exported?.into()))
     }

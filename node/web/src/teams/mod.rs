@@ -8,7 +8,7 @@ use distchat_client::team::report::{name, role, standing};
 use distchat_node::{AuthorId, RoomName, TeamStanding};
 use serde::Serialize;
 
-pub(super) use self::export::Exporter;
+pub(super) use self::export::TeamExporter;
 use super::desktop::backup;
 use super::{calls::Caller, lines::escaped};
 
@@ -25,7 +25,7 @@ pub(super) struct Team {
     joining: bool,
     /// Whether this node must catch up with a member before the user can act in the team.
     behind: bool,
-    /// Whether the user owns it, and has no backup of that.
+    /// Whether the user owns it, and no backup would give it back to them.
     needs_backup: bool,
     members: Vec<TeamMember>,
     /// Who has left it, or was removed.
@@ -69,8 +69,8 @@ impl From<&distchat_node::TeamEvent> for TeamEvent {
     }
 }
 
-impl From<distchat_node::Team> for Team {
-    fn from(team: distchat_node::Team) -> Self {
+impl Team {
+    fn new(team: distchat_node::Team, needs_backup: bool, former: Vec<AuthorId>) -> Self {
         let nick = |person: &_| escaped(&name(person));
         let members = team.members.iter().map(|member| TeamMember {
             author: member.person.author,
@@ -90,9 +90,9 @@ impl From<distchat_node::Team> for Team {
             standing: standing(&team),
             joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
             behind: team.standing == TeamStanding::Behind,
-            needs_backup: false,
+            needs_backup,
             members: members.collect(),
-            former: Vec::new(),
+            former,
             invitations: invitations.collect(),
             relay: team.relay.as_deref().map(escaped),
             log: team.log.iter().map(TeamEvent::from).collect(),
@@ -127,14 +127,13 @@ pub(super) async fn list(node: &Client) -> Result<Vec<Team>, Problem> {
     }
     let of_node = node.teams().await?;
     let at_risk = backup::teams_at_risk(node, &of_node).await?;
-    let mut teams: Vec<Team> = of_node.into_iter().map(Team::from).collect();
-    for team in &mut teams {
-        team.needs_backup = at_risk.contains(&team.name);
-    }
-    for known in former::list(node, None).await {
-        for team in teams.iter_mut().filter(|team| known.former_teams.contains(&team.name)) {
-            team.former.push(known.person.author);
-        }
+    let known_people = former::list(node, None).await;
+    let mut teams = Vec::new();
+    for team in of_node {
+        let needs_backup = at_risk.contains(&team.name);
+        let former_members = known_people.iter().filter(|known| known.former_teams.contains(&team.name));
+        let former_authors = former_members.map(|known| known.person.author).collect();
+        teams.push(Team::new(team, needs_backup, former_authors));
     }
     Ok(teams)
 }
