@@ -103,7 +103,7 @@ fn gateways() -> Vec<IpAddr> {
     gateways.flat_map(|gateway| gateway.ipv4).map(IpAddr::V4).collect()
 }
 
-/// Whether a host that was just dialled has answered ARP. Only Linux has this table. Blocks briefly.
+/// Whether a host that was just dialled has answered ARP. `None` if the ARP table, which only Linux shows, lacks it. Blocks briefly.
 pub(crate) fn answers_arp(host: IpAddr) -> Option<bool> {
     arp_answer(&std::fs::read_to_string("/proc/net/arp").ok()?, host, &gateways())
 }

@@ -38,6 +38,8 @@ const HEAD_START: Duration = Duration::from_millis(200);
 /// How long to wait for a helper to reach this machine: a little longer than it tries.
 const DIAL_BACK_TIMEOUT: Duration = Duration::from_millis(3500);
 
+/// How long a plain TCP connection to a peer may take.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(3500);
 /// How long a transfer is tested.
 const TRANSFER_DURATION: Duration = Duration::from_secs(5);
 
@@ -91,9 +93,32 @@ pub(super) async fn observe(
     distinct
 }
 
-/// Returns the nodes to connect to, the given ones first. Each address counts as silent until [`meet`] has dialled it.
+/// Returns the nodes to connect to, the given ones first. A node that is both given and found is listed once.
 fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) -> Vec<ObservedPeer> {
-    let candidate = |ip, discovered: Option<&DiscoveredNode>, addresses: Vec<Multiaddr>| ObservedPeer {
+    let mut candidates = Vec::new();
+    for address in given {
+        let Some((ip, peer)) = Prober::destination(address) else { continue };
+        let peer = peer.or_else(|| peer_at(address, &found));
+        let discovered = peer.and_then(|peer| found.remove(&peer));
+        let mut addresses = vec![address.clone()];
+        if let Some(node) = &discovered {
+            addresses.extend(node.addresses.iter().filter(|other| !is_same_address(other, address)).cloned());
+        }
+        candidates.push(undialled(ip, discovered.as_ref(), addresses));
+    }
+    candidates.extend(found.values().map(|node| undialled(node.ip, Some(node), node.addresses.clone())));
+    candidates
+}
+
+fn peer_at(address: &Multiaddr, found: &BTreeMap<PeerId, DiscoveredNode>) -> Option<PeerId> {
+    let (peer, _) =
+        found.iter().find(|(_, node)| node.addresses.iter().any(|other| is_same_address(other, address)))?;
+    Some(*peer)
+}
+
+/// Returns a peer without any results. Each address counts as silent until [`meet`] has dialled it.
+fn undialled(ip: IpAddr, discovered: Option<&DiscoveredNode>, addresses: Vec<Multiaddr>) -> ObservedPeer {
+    ObservedPeer {
         ip,
         by_fallback: discovered.is_some_and(|node| node.interface.is_none()),
         found_on: discovered.and_then(|node| node.interface.clone()),
@@ -106,24 +131,11 @@ fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) 
         clock_ahead_ms: None,
         multicast_test: None,
         dial_backs: Vec::new(),
-    };
-    let mut candidates = Vec::new();
-    for address in given {
-        let Some((ip, peer)) = Prober::destination(address) else { continue };
-        let is_same_address = |other: &Multiaddr| without_peer(other) == without_peer(address);
-        let is_given = |(id, found): &(&PeerId, &DiscoveredNode)| match peer {
-            Some(peer) => **id == peer,
-            None => found.addresses.iter().any(is_same_address),
-        };
-        let known_id = found.iter().find(is_given).map(|(id, _)| *id);
-        let known = known_id.and_then(|id| found.remove(&id));
-        let mut addresses = vec![address.clone()];
-        addresses
-            .extend(known.iter().flat_map(|found| &found.addresses).filter(|other| !is_same_address(other)).cloned());
-        candidates.push(candidate(ip, known.as_ref(), addresses));
     }
-    candidates.extend(found.values().map(|node| candidate(node.ip, Some(node), node.addresses.clone())));
-    candidates
+}
+
+fn is_same_address(one: &Multiaddr, other: &Multiaddr) -> bool {
+    without_peer(one) == without_peer(other)
 }
 
 /// Returns the address without the peer id at its end, if it has one.
@@ -176,13 +188,12 @@ struct DialAttempt {
 async fn dial(address: Multiaddr) -> DialAttempt {
     let (mut prober, mut met) = dial_once(&address).await;
     if met == Err(Unmet::Silence) {
-        let tcp_accepts = is_open(&address).await;
-        let is_tcp_blocked = tcp_accepts == Some(false);
-        if !is_tcp_blocked {
+        let tcp_port = try_tcp_port(&address).await;
+        if tcp_port != TcpPort::Blocked {
             (prober, met) = dial_once(&address).await;
         }
-        if met == Err(Unmet::Silence) && tcp_accepts == Some(true) {
-            // The port is open, so this is not the work of a firewall.
+        if met == Err(Unmet::Silence) && tcp_port == TcpPort::Open {
+            // `Silence` would blame a firewall. `Mute` says that a program is reached, but does not identify itself.
             met = Err(Unmet::Mute);
         }
     }
@@ -199,11 +210,22 @@ async fn dial_once(address: &Multiaddr) -> (Option<Prober>, Result<Met, Unmet>) 
     }
 }
 
-/// Whether a TCP port accepts connections. `None` if the address has no TCP port.
-async fn is_open(address: &Multiaddr) -> Option<bool> {
-    let (ip, _) = Prober::destination(address)?;
-    let port = address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })?;
-    Some(timeout(DIAL_BACK_TIMEOUT, TcpStream::connect((ip, port))).await.is_ok_and(|connected| connected.is_ok()))
+#[derive(PartialEq, Eq)]
+enum TcpPort {
+    Open,
+    Blocked,
+    NotInAddress,
+}
+
+/// Tries a plain connection, without libp2p's handshake.
+async fn try_tcp_port(address: &Multiaddr) -> TcpPort {
+    let Some((ip, _)) = Prober::destination(address) else { return TcpPort::NotInAddress };
+    let port = address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None });
+    let Some(port) = port else { return TcpPort::NotInAddress };
+    match timeout(CONNECT_TIMEOUT, TcpStream::connect((ip, port))).await {
+        Ok(Ok(_)) => TcpPort::Open,
+        _ => TcpPort::Blocked,
+    }
 }
 
 async fn test_with_helper(
@@ -239,7 +261,7 @@ async fn test_with_helper(
     peer.dial_backs.extend(dial_back_udp(helper, own, ports.udp).await);
 }
 
-async fn answer(helper: &mut Prober, request: Request) -> Result<Answer, NoHelp> {
+async fn ask(helper: &mut Prober, request: Request) -> Result<Answer, NoHelp> {
     match helper.ask(request).await {
         Ok(Answer::Refused(refusal)) => Err(NoHelp::Refused(refusal)),
         Ok(answer) => Ok(answer),
@@ -255,7 +277,7 @@ fn mismatched_answer() -> NoHelp {
 /// Returns who the helper is, and how many milliseconds its clock is ahead.
 async fn who(helper: &mut Prober) -> Result<(Who, i64), NoHelp> {
     let began = Instant::now();
-    let Answer::Who(who) = answer(helper, Request::Who).await? else { return Err(mismatched_answer()) };
+    let Answer::Who(who) = ask(helper, Request::Who).await? else { return Err(mismatched_answer()) };
     // Assume that it read its clock half-way through the exchange.
     let return_trip_ms = i64::try_from(began.elapsed().as_millis() / 2).unwrap_or(0);
     let here = i64::try_from(Prober::now_ms()).unwrap_or(i64::MAX);
@@ -285,7 +307,7 @@ async fn test_multicast(helper: &mut Prober, links: &[Link], link: &Link) -> Res
         tokio::time::sleep(HEAD_START).await;
         call(link, &bytes).await
     };
-    let asking = answer(helper, Request::Multicast(own_nonce, helper_nonce));
+    let asking = ask(helper, Request::Multicast(own_nonce, helper_nonce));
     let (answer, called, ()) = futures::join!(asking, calling, listening);
     let Answer::Multicast(there) = answer? else { return Err(mismatched_answer()) };
     Ok(MulticastTest {
@@ -310,7 +332,7 @@ async fn dial_back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<
     };
     // Only a datagram carries the nonce.
     let unused_nonce = 0;
-    let (answer, came) = futures::join!(answer(helper, Request::Dial(via, port, unused_nonce)), came);
+    let (answer, came) = futures::join!(ask(helper, Request::Dial(via, port, unused_nonce)), came);
     let Ok(Answer::Dial(outcome)) = answer else { return None };
     Some(DialBack { via, port, outcome, came })
 }
@@ -334,7 +356,7 @@ async fn dial_back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<
             }
         }
     };
-    let asking = answer(helper, Request::Dial(via, port, nonce));
+    let asking = ask(helper, Request::Dial(via, port, nonce));
     let (answer, came) = futures::join!(asking, timeout(DIAL_BACK_TIMEOUT, came));
     let Ok(Answer::Dial(outcome)) = answer else { return None };
     Some(DialBack { via, port, outcome, came: Some(came.is_ok()) })

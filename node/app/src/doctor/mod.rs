@@ -72,7 +72,7 @@ struct Machine {
     files: Result<Option<Files>, String>,
     neighbours: Result<Vec<(PeerId, Vec<Multiaddr>)>, String>,
     clones: Vec<Device>,
-    has_relays: bool,
+    can_test_relays: bool,
 }
 
 /// Examines everything that `config` uses, and returns the findings. Reports each step to `progress`, as
@@ -88,16 +88,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     let links = machine.links;
 
     progress("listening for other computers");
-    let mut given = Vec::new();
-    let mut undialable = Vec::new();
-    let mut unresolved = Vec::new();
-    for address in &config.connect {
-        match Prober::resolve(address).await.map(|resolved| resolved.into_iter().next()) {
-            Ok(Some(first)) if Prober::destination(&first).is_some() => given.push(first),
-            Ok(_) => undialable.push(address.to_string()),
-            Err(error) => unresolved.push((address.to_string(), error.to_string())),
-        }
-    }
+    let GivenAddresses { dialable: given, undialable, unresolved } = resolve(&config.connect).await;
     let waits_long = config.connect.is_empty();
     let heard = listening::observe(&links, machine.addresses.clone(), waits_long, progress).await;
     let found = heard.found;
@@ -111,7 +102,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     let (connected, awaiting_approval) = running_node(&config).await.unwrap_or_default();
     let mut findings = Vec::new();
     let mut relays = Relays::default();
-    if machine.has_relays {
+    if machine.can_test_relays {
         progress("testing relays");
         match relays::observe(node).await {
             Ok(observed) => relays = observed,
@@ -164,6 +155,28 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     findings
 }
 
+/// The addresses that the user has given.
+struct GivenAddresses {
+    dialable: Vec<Multiaddr>,
+    undialable: Vec<String>,
+    /// Those with an unknown name, each with the resolver's error.
+    unresolved: Vec<(String, String)>,
+}
+
+async fn resolve(addresses: &[Multiaddr]) -> GivenAddresses {
+    let mut dialable = Vec::new();
+    let mut undialable = Vec::new();
+    let mut unresolved = Vec::new();
+    for address in addresses {
+        match Prober::resolve(address).await.map(|resolved| resolved.into_iter().next()) {
+            Ok(Some(first)) if Prober::destination(&first).is_some() => dialable.push(first),
+            Ok(_) => undialable.push(address.to_string()),
+            Err(error) => unresolved.push((address.to_string(), error.to_string())),
+        }
+    }
+    GivenAddresses { dialable, undialable, unresolved }
+}
+
 fn host_of(address: &Multiaddr) -> Option<IpAddr> {
     Prober::destination(address).map(|(ip, _)| ip)
 }
@@ -188,7 +201,7 @@ fn observe(config: &Config) -> std::io::Result<Machine> {
         addresses: if_addrs::get_if_addrs()?.iter().map(if_addrs::Interface::ip).collect(),
         interfaces,
         routes,
-        has_relays: matches!(&files, Ok(Some(on_disk)) if relays::can_be_tested(on_disk)),
+        can_test_relays: matches!(&files, Ok(Some(on_disk)) if relays::can_be_tested(on_disk)),
         files,
         neighbours: inspect::neighbours(config),
         // If the list of clones cannot be read, the node's next start reports that.

@@ -64,7 +64,7 @@ fn title(finding: &Finding) -> String {
     if about.is_empty() { finding.title.clone() } else { format!("[{}] {}", about.join(" "), finding.title) }
 }
 
-/// Appends a text behind a label, broken into lines of equal indent.
+/// Appends a text after a label, broken into lines of equal indent.
 fn push_paragraph(to: &mut String, label: &str, text: &str) {
     let text = escape::visible(text);
     let indent = " ".repeat(label.len());

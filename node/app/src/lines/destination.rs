@@ -15,7 +15,7 @@ pub(super) struct Destination {
     is_entering: bool,
     has_failed_to_enter: bool,
     /// The refused `/join` of a public room. The user confirms it by entering it again.
-    held_join: Option<String>,
+    refused_join: Option<String>,
     /// The rooms that others have left for a successor, each with the warning for somebody who writes there.
     move_warnings: BTreeMap<RoomName, String>,
 }
@@ -34,13 +34,14 @@ impl Destination {
         self.has_failed_to_enter |= tries_to_enter;
     }
 
-    pub(super) fn hold_join(&mut self, line: String) {
-        self.held_join = Some(line);
+    /// The user may have meant a team's room, so this counts as a failure to enter, too.
+    pub(super) fn join_refused(&mut self, line: String) {
+        self.refused_join = Some(line);
         self.has_failed_to_enter = true;
     }
 
-    pub(super) fn is_held_join(&self, line: &str) -> bool {
-        self.held_join.as_deref() == Some(line)
+    pub(super) fn repeats_refused_join(&self, line: &str) -> bool {
+        self.refused_join.as_deref() == Some(line)
     }
 
     pub(super) fn command_started(&mut self, tries_to_enter: bool) {
@@ -51,7 +52,7 @@ impl Destination {
         let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
         if outcome.entered.is_some() {
             self.has_failed_to_enter = false;
-            self.held_join = None;
+            self.refused_join = None;
         } else if self.is_entering && has_failed {
             self.has_failed_to_enter = true;
         }

@@ -42,7 +42,7 @@ impl Session {
             && has_reader
             && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS_TIMEOUT, self.node.contacts()).await
         {
-            self.release(&contacts);
+            self.say_released(&contacts);
         }
 
         let node = self.node.clone();

@@ -97,7 +97,7 @@ async fn await_if_some<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
 
 /// Makes the rooms request receipts from their peers, until this is dropped. The receipts arrive as events.
 async fn request_receipts(node: Client) -> Infallible {
-    // This gets a task of its own: if the main thread asked, each room's answer would wake two threads.
+    // A spawned task runs on the runtime's workers, as the rooms do. So their answers need not wake the main thread.
     let requesting = AbortOnDropHandle::<Infallible>::new(tokio::spawn(async move {
         loop {
             // The answer does not matter. Asking is what makes a room request receipts.
@@ -113,7 +113,7 @@ async fn request_receipts(node: Client) -> Infallible {
     }
 }
 
-/// Returns the room and the author of a line that an update shows.
+/// Returns the room and the author of a message that an update shows.
 fn author_of(update: &Update) -> Option<(&RoomName, AuthorId)> {
     match update {
         Update::Line { room, change: Change::Added(line) } => Some((room, line.author)),
@@ -197,7 +197,7 @@ impl Session {
             name: self.node.profile().to_owned(),
             listen: self.node.listeners(),
         });
-        let is_person = self.input.is_typed() && self.printer.is_text();
+        let is_person = self.is_person();
         // Both notices say that another process runs the node. The one about a second window is meant for people.
         let second_window = if is_person { self.options.second_window.take() } else { None };
         let is_second_window = second_window.is_some();
@@ -222,6 +222,10 @@ impl Session {
         self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
     }
 
+    fn is_person(&self) -> bool {
+        self.input.is_typed() && self.printer.is_text()
+    }
+
     /// Whether to read more input. It waits while a command runs, since that may change the current room.
     fn takes_input(&self) -> bool {
         !self.outbox.is_full() && !self.outbox.has_command() && !self.printer.stdout.is_pending()
@@ -243,9 +247,9 @@ impl Session {
             return self.refuse_unconfirmed(&question);
         }
         if let Some(warning) = command.and_then(|command| self.public_join_warning(command))
-            && !self.destination.is_held_join(&line)
+            && !self.destination.repeats_refused_join(&line)
         {
-            self.destination.hold_join(line);
+            self.destination.join_refused(line);
             let reason = format!("{warning}; for the public room, enter the line again");
             return self.report_unsent(self.input.line_number(), "held-back".into(), &reason);
         }
@@ -275,8 +279,7 @@ impl Session {
 
     /// Returns a warning if a person opens a public room, and may mean one of their team.
     fn public_join_warning(&self, command: &Command) -> Option<String> {
-        let is_person = self.input.is_typed() && self.printer.is_text();
-        if !is_person {
+        if !self.is_person() {
             return None;
         }
         let open: Vec<RoomName> = self.node.rooms().into_iter().map(|info| info.name).collect();
@@ -315,7 +318,7 @@ impl Session {
         let open_room = room.filter(|room| self.node.room(room).is_some());
         match open_room {
             Some(room) => self.outbox.post(self.input.line_number(), room, Post::text(text)),
-            None => self.drop_message(Problem::no_room()),
+            None => self.report_failure(Problem::no_room()),
         }
     }
 
@@ -324,8 +327,8 @@ impl Session {
         self.report_unsent(self.input.line_number(), "held-back".into(), &question.text.replace('\n', " "));
     }
 
-    /// Reports a message that was not sent, now and in the exit code.
-    fn drop_message(&mut self, problem: Problem) {
+    /// Reports a failed post or transfer, now and in the exit code.
+    fn report_failure(&mut self, problem: Problem) {
         self.unsent_exit_code.get_or_insert(Failure::from(problem.clone()).code);
         self.printer.say(&problem.into());
     }
@@ -336,7 +339,7 @@ impl Session {
     }
 
     fn report_unsent(&mut self, number: u64, code: Cow<'static, str>, reason: &str) {
-        self.drop_message(Problem { code, message: format!("line {number} was not sent: {reason}") });
+        self.report_failure(Problem { code, message: format!("line {number} was not sent: {reason}") });
     }
 
     /// Starts to leave once there is nothing more to do.
@@ -363,7 +366,7 @@ impl Session {
                 Some(first) => self.handle_events(first),
                 None => return Some(StopReason::Failed("distchat has stopped unexpectedly".to_owned())),
             },
-            contacts = self.requests.next_contacts() => self.release(&contacts),
+            contacts = self.requests.next_contacts() => self.say_released(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
             input = self.input.next(), if takes_input => self.handle_inputs(input),
             report = self.notices.next(&self.node) => self.say_if_any(report),
@@ -409,7 +412,7 @@ impl Session {
     }
 
     /// Shows the held updates of the conversations that the user has entered, or that `contacts` lists as accepted.
-    fn release(&mut self, contacts: &[Contact]) {
+    fn say_released(&mut self, contacts: &[Contact]) {
         for update in self.requests.release(contacts) {
             self.say_update(update);
         }
@@ -451,7 +454,7 @@ impl Session {
                 Finished::Transfer(reports) => {
                     for report in reports {
                         match report {
-                            Report::Error { code, message } => self.drop_message(Problem { code, message }),
+                            Report::Error { code, message } => self.report_failure(Problem { code, message }),
                             report => self.printer.say(&report),
                         }
                     }
@@ -481,7 +484,7 @@ impl Session {
             self.requests.want(room);
         }
         // The held updates of these rooms can be shown at once. Only the node knows if the command has accepted further ones.
-        self.release(&[]);
+        self.say_released(&[]);
         self.requests.ask_for_contacts(&self.node);
         // Show the events that led to the outcome first.
         if let Some(Some(event)) = self.events.next().now_or_never() {

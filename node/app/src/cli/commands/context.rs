@@ -51,7 +51,8 @@ impl Context {
     /// Carries out a command in a room, and fails if that room could not catch up.
     pub(super) async fn run(&mut self, room: Option<&RoomName>, command: Command) -> Result<(), Failure> {
         let outcome = self.execute(self.execution_in(room), command).await?;
-        match outcome.behind {
+        let sync_problem = outcome.behind;
+        match sync_problem {
             Some(problem) => Err(problem.into()),
             None => Ok(()),
         }

@@ -189,28 +189,10 @@ impl Verb {
 
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let if_new = match self {
-            // The message is waiting on stdin already, and a question would read it as its answer.
-            Self::Send(send) if send.reads_stdin() && answers::has_waiting_input() => IfNewRoom::GoOn,
-            Self::Send(_) => IfNewRoom::Ask,
-            Self::Share(share) if !share.yes => IfNewRoom::Ask,
-            _ => IfNewRoom::GoOn,
-        };
-        context.warn_of_rooms(self.named_rooms(context), if_new).await?;
+        context.warn_of_rooms(self.named_rooms(context), self.if_new_room()).await?;
         let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
-        if written_room.is_some_and(|room| room.is_private() && room.team().is_none()) {
-            // Wait for news from the user's other devices, where the alias may lead to a successor by now. The error is
-            // ignored, since a node of an older release lacks this operation.
-            let _ = context.client.await_devices().await;
-        }
-        if matches!(self, Self::Daemon | Self::Web(_)) {
-            hook::check(context).await?;
-        }
-        let is_about_team = matches!(self, Self::Team(_)) || room.as_ref().is_some_and(|room| room.team().is_some());
-        if is_about_team && let Some(reminder) = old_key::teams_reminder(&context.client).await {
-            context.notice(reminder).await?;
-        }
+        Box::pin(self.prepare(context, room.as_ref())).await?;
         let result = Box::pin(self.perform(context)).await;
         if let Some(room) = written_room
             && result.is_ok()
@@ -229,6 +211,35 @@ impl Verb {
             Some(room) if !is_about_alerts => result.and(context.warn_of_alerts(&room).await),
             _ => result,
         }
+    }
+
+    fn if_new_room(&self) -> IfNewRoom {
+        match self {
+            // The message is waiting on stdin already, and a question would read it as its answer.
+            Self::Send(send) if send.reads_stdin() && answers::has_waiting_input() => IfNewRoom::GoOn,
+            Self::Send(_) => IfNewRoom::Ask,
+            Self::Share(share) if !share.yes => IfNewRoom::Ask,
+            _ => IfNewRoom::GoOn,
+        }
+    }
+
+    /// Waits for what the command depends on, and reminds the user of an unfinished `retire`.
+    async fn prepare(&self, context: &mut Context, room: Option<&RoomName>) -> Result<(), Failure> {
+        // A team removes people without a new room.
+        let may_have_successor = room.is_some_and(|room| room.is_private() && room.team().is_none());
+        if self.writes() && may_have_successor {
+            // Wait for news from the user's other devices, where the alias may lead to a successor by now. The error is
+            // ignored, since a node of an older release lacks this operation.
+            let _ = context.client.await_devices().await;
+        }
+        if matches!(self, Self::Daemon | Self::Web(_)) {
+            hook::check(context).await?;
+        }
+        let is_about_team = matches!(self, Self::Team(_)) || room.is_some_and(|room| room.team().is_some());
+        if is_about_team && let Some(reminder) = old_key::teams_reminder(&context.client).await {
+            context.notice(reminder).await?;
+        }
+        Ok(())
     }
 
     /// Whether the command may write in its room.

@@ -56,7 +56,7 @@ impl ProgressDisplay {
     }
 
     /// Sets the bar's position. The first step does not count towards the rate: resumed work jumps to where it had stopped.
-    pub(super) fn advance(&self, done: u64) {
+    pub(super) fn advance_to(&self, done: u64) {
         let is_first = self.0.position() == 0;
         self.0.set_position(done);
         if is_first {

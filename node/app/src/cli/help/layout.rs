@@ -9,7 +9,7 @@ const EMPTY_COLUMN: usize = 2;
 /// A term, and what it means.
 pub(super) type HelpRow = (String, String);
 
-/// Wraps `text` behind `start`, and indents the further lines as far.
+/// Wraps `text` after `start`, and indents the further lines as far.
 fn wrap(start: &str, text: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {

@@ -17,8 +17,8 @@ struct PeerClock {
     ahead_ms: i64,
 }
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    let clocks: Vec<PeerClock> = seen.peers.iter().filter_map(clock_of).collect();
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
+    let clocks: Vec<PeerClock> = observed.peers.iter().filter_map(clock_of).collect();
     let Some(median) = median(&clocks) else { return Vec::new() };
     let is_skewed = |ahead: i64| ahead.unsigned_abs() > TOLERATED_SKEW_MS.unsigned_abs();
     let skewed: Vec<&PeerClock> = clocks.iter().filter(|clock| is_skewed(clock.ahead_ms)).collect();
@@ -105,9 +105,9 @@ mod tests {
     use crate::doctor::finding::Severity;
 
     fn judge_clocks(aheads: &[i64]) -> Vec<Finding> {
-        let mut seen = healthy();
-        seen.peers = aheads.iter().map(|ahead| ObservedPeer { clock_ahead_ms: Some(*ahead), ..peer() }).collect();
-        judge(&seen)
+        let mut observed = healthy();
+        observed.peers = aheads.iter().map(|ahead| ObservedPeer { clock_ahead_ms: Some(*ahead), ..peer() }).collect();
+        judge(&observed)
     }
 
     #[test]

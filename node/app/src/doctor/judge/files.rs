@@ -13,9 +13,9 @@ const FULL_BELOW: u64 = 32 << 20;
 /// With less free space than this, in bytes, it is time to tidy up.
 const SCARCE_BELOW: u64 = 512 << 20;
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
-    if let Some(files) = &seen.files {
+    if let Some(files) = &observed.files {
         findings.extend(directory(files));
         findings.extend(space(files));
         findings.extend(key(files));
@@ -36,7 +36,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
             ));
         }
     }
-    match &seen.neighbours {
+    match &observed.neighbours {
         Err(why) => findings.push(
             Finding::warning("run-dir", "nodes on this machine cannot find each other without a network")
                 .cause(why.clone())
@@ -135,9 +135,9 @@ mod tests {
     use crate::doctor::finding::Severity;
 
     fn judge_changed(change: impl Fn(&mut Files)) -> Vec<Finding> {
-        let mut seen = healthy();
-        change(seen.files.as_mut().unwrap());
-        judge(&seen).into_iter().filter(|finding| finding.code != "history").collect()
+        let mut observed = healthy();
+        change(observed.files.as_mut().unwrap());
+        judge(&observed).into_iter().filter(|finding| finding.code != "history").collect()
     }
 
     #[track_caller]
@@ -175,12 +175,12 @@ mod tests {
 
     #[test]
     fn run_directory_problems_are_reported() {
-        let mut seen = healthy();
-        seen.files = None;
-        seen.neighbours = Err("/run/x: it belongs to another user".into());
-        let found = only(judge(&seen));
+        let mut observed = healthy();
+        observed.files = None;
+        observed.neighbours = Err("/run/x: it belongs to another user".into());
+        let found = only(judge(&observed));
         assert_eq!((found.code, found.severity), ("run-dir", Severity::Warning));
-        seen.neighbours = Ok(2);
-        assert_eq!(only(judge(&seen)).severity, Severity::Ok);
+        observed.neighbours = Ok(2);
+        assert_eq!(only(judge(&observed)).severity, Severity::Ok);
     }
 }

@@ -6,22 +6,23 @@ use crate::doctor::{
     observed::{Interface, InterfaceKind, Observed},
 };
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
-    findings.extend(no_network(seen));
-    findings.extend(seen.lans().filter_map(multicast_off));
-    findings.extend(misrouted_networks(seen));
-    findings.extend(multicast_route(seen));
-    findings.extend(default_route(seen));
+    findings.extend(no_network(observed));
+    findings.extend(observed.lans().filter_map(multicast_off));
+    findings.extend(misrouted_networks(observed));
+    findings.extend(multicast_route(observed));
+    findings.extend(default_route(observed));
     findings
 }
 
 /// Reports that there is no network on which nodes could be found.
-fn no_network(seen: &Observed) -> Option<Finding> {
+fn no_network(observed: &Observed) -> Option<Finding> {
     let is_usable = |interface: &Interface| (interface.ip6 || !interface.links.is_empty()) && !interface.is_unplugged();
-    let has_lan = seen.interfaces.iter().any(|interface| interface.kind == InterfaceKind::Lan && is_usable(interface));
+    let has_lan =
+        observed.interfaces.iter().any(|interface| interface.kind == InterfaceKind::Lan && is_usable(interface));
     // A peer that was found by broadcast or over IPv6 proves a network, even one with only link-local IPv6 addresses.
-    if has_lan || seen.peers.iter().any(|peer| peer.by_fallback) {
+    if has_lan || observed.peers.iter().any(|peer| peer.by_fallback) {
         return None;
     }
     let is_virtual_with_address = |interface: &&Interface| {
@@ -29,8 +30,8 @@ fn no_network(seen: &Observed) -> Option<Finding> {
     };
     let finding = Finding::error("no-network", "this machine is not on a local network");
     let unplugged =
-        seen.interfaces.iter().find(|interface| interface.kind == InterfaceKind::Lan && interface.is_unplugged());
-    Some(match (unplugged, seen.interfaces.iter().find(is_virtual_with_address)) {
+        observed.interfaces.iter().find(|interface| interface.kind == InterfaceKind::Lan && interface.is_unplugged());
+    Some(match (unplugged, observed.interfaces.iter().find(is_virtual_with_address)) {
         (Some(interface), _) => finding
             .cause(format!("{} has no cable or Wi-Fi connection, or is switched off", interface.name))
             .fix(format!("plug in the cable or join a Wi-Fi network; `ip link set {} up` turns it on", interface.name))
@@ -59,21 +60,21 @@ fn multicast_off(interface: &Interface) -> Option<Finding> {
 }
 
 /// Reports networks whose hosts are reached through another interface.
-fn misrouted_networks(seen: &Observed) -> Vec<Finding> {
+fn misrouted_networks(observed: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
     // Packets to the network of the interface `own` leave through the interface `by`.
-    for (own, by) in &seen.routes.networks {
+    for (own, by) in &observed.routes.networks {
         match by {
             Some(by) if by == own => {}
-            Some(by) => findings.push(lan_elsewhere(seen, own, by)),
+            Some(by) => findings.push(lan_elsewhere(observed, own, by)),
             None => findings.push(lan_unreachable(own)),
         }
     }
     findings
 }
 
-fn lan_elsewhere(seen: &Observed, own: &str, by: &str) -> Finding {
-    let words = seen.interface(by).map_or("another interface", |other| other.kind.words());
+fn lan_elsewhere(observed: &Observed, own: &str, by: &str) -> Finding {
+    let words = observed.interface(by).map_or("another interface", |other| other.kind.words());
     Finding::error("lan-elsewhere", format!("packets to the network of {own} leave through {by}"))
         .cause(format!(
             "{by}, {words}, has a route for the same network that takes precedence, and swallows the packets"
@@ -96,10 +97,10 @@ fn lan_unreachable(own: &str) -> Finding {
 }
 
 /// Reports that the system's route for multicasts leads to something other than a working LAN.
-fn multicast_route(seen: &Observed) -> Option<Finding> {
-    let lan = seen.lans().find(|interface| !interface.is_unplugged())?;
-    let Some(by) = &seen.routes.multicast else { return None };
-    let other = seen.interface(by)?;
+fn multicast_route(observed: &Observed) -> Option<Finding> {
+    let lan = observed.lans().find(|interface| !interface.is_unplugged())?;
+    let Some(by) = &observed.routes.multicast else { return None };
+    let other = observed.interface(by)?;
     if other.kind == InterfaceKind::Lan && !other.is_unplugged() {
         return None;
     }
@@ -120,16 +121,16 @@ fn multicast_route(seen: &Observed) -> Option<Finding> {
 }
 
 /// Reports a default route through a VPN or another virtual interface. It is a warning only if nobody was found.
-fn default_route(seen: &Observed) -> Option<Finding> {
-    let by = seen.routes.default.as_ref()?;
-    let other = seen.interface(by)?;
+fn default_route(observed: &Observed) -> Option<Finding> {
+    let by = observed.routes.default.as_ref()?;
+    let other = observed.interface(by)?;
     // `multicast_route` reports an interface that has both routes.
-    let is_left_to_multicast_route = seen.routes.multicast.as_ref() == Some(by);
+    let is_left_to_multicast_route = observed.routes.multicast.as_ref() == Some(by);
     if other.kind == InterfaceKind::Lan || is_left_to_multicast_route {
         return None;
     }
     let title = format!("the default route leads through {by}, {}", other.kind.words());
-    let finding = if seen.peers.is_empty() {
+    let finding = if observed.peers.is_empty() {
         Finding::warning("default-elsewhere", title)
             .cause(format!("some VPNs also block the local network, and no nodes were found while {by} is up"))
             .fix(format!("try again without {by}, or have it allow LAN access"))
@@ -152,71 +153,71 @@ mod tests {
 
     #[test]
     fn missing_network_is_reported() {
-        let mut seen = healthy();
-        seen.interfaces.retain(|interface| interface.kind == InterfaceKind::Loopback);
-        let found = only(judge(&seen));
+        let mut observed = healthy();
+        observed.interfaces.retain(|interface| interface.kind == InterfaceKind::Loopback);
+        let found = only(judge(&observed));
         assert_eq!((found.code, found.severity), ("no-network", Severity::Error));
         assert!(found.cause.contains("only the loopback interface"));
 
-        let mut seen = healthy();
-        seen.interfaces[1].carrier = Some(false);
-        let found = only(judge(&seen));
+        let mut observed = healthy();
+        observed.interfaces[1].carrier = Some(false);
+        let found = only(judge(&observed));
         assert_eq!((found.code, found.interface.as_deref()), ("no-network", Some("eth0")));
         assert!(found.cause.contains("no cable"));
 
-        let mut seen = healthy();
-        seen.interfaces[1] = interface("docker0", InterfaceKind::Container, "172.17.0.1");
-        let found = only(judge(&seen));
+        let mut observed = healthy();
+        observed.interfaces[1] = interface("docker0", InterfaceKind::Container, "172.17.0.1");
+        let found = only(judge(&observed));
         assert_eq!((found.code, found.interface.as_deref()), ("no-network", Some("docker0")));
     }
 
     #[test]
     fn disabled_multicast_is_reported() {
-        let mut seen = healthy();
-        seen.interfaces[1].multicast = Some(false);
-        let found = only(judge(&seen));
+        let mut observed = healthy();
+        observed.interfaces[1].multicast = Some(false);
+        let found = only(judge(&observed));
         assert_eq!((found.code, found.severity), ("multicast-off", Severity::Error));
     }
 
     #[test]
     fn ipv6_alone_is_a_network() {
-        let mut seen = healthy();
-        seen.interfaces[1].links.clear();
-        seen.interfaces[1].ip6 = true;
-        assert!(judge(&seen).iter().all(|found| found.severity == Severity::Ok), "{:?}", judge(&seen));
+        let mut observed = healthy();
+        observed.interfaces[1].links.clear();
+        observed.interfaces[1].ip6 = true;
+        assert!(judge(&observed).iter().all(|found| found.severity == Severity::Ok), "{:?}", judge(&observed));
     }
 
     #[test]
     fn tunnel_that_captures_the_lan_is_reported() {
-        let mut seen = healthy();
-        seen.interfaces.push(interface("tun0", InterfaceKind::Vpn, "10.8.0.2"));
-        seen.routes.networks = vec![("eth0".into(), Some("tun0".into()))];
-        let found = only(judge(&seen));
+        let mut observed = healthy();
+        observed.interfaces.push(interface("tun0", InterfaceKind::Vpn, "10.8.0.2"));
+        observed.routes.networks = vec![("eth0".into(), Some("tun0".into()))];
+        let found = only(judge(&observed));
         assert_eq!((found.code, found.severity), ("lan-elsewhere", Severity::Error));
         assert_eq!((found.interface.as_deref(), found.direction), (Some("tun0"), Some(Direction::Out)));
         assert!(found.cause.contains("a VPN"), "{}", found.cause);
-        seen.routes.networks = vec![("eth0".into(), None)];
-        assert_eq!(only(judge(&seen)).code, "lan-unreachable");
+        observed.routes.networks = vec![("eth0".into(), None)];
+        assert_eq!(only(judge(&observed)).code, "lan-unreachable");
     }
 
     #[test]
     fn multicast_route_elsewhere_is_reported() {
-        let mut seen = healthy();
-        seen.interfaces.push(interface("dummy0", InterfaceKind::Dummy, "10.99.0.1"));
-        seen.routes.multicast = Some("dummy0".into());
-        seen.routes.default = Some("dummy0".into());
-        let found = only(judge(&seen));
+        let mut observed = healthy();
+        observed.interfaces.push(interface("dummy0", InterfaceKind::Dummy, "10.99.0.1"));
+        observed.routes.multicast = Some("dummy0".into());
+        observed.routes.default = Some("dummy0".into());
+        let found = only(judge(&observed));
         assert_eq!((found.code, found.interface.as_deref()), ("multicast-elsewhere", Some("dummy0")));
         assert_eq!(found.direction, Some(Direction::Out));
     }
 
     #[test]
     fn a_vpn_matters_if_nobody_is_found() {
-        let mut seen = healthy();
-        seen.interfaces.push(interface("wg0", InterfaceKind::Vpn, "10.99.0.1"));
-        seen.routes.default = Some("wg0".into());
-        assert_eq!(only(judge(&seen)).severity, Severity::Ok);
-        seen.peers.clear();
-        assert_eq!(only(judge(&seen)).severity, Severity::Warning);
+        let mut observed = healthy();
+        observed.interfaces.push(interface("wg0", InterfaceKind::Vpn, "10.99.0.1"));
+        observed.routes.default = Some("wg0".into());
+        assert_eq!(only(judge(&observed)).severity, Severity::Ok);
+        observed.peers.clear();
+        assert_eq!(only(judge(&observed)).severity, Severity::Warning);
     }
 }

@@ -18,18 +18,18 @@ mod vpn;
 use super::{finding::Finding, observed::Observed};
 
 /// Returns all findings, worst first.
-pub(crate) fn judge(seen: &Observed) -> Vec<Finding> {
-    let mut findings = interfaces::judge(seen);
-    findings.extend(multicast::judge(seen));
-    findings.extend(peers::judge(seen));
-    findings.extend(reflectors::judge(seen));
-    findings.extend(vpn::judge(seen));
-    findings.extend(transfer::judge(seen));
-    findings.extend(clock::judge(seen));
-    findings.extend(files::judge(seen));
-    findings.extend(relays::judge(seen));
-    relays::excuse_empty_lan(seen, &mut findings);
-    evidence::weigh(seen, &mut findings);
+pub(crate) fn judge(observed: &Observed) -> Vec<Finding> {
+    let mut findings = interfaces::judge(observed);
+    findings.extend(multicast::judge(observed));
+    findings.extend(peers::judge(observed));
+    findings.extend(reflectors::judge(observed));
+    findings.extend(vpn::judge(observed));
+    findings.extend(transfer::judge(observed));
+    findings.extend(clock::judge(observed));
+    findings.extend(files::judge(observed));
+    findings.extend(relays::judge(observed));
+    relays::excuse_empty_lan(observed, &mut findings);
+    evidence::weigh(observed, &mut findings);
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     findings
 }

@@ -16,28 +16,28 @@ use crate::doctor::{
     observed::{InterfaceKind, MulticastCheck, MulticastTest, Observed, ObservedPeer},
 };
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
-    if !seen.mdns {
+    if !observed.mdns {
         findings.push(
             Finding::warning("mdns-off", "this node neither searches for other nodes nor is found")
                 .cause("--no-mdns is set")
                 .fix("remove that option, or use --connect; `distchat config` shows where it is set"),
         );
     }
-    for multicast in &seen.multicast_checks {
+    for multicast in &observed.multicast_checks {
         // Containers and tunnels that drop multicasts keep nobody apart.
-        let lan = seen.interface(&multicast.interface).filter(|interface| interface.kind == InterfaceKind::Lan);
+        let lan = observed.interface(&multicast.interface).filter(|interface| interface.kind == InterfaceKind::Lan);
         // An interface that is unplugged, or has multicast off, is left to `interfaces`.
         if lan.is_some_and(|interface| !interface.has_multicast_off() && !interface.is_unplugged()) {
-            findings.extend(judge_alone(multicast, heard_on(seen, &multicast.interface)));
+            findings.extend(judge_alone(multicast, heard_on(observed, &multicast.interface)));
         }
     }
-    for peer in &seen.peers {
+    for peer in &observed.peers {
         if let Some(test) = &peer.multicast_test {
             // Nobody expects multicast of a VPN.
-            let is_vpn = seen.vpn_to(peer).is_some();
-            let with_peer = judge_with_peer(peer, test, seen);
+            let is_vpn = observed.vpn_to(peer).is_some();
+            let with_peer = judge_with_peer(peer, test, observed);
             findings.extend(with_peer.into_iter().filter(|finding| !is_vpn || finding.severity == Severity::Ok));
         }
     }
@@ -64,9 +64,9 @@ const CODES_ABOUT_THIS_MACHINE: [&str; 3] = ["multicast-in-blocked", "multicast-
 const THERE: &str = "on that machine";
 
 /// Whether any other host's multicasts came in through this interface.
-fn heard_on(seen: &Observed, interface: &str) -> bool {
-    seen.multicast(interface).is_some_and(|multicast| multicast.others)
-        || seen
+fn heard_on(observed: &Observed, interface: &str) -> bool {
+    observed.multicast(interface).is_some_and(|multicast| multicast.others)
+        || observed
             .peers
             .iter()
             .filter_map(|peer| peer.multicast_test.as_ref())
@@ -118,7 +118,7 @@ fn cannot_hear(name: &str) -> Finding {
 }
 
 /// Returns what this machine and a peer can say together.
-fn judge_with_peer(peer: &ObservedPeer, test: &MulticastTest, seen: &Observed) -> Vec<Finding> {
+fn judge_with_peer(peer: &ObservedPeer, test: &MulticastTest, observed: &Observed) -> Vec<Finding> {
     let here = &test.here;
     let ip = peer.ip;
     let gets_out = test.gets_out();
@@ -133,7 +133,7 @@ fn judge_with_peer(peer: &ObservedPeer, test: &MulticastTest, seen: &Observed) -
         findings.push(outgoing_loss(ip, test).with_peer(ip));
     }
     if !gets_in {
-        findings.push(incoming_loss(ip, test, seen).with_peer(ip));
+        findings.push(incoming_loss(ip, test, observed).with_peer(ip));
     }
     findings
 }
@@ -171,7 +171,7 @@ fn outgoing_loss(ip: IpAddr, test: &MulticastTest) -> Finding {
 }
 
 /// Explains why this machine does not hear a peer.
-fn incoming_loss(ip: IpAddr, test: &MulticastTest, seen: &Observed) -> Finding {
+fn incoming_loss(ip: IpAddr, test: &MulticastTest, observed: &Observed) -> Finding {
     let MulticastTest { here, there, .. } = test;
     if let Some(why) = &there.mute {
         Finding::error("multicast-peer-out-blocked", format!("{ip} blocks outgoing mDNS"))
@@ -188,7 +188,7 @@ fn incoming_loss(ip: IpAddr, test: &MulticastTest, seen: &Observed) -> Finding {
             .fix(format!("use only one of {on} and {here}"))
             .on_interface(on)
             .in_direction(Direction::In)
-    } else if test.send_error_here.is_none() && !test.echo_here && !heard_on(seen, here) {
+    } else if test.send_error_here.is_none() && !test.echo_here && !heard_on(observed, here) {
         cannot_hear(here)
     } else {
         lost_on_the_way(here, Direction::In, format!("this machine receives no multicast from {ip}"))
@@ -215,14 +215,14 @@ mod tests {
     use crate::doctor::finding::{Severity, worst};
 
     fn healthy_except(change: impl Fn(&mut MulticastTest)) -> Observed {
-        let mut seen = healthy();
-        seen.multicast_checks[0].others = false;
-        change(seen.peers[0].multicast_test.as_mut().unwrap());
-        seen
+        let mut observed = healthy();
+        observed.multicast_checks[0].others = false;
+        change(observed.peers[0].multicast_test.as_mut().unwrap());
+        observed
     }
 
-    fn check(seen: &Observed, code: &str, direction: Direction) -> Finding {
-        let found = the(judge(seen), code);
+    fn check(observed: &Observed, code: &str, direction: Direction) -> Finding {
+        let found = the(judge(observed), code);
         assert_eq!((found.interface.as_deref(), found.direction), (Some("eth0"), Some(direction)), "{found:?}");
         assert_eq!(found.severity, Severity::Error);
         assert!(!found.cause.is_empty() && !found.fix.is_empty());
@@ -237,55 +237,55 @@ mod tests {
 
     #[test]
     fn own_outgoing_firewall_is_diagnosed() {
-        let mut seen = healthy_except(|test| {
+        let mut observed = healthy_except(|test| {
             test.send_error_here = Some("Operation not permitted".into());
             test.echo_here = false;
             test.there.heard.clear();
         });
-        seen.multicast_checks[0].mute = Some("Operation not permitted".into());
-        seen.multicast_checks[0].echo = false;
-        let found = check(&seen, "multicast-out-blocked", Direction::Out);
+        observed.multicast_checks[0].mute = Some("Operation not permitted".into());
+        observed.multicast_checks[0].echo = false;
+        let found = check(&observed, "multicast-out-blocked", Direction::Out);
         assert!(found.cause.contains("not permitted"));
-        assert_eq!(judge(&seen).len(), 1, "told once, by whoever shows it");
-        seen.peers.clear();
-        check(&seen, "multicast-out-blocked", Direction::Out);
+        assert_eq!(judge(&observed).len(), 1, "told once, by whoever shows it");
+        observed.peers.clear();
+        check(&observed, "multicast-out-blocked", Direction::Out);
     }
 
     #[test]
     fn own_incoming_firewall_is_diagnosed() {
-        let mut seen = healthy_except(|test| {
+        let mut observed = healthy_except(|test| {
             test.echo_here = false;
             test.heard_here.clear();
         });
-        seen.multicast_checks[0].echo = false;
-        check(&seen, "multicast-in-blocked", Direction::In);
-        assert_eq!(judge(&seen).len(), 1);
-        seen.peers.clear();
-        check(&seen, "multicast-in-blocked", Direction::In);
+        observed.multicast_checks[0].echo = false;
+        check(&observed, "multicast-in-blocked", Direction::In);
+        assert_eq!(judge(&observed).len(), 1);
+        observed.peers.clear();
+        check(&observed, "multicast-in-blocked", Direction::In);
         // A machine that hears others is not deaf, even without an echo.
-        seen.multicast_checks[0].others = true;
-        assert_eq!(judge(&seen), []);
+        observed.multicast_checks[0].others = true;
+        assert_eq!(judge(&observed), []);
     }
 
     #[test]
     fn peers_firewall_is_diagnosed() {
-        let seen = healthy_except(|test| {
+        let observed = healthy_except(|test| {
             test.there.heard.clear();
             test.there.echo = false;
         });
-        let found = check(&seen, "multicast-peer-in-blocked", Direction::Out);
+        let found = check(&observed, "multicast-peer-in-blocked", Direction::Out);
         assert!(found.cause.contains("wlan0") && found.cause.contains(PEER), "{}", found.cause);
-        let seen = healthy_except(|test| {
+        let observed = healthy_except(|test| {
             test.heard_here.clear();
             test.there.mute = Some("Operation not permitted".into());
             test.there.echo = false;
         });
-        check(&seen, "multicast-peer-out-blocked", Direction::In);
-        let seen = healthy_except(|test| {
+        check(&observed, "multicast-peer-out-blocked", Direction::In);
+        let observed = healthy_except(|test| {
             test.there.heard.clear();
             test.there.deaf = Some("Address in use".into());
         });
-        check(&seen, "multicast-peer-deaf", Direction::Out);
+        check(&observed, "multicast-peer-deaf", Direction::Out);
     }
 
     #[test]
@@ -301,35 +301,39 @@ mod tests {
 
     #[test]
     fn multicast_on_another_interface_is_diagnosed() {
-        let seen = healthy_except(|test| test.heard_here = vec!["wlan1".into()]);
-        let found = the(judge(&seen), "multicast-crossed");
+        let observed = healthy_except(|test| test.heard_here = vec!["wlan1".into()]);
+        let found = the(judge(&observed), "multicast-crossed");
         assert_eq!((found.interface.as_deref(), found.direction), (Some("wlan1"), Some(Direction::In)));
-        let seen = healthy_except(|test| test.there.heard = vec!["eth9".into()]);
-        assert_eq!(the(judge(&seen), "multicast-crossed").direction, Some(Direction::Out));
+        let observed = healthy_except(|test| test.there.heard = vec!["eth9".into()]);
+        assert_eq!(the(judge(&observed), "multicast-crossed").direction, Some(Direction::Out));
     }
 
     #[test]
     fn taken_mdns_port_is_diagnosed() {
-        let mut seen = healthy();
-        seen.multicast_checks[0].deaf = Some("Address already in use".into());
-        check(&seen, "multicast-deaf", Direction::In);
+        let mut observed = healthy();
+        observed.multicast_checks[0].deaf = Some("Address already in use".into());
+        check(&observed, "multicast-deaf", Direction::In);
     }
 
     #[test]
     fn container_interfaces_are_ignored() {
-        let mut seen = healthy();
-        seen.interfaces[1].kind = InterfaceKind::Container;
-        seen.multicast_checks[0] =
-            MulticastCheck { mute: Some("no".into()), echo: false, others: false, ..seen.multicast_checks[0].clone() };
-        seen.peers.clear();
-        assert_eq!(judge(&seen), []);
+        let mut observed = healthy();
+        observed.interfaces[1].kind = InterfaceKind::Container;
+        observed.multicast_checks[0] = MulticastCheck {
+            mute: Some("no".into()),
+            echo: false,
+            others: false,
+            ..observed.multicast_checks[0].clone()
+        };
+        observed.peers.clear();
+        assert_eq!(judge(&observed), []);
     }
 
     #[test]
     fn disabled_mdns_is_reported() {
-        let mut seen = healthy();
-        seen.mdns = false;
-        assert_eq!(worst(&judge(&seen)), Severity::Warning);
-        the(judge(&seen), "mdns-off");
+        let mut observed = healthy();
+        observed.mdns = false;
+        assert_eq!(worst(&judge(&observed)), Severity::Warning);
+        the(judge(&observed), "mdns-off");
     }
 }

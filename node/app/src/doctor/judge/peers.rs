@@ -17,27 +17,27 @@ const FAMILY: &str = "/distchat/";
 const AVOID_ISOLATION: &str = "turn off client isolation (\"AP isolation\") in the access point, or use another network \
                                such as a phone's hotspot, a VPN, or a daemon that both can reach with --connect";
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for address in &seen.undialable {
+    for address in &observed.undialable {
         findings.push(
             Finding::warning("address-unusable", format!("{address} cannot be dialled"))
                 .cause("an address consists of a host and a TCP port, or a UDP port and quic-v1")
                 .fix("give one such as 192.168.1.20:7650; `distchat peers` on the other machine shows them"),
         );
     }
-    for (address, why) in &seen.unresolved {
+    for (address, why) in &observed.unresolved {
         findings.push(
             Finding::error("name-unknown", format!("the name in {address} cannot be resolved"))
                 .cause(format!("the system says \"{why}\""))
                 .fix("check its spelling, or give the machine's IP address"),
         );
     }
-    findings.extend(seen.peers.iter().flat_map(|peer| of_peer(peer, seen)));
+    findings.extend(observed.peers.iter().flat_map(|peer| of_peer(peer, observed)));
     for via in [Via::Tcp, Via::Udp] {
-        findings.extend(way_in(seen, via));
+        findings.extend(way_in(observed, via));
     }
-    findings.extend(nobody(seen));
+    findings.extend(nobody(observed));
     findings
 }
 
@@ -47,7 +47,7 @@ fn is_distchat(met: &Met) -> bool {
     speaks_own_version || met.family.starts_with(FAMILY) || !met.versions.is_empty()
 }
 
-fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
+fn of_peer(peer: &ObservedPeer, observed: &Observed) -> Vec<Finding> {
     let with_context = |finding: Finding| {
         let finding = if finding.peer.is_none() { finding.with_peer(peer.ip) } else { finding };
         match (&finding.interface, &peer.local_interface) {
@@ -55,7 +55,7 @@ fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
             _ => finding,
         }
     };
-    let Some(met) = peer.met() else { return unreachable(peer, seen).into_iter().map(with_context).collect() };
+    let Some(met) = peer.met() else { return unreachable(peer, observed).into_iter().map(with_context).collect() };
     if !is_distchat(met) {
         // Other programs on the network do not matter, unless the user gave their address.
         let other = Finding::warning("other-program", format!("another program answers at {}", peer.ip))
@@ -69,8 +69,8 @@ fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.push(Finding::ok("peer", format!("{} is reachable and speaks the same version ({})", peer.ip, met.agent)));
     findings.extend(closed_ports(peer));
-    findings.extend(no_help(peer, seen));
-    findings.extend(not_found(peer, seen));
+    findings.extend(no_help(peer, observed));
+    findings.extend(not_found(peer, observed));
     findings.into_iter().map(with_context).collect()
 }
 
@@ -102,7 +102,8 @@ fn port(address: &distchat_node::Multiaddr) -> String {
     port.unwrap_or_else(|| address.to_string())
 }
 
-/// Orders failures by how much they tell, the most telling first: any answer tells more than silence.
+/// Orders failures by how much they tell, the most telling first: any answer tells more than silence. With `Mute`, a
+/// program was reached that did not identify itself; with `Silence`, nothing came back at all.
 fn rank(unmet: &Unmet) -> u8 {
     match unmet {
         Unmet::Other(_) => 0,
@@ -115,7 +116,7 @@ fn rank(unmet: &Unmet) -> u8 {
 }
 
 /// Explains why none of a peer's addresses works.
-fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
+fn unreachable(peer: &ObservedPeer, observed: &Observed) -> Option<Finding> {
     let ports: Vec<String> = peer.dials.iter().map(|(address, _)| port(address)).collect();
     let ip = peer.ip;
     let ports = ports.join(", ");
@@ -124,12 +125,13 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let is_announced = peer.is_found();
     let finding = Finding::error("peer-unreachable", format!("cannot connect to {ip}")).in_direction(Direction::Out);
     if matches!(most_telling, Unmet::NoWay(_) | Unmet::Silence) {
-        if let Some((cause, fix)) = vpn::unreachable(peer, seen, &ports) {
+        if let Some((cause, fix)) = vpn::unreachable(peer, observed, &ports) {
             return Some(finding.cause(cause).fix(fix));
         }
-        if let Some(reflector) = seen.reflected.get(&ip) {
+        if let Some(reflector) = observed.reflected.get(&ip) {
             return Some(reflectors::unrouted(finding, *reflector, &ports));
         }
+        // Where the system does not tell about ARP, an announcement is the only sign of life.
         let shows_life = peer.answers_arp.unwrap_or(is_announced);
         if peer.on_link && !shows_life {
             return Some(isolated(finding, peer));
@@ -212,7 +214,7 @@ fn closed_ports(peer: &ObservedPeer) -> Vec<Finding> {
     findings
 }
 
-fn no_help(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
+fn no_help(peer: &ObservedPeer, observed: &Observed) -> Option<Finding> {
     let Some(Err(why)) = &peer.help else { return None };
     let title = format!("{} could not help to test multicast and this machine's ports", peer.ip);
     Some(match why {
@@ -220,7 +222,7 @@ fn no_help(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
         NoHelp::Refused(Refusal::Often) => Finding::warning("peer-no-help", title)
             .cause("it helps only a few times a minute")
             .fix("run doctor again in a minute"),
-        NoHelp::Refused(_) => explain_refusal(peer, seen, title),
+        NoHelp::Refused(_) => explain_refusal(peer, observed, title),
         NoHelp::Lost(why) => Finding::warning("peer-no-help", title)
             .cause(format!("the test was interrupted: {why}"))
             .fix("run doctor again"),
@@ -228,16 +230,16 @@ fn no_help(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
 }
 
 /// A peer helps only hosts of its own IPv4 subnets. Explains its refusal by where it is.
-fn explain_refusal(peer: &ObservedPeer, seen: &Observed, title: String) -> Finding {
+fn explain_refusal(peer: &ObservedPeer, observed: &Observed, title: String) -> Finding {
     let harmless_cause = if peer.ip.is_ipv6() {
         "it was reached over IPv6, and these tests use IPv4"
-    } else if seen.reflected.contains_key(&peer.ip) && peer.is_found() {
+    } else if observed.reflected.contains_key(&peer.ip) && peer.is_found() {
         "it is on another network, and found through an mDNS reflector"
     } else if peer.on_link {
         return Finding::warning("peer-no-help", title)
             .cause("it does not see this machine on any of its own networks")
             .fix(format!("check that both machines have the same netmask (here: {})", HERE.show_addresses()));
-    } else if seen.vpn_to(peer).is_some() {
+    } else if observed.vpn_to(peer).is_some() {
         "it is reached through a VPN, and these tests are for a LAN"
     } else if peer.is_found() {
         "it is on this link, but in another subnet"
@@ -254,10 +256,10 @@ fn other_network(peer: &ObservedPeer) -> Finding {
 }
 
 /// Reports a peer that was given by address and should have been found.
-fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
+fn not_found(peer: &ObservedPeer, observed: &Observed) -> Option<Finding> {
     let test = peer.multicast_test.as_ref()?;
     let passes = test.gets_in() && test.gets_out();
-    let is_discoverable = seen.mdns && peer.on_link && passes;
+    let is_discoverable = observed.mdns && peer.on_link && passes;
     if peer.is_found() || !is_discoverable {
         return None;
     }
@@ -272,9 +274,9 @@ fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
 }
 
 /// Reports whether others can reach this machine through TCP or UDP. Each peer has tried that in a [`DialBack`].
-fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
+fn way_in(observed: &Observed, via: Via) -> Option<Finding> {
     let mut tried: Vec<(&ObservedPeer, &DialBack)> = Vec::new();
-    for peer in &seen.peers {
+    for peer in &observed.peers {
         if let Some(back) = peer.dial_backs.iter().find(|back| back.via == via) {
             tried.push((peer, back));
         }
@@ -326,21 +328,22 @@ fn has_arrived(back: &DialBack) -> bool {
 }
 
 /// Explains why no node was found. Returns nothing if one was, or if a peer that could not be reached may be one.
-fn nobody(seen: &Observed) -> Vec<Finding> {
-    if seen.peers.iter().any(|peer| peer.met().is_none_or(is_distchat)) {
+fn nobody(observed: &Observed) -> Vec<Finding> {
+    if observed.peers.iter().any(|peer| peer.met().is_none_or(is_distchat)) {
         return Vec::new();
     }
     // Callers are hosts whose mDNS queries arrive. Reflectors are left out, since they only repeat those of others.
-    let callers: Vec<_> = seen.callers.iter().filter(|(ip, _)| !seen.reflected.values().any(|by| by == ip)).collect();
+    let callers: Vec<_> =
+        observed.callers.iter().filter(|(ip, _)| !observed.reflected.values().any(|by| by == ip)).collect();
     if !callers.is_empty() {
-        return callers.into_iter().map(|(ip, interface)| deaf_caller(seen, ip, interface)).collect();
+        return callers.into_iter().map(|(ip, interface)| deaf_caller(observed, ip, interface)).collect();
     }
     // If nodes were announced from another network, `reflectors` reports them.
-    if seen.reflected.is_empty() { vec![nobody_found(seen)] } else { Vec::new() }
+    if observed.reflected.is_empty() { vec![nobody_found(observed)] } else { Vec::new() }
 }
 
-fn nobody_found(seen: &Observed) -> Finding {
-    let lans: Vec<&str> = seen.lans().map(|interface| interface.name.as_str()).collect();
+fn nobody_found(observed: &Observed) -> Finding {
+    let lans: Vec<&str> = observed.lans().map(|interface| interface.name.as_str()).collect();
     let title =
         format!("no nodes were found on {}", if lans.is_empty() { "any network".into() } else { lans.join(", ") });
     let finding = Finding::warning("nobody-found", title)
@@ -359,8 +362,8 @@ fn nobody_found(seen: &Observed) -> Finding {
 }
 
 /// Reports a host whose queries arrive, but which does not answer those of this machine.
-fn deaf_caller(seen: &Observed, ip: &std::net::IpAddr, interface: &str) -> Finding {
-    if seen.routes.gateways.contains(ip) {
+fn deaf_caller(observed: &Observed, ip: &std::net::IpAddr, interface: &str) -> Finding {
+    if observed.routes.gateways.contains(ip) {
         return reflectors::unanswered(*ip, interface);
     }
     Finding::error("peer-deaf", format!("{ip} searches for nodes, but does not hear this machine"))

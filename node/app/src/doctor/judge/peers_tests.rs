@@ -3,12 +3,12 @@ use super::*;
 use crate::doctor::finding::{Severity, worst};
 
 fn dialled(unmet: [Unmet; 2]) -> Observed {
-    let mut seen = healthy();
-    for ((_, met), unmet) in seen.peers[0].dials.iter_mut().zip(unmet) {
+    let mut observed = healthy();
+    for ((_, met), unmet) in observed.peers[0].dials.iter_mut().zip(unmet) {
         *met = Err(unmet);
     }
-    seen.peers[0].dial_backs.clear();
-    seen
+    observed.peers[0].dial_backs.clear();
+    observed
 }
 
 #[test]
@@ -22,15 +22,15 @@ fn a_healthy_peer_is_named() {
 
 #[test]
 fn peer_of_another_version_is_reported() {
-    let mut seen = healthy();
-    for (_, met) in &mut seen.peers[0].dials {
+    let mut observed = healthy();
+    for (_, met) in &mut observed.peers[0].dials {
         let met = met.as_mut().unwrap();
         met.speaks = false;
         met.versions = vec!["9".into()];
         met.agent = "distchat/9.0.0".into();
     }
-    seen.peers[0].dial_backs.clear();
-    let found = only(judge(&seen));
+    observed.peers[0].dial_backs.clear();
+    let found = only(judge(&observed));
     assert_eq!((found.code, found.severity), ("other-version", Severity::Error));
     assert!(found.cause.contains("distchat/9.0.0") && found.cause.contains("version 9;"), "{}", found.cause);
     let own = format!("speaks version {}", own_version());
@@ -39,17 +39,17 @@ fn peer_of_another_version_is_reported() {
 
 #[test]
 fn other_program_is_reported_only_for_a_given_address() {
-    let mut seen = healthy();
-    for (_, met) in &mut seen.peers[0].dials {
+    let mut observed = healthy();
+    for (_, met) in &mut observed.peers[0].dials {
         let met = met.as_mut().unwrap();
         met.speaks = false;
         met.family = "ipfs/0.1.0".into();
         met.versions.clear();
     }
-    seen.peers[0].dial_backs.clear();
-    assert_eq!(only(judge(&seen)).code, "nobody-found");
-    seen.peers[0].found_on = None;
-    the(judge(&seen), "other-program");
+    observed.peers[0].dial_backs.clear();
+    assert_eq!(only(judge(&observed)).code, "nobody-found");
+    observed.peers[0].found_on = None;
+    the(judge(&observed), "other-program");
 }
 
 #[test]
@@ -63,15 +63,15 @@ fn unreachable_peers_are_diagnosed() {
     check([Unmet::Silence, Unmet::Silence], "packets to TCP port 4001, UDP port 4001 (QUIC) get no answer");
     check([Unmet::Silence, Unmet::Refused], "nothing listens");
     check([Unmet::Silence, Unmet::NoWay("No route to host".into())], "No route to host");
-    let mut seen = dialled([Unmet::Silence, Unmet::Silence]);
-    seen.peers[0].found_on = None;
+    let mut observed = dialled([Unmet::Silence, Unmet::Silence]);
+    observed.peers[0].found_on = None;
     for (answers_arp, words) in [(Some(true), "is up"), (Some(false), "not even answer ARP"), (None, "or a firewall")] {
-        seen.peers[0].answers_arp = answers_arp;
-        let cause = only(judge(&seen)).cause;
+        observed.peers[0].answers_arp = answers_arp;
+        let cause = only(judge(&observed)).cause;
         assert!(cause.contains(words) && cause.contains("client isolation"), "{cause}");
     }
-    seen.peers[0].on_link = false;
-    assert!(only(judge(&seen)).cause.contains("or there is no such machine"));
+    observed.peers[0].on_link = false;
+    assert!(only(judge(&observed)).cause.contains("or there is no such machine"));
     let other = dialled([Unmet::Other(distchat_node::PeerId::random()), Unmet::Silence]);
     assert_eq!(only(judge(&other)).code, "peer-other");
     assert_eq!(only(judge(&dialled([Unmet::Mute, Unmet::Silence]))).code, "peer-mute");
@@ -79,10 +79,10 @@ fn unreachable_peers_are_diagnosed() {
 
 #[test]
 fn closed_port_of_a_peer_is_diagnosed() {
-    let mut seen = healthy();
-    let (_, first_dial) = &mut seen.peers[0].dials[0];
+    let mut observed = healthy();
+    let (_, first_dial) = &mut observed.peers[0].dials[0];
     *first_dial = Err(Unmet::Silence);
-    let found = the(judge(&seen), "peer-port-closed");
+    let found = the(judge(&observed), "peer-port-closed");
     assert_eq!((found.severity, found.direction), (Severity::Warning, Some(Direction::Out)));
     assert!(found.title.contains("TCP port 4001"), "{}", found.title);
 }
@@ -90,26 +90,26 @@ fn closed_port_of_a_peer_is_diagnosed() {
 #[test]
 fn own_closed_port_is_diagnosed() {
     for (n, code, words) in [(0, "tcp-in-blocked", "TCP connections"), (1, "udp-in-blocked", "UDP packets")] {
-        let mut seen = healthy();
-        let back = &mut seen.peers[0].dial_backs[n];
+        let mut observed = healthy();
+        let back = &mut observed.peers[0].dial_backs[n];
         back.outcome = Outcome::Silence;
         back.came = Some(false);
-        let found = the(judge(&seen), code);
+        let found = the(judge(&observed), code);
         assert_eq!((found.severity, found.direction), (Severity::Warning, Some(Direction::In)));
         assert_eq!(found.interface.as_deref(), Some("eth0"));
         assert!(found.title.contains(words) && found.title.contains("40000"), "{}", found.title);
         assert!(found.cause.contains("a firewall, on this machine or on the way"), "{}", found.cause);
         // If another peer gets in, this machine's firewall is not the only suspect.
-        seen.peers.push(peer());
-        assert!(the(judge(&seen), code).cause.contains("those from others arrive"));
+        observed.peers.push(peer());
+        assert!(the(judge(&observed), code).cause.contains("those from others arrive"));
     }
 }
 
 #[test]
 fn a_port_that_a_node_has_is_open_if_the_peer_says_so() {
-    let mut seen = healthy();
-    seen.peers[0].dial_backs[0].came = None;
-    assert_eq!(worst(&judge(&seen)), Severity::Ok);
+    let mut observed = healthy();
+    observed.peers[0].dial_backs[0].came = None;
+    assert_eq!(worst(&judge(&observed)), Severity::Ok);
 }
 
 #[test]
@@ -120,46 +120,46 @@ fn peer_that_refuses_probes_is_reported() {
         (NoHelp::Refused(Refusal::Foreign), Severity::Warning),
         (NoHelp::Lost("gone".into()), Severity::Warning),
     ] {
-        let mut seen = healthy();
-        seen.peers[0].help = Some(Err(why));
-        seen.peers[0].multicast_test = None;
-        assert_eq!(the(judge(&seen), "peer-no-help").severity, severity);
+        let mut observed = healthy();
+        observed.peers[0].help = Some(Err(why));
+        observed.peers[0].multicast_test = None;
+        assert_eq!(the(judge(&observed), "peer-no-help").severity, severity);
     }
-    let mut seen = healthy();
-    seen.peers[0].help = Some(Err(NoHelp::Refused(Refusal::Foreign)));
-    seen.peers[0].on_link = false;
-    assert_eq!(the(judge(&seen), "peer-no-help").severity, Severity::Ok, "it was heard, so it is on this link");
-    seen.peers[0].found_on = None;
-    the(judge(&seen), "other-network");
+    let mut observed = healthy();
+    observed.peers[0].help = Some(Err(NoHelp::Refused(Refusal::Foreign)));
+    observed.peers[0].on_link = false;
+    assert_eq!(the(judge(&observed), "peer-no-help").severity, Severity::Ok, "it was heard, so it is on this link");
+    observed.peers[0].found_on = None;
+    the(judge(&observed), "other-network");
 }
 
 #[test]
 fn undiscovered_peer_is_reported_with_its_cause() {
-    let mut seen = healthy();
-    seen.peers[0].found_on = None;
-    assert!(the(judge(&seen), "peer-not-found").cause.contains("in time"));
-    if let Some(Ok(who)) = &mut seen.peers[0].help {
+    let mut observed = healthy();
+    observed.peers[0].found_on = None;
+    assert!(the(judge(&observed), "peer-not-found").cause.contains("in time"));
+    if let Some(Ok(who)) = &mut observed.peers[0].help {
         who.mdns = false;
     }
-    assert!(the(judge(&seen), "peer-not-found").cause.contains("--no-mdns"));
+    assert!(the(judge(&observed), "peer-not-found").cause.contains("--no-mdns"));
 }
 
 #[test]
 fn no_peers_found_is_reported() {
-    let mut seen = healthy();
-    seen.peers.clear();
-    let found = only(judge(&seen));
+    let mut observed = healthy();
+    observed.peers.clear();
+    let found = only(judge(&observed));
     assert_eq!((found.code, found.severity), ("nobody-found", Severity::Warning));
     assert!(found.fix.contains("--connect"));
-    seen.callers = vec![(PEER.parse().unwrap(), "eth0".into())];
-    let found = only(judge(&seen));
+    observed.callers = vec![(PEER.parse().unwrap(), "eth0".into())];
+    let found = only(judge(&observed));
     assert_eq!((found.code, found.severity), ("peer-deaf", Severity::Error));
     assert_eq!((found.interface.as_deref(), found.peer.as_deref()), (Some("eth0"), Some(PEER)));
 }
 
 #[test]
 fn invalid_address_is_reported() {
-    let mut seen = healthy();
-    seen.undialable = vec!["/dns4/example.org/tcp/1".into()];
-    the(judge(&seen), "address-unusable");
+    let mut observed = healthy();
+    observed.undialable = vec!["/dns4/example.org/tcp/1".into()];
+    the(judge(&observed), "address-unusable");
 }

@@ -5,11 +5,11 @@ use std::net::IpAddr;
 use crate::doctor::{finding::Finding, observed::Observed};
 
 /// Reports announced hosts that no node dials, because their addresses are public.
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    let undialled = seen.reflected.iter().filter(|(ip, _)| {
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
+    let undialled = observed.reflected.iter().filter(|(ip, _)| {
         matches!(ip, IpAddr::V4(ip) if !ip.is_private())
-            && !seen.connected.contains(ip)
-            && !seen.peers.iter().any(|peer| peer.ip == **ip)
+            && !observed.connected.contains(ip)
+            && !observed.peers.iter().any(|peer| peer.ip == **ip)
     });
     let finding = |(ip, reflector): (&IpAddr, &IpAddr)| {
         Finding::warning("reflected-public", format!("a node at {ip} is announced, but not dialled"))

@@ -17,16 +17,16 @@ struct RoomGroup<'a> {
     rooms: Vec<&'a str>,
 }
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for group in group_by_relay_and_problem(&seen.relays.rooms) {
+    for group in group_by_relay_and_problem(&observed.relays.rooms) {
         findings.push(of_relay(group.status, &group.rooms.join(", ")));
     }
-    findings.extend(seen.relays.rooms.iter().find_map(of_clock));
-    for moved in &seen.relays.moves {
+    findings.extend(observed.relays.rooms.iter().find_map(of_clock));
+    for moved in &observed.relays.moves {
         findings.push(Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
     }
-    findings.extend(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)));
+    findings.extend(observed.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)));
     findings
 }
 
@@ -42,8 +42,8 @@ fn group_by_relay_and_problem(statuses: &[RoomRelay]) -> Vec<RoomGroup<'_>> {
 }
 
 /// Marks an empty LAN as harmless if a relay is connected: somebody who works from home expects nobody nearby.
-pub(super) fn excuse_empty_lan(seen: &Observed, findings: &mut [Finding]) {
-    let is_served = seen.relays.rooms.iter().any(is_connected);
+pub(super) fn excuse_empty_lan(observed: &Observed, findings: &mut [Finding]) {
+    let is_served = observed.relays.rooms.iter().any(is_connected);
     if !is_served {
         return;
     }

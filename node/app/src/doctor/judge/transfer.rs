@@ -7,8 +7,8 @@ use crate::doctor::{
     observed::{Observed, ObservedPeer},
 };
 
-pub(super) fn judge(seen: &Observed) -> impl Iterator<Item = Finding> {
-    seen.peers.iter().filter_map(|peer| {
+pub(super) fn judge(observed: &Observed) -> impl Iterator<Item = Finding> {
+    observed.peers.iter().filter_map(|peer| {
         let transfer = peer.transfer?;
         let mut finding = of_transfer(peer, transfer).with_peer(peer.ip);
         finding.interface = peer.local_interface.clone();

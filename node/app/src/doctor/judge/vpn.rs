@@ -6,9 +6,11 @@ use crate::doctor::{
     observed::{InterfaceKind, Observed, ObservedPeer},
 };
 
-pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    let vpns =
-        seen.interfaces.iter().filter(|interface| interface.kind == InterfaceKind::Vpn && !interface.is_unplugged());
+pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
+    let vpns = observed
+        .interfaces
+        .iter()
+        .filter(|interface| interface.kind == InterfaceKind::Vpn && !interface.is_unplugged());
     vpns.filter_map(|vpn| {
         let name = &vpn.name;
         let own = vpn.links.first()?.address;
@@ -24,8 +26,8 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 }
 
 /// Returns the cause and the remedy for a peer that does not answer, if a VPN is involved.
-pub(super) fn unreachable(peer: &ObservedPeer, seen: &Observed, ports: &str) -> Option<(String, &'static str)> {
-    match seen.vpn_to(peer) {
+pub(super) fn unreachable(peer: &ObservedPeer, observed: &Observed, ports: &str) -> Option<(String, &'static str)> {
+    match observed.vpn_to(peer) {
         Some(vpn) if !peer.is_found() => Some((
             format!(
                 "no answer from {ports} through {}, a VPN interface: that machine is not in the VPN now, or the VPN's \

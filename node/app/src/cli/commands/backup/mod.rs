@@ -92,11 +92,11 @@ impl BackupJob {
     }
 
     /// Returns an [`archive::Advance`] that moves a progress bar, and fails once a signal has come.
-    fn advance(&self, progress: ProgressDisplay) -> impl Fn(u64) -> io::Result<()> {
+    fn progress_callback(&self, progress: ProgressDisplay) -> impl Fn(u64) -> io::Result<()> {
         let done = Cell::new(0);
         move |bytes| {
             done.set(done.get() + bytes);
-            progress.advance(done.get());
+            progress.advance_to(done.get());
             self.check_not_interrupted()
         }
     }

@@ -113,14 +113,14 @@ impl Restore {
         owner_only::folder().recursive(true).create(data_dir).map_err(|error| write_failure(job, &error))?;
         let scratch = Scratch::beside(&job.directory).map_err(|error| write_failure(job, &error))?;
 
-        let advance = job.advance(ProgressDisplay::bytes("unpacking", Some(metadata.len())));
+        let advance = job.progress_callback(ProgressDisplay::bytes("unpacking", Some(metadata.len())));
         let unpacked = scratch.path().join(UNPACKED);
         archive::unpack(&file, &unpacked, &advance).map_err(refused)?;
         if !unpacked.join(KEY).is_file() {
             return Err(refused(UnpackError::Damaged));
         }
         copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| write_failure(job, &error))?;
-        // Whoever restores a backup has one, and needs no reminder.
+        // Without this record, the page would remind a team's owner to make the backup that they have just restored.
         if let Some(record) = BackupRecord::of_profile(&unpacked) {
             record.save(&unpacked);
         }

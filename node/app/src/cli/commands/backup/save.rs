@@ -77,7 +77,7 @@ impl Backup {
         let write_failure = |error: io::Error| self.write_failure(&error);
         let scratch = Scratch::beside(&self.file).map_err(write_failure)?;
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
-        // This is read first, so that it names no team that the backup lacks.
+        // The record tells the page which teams are backed up. It is made first, so that it names none that the backup lacks.
         let record = BackupRecord::of_profile(&job.directory);
         // The history is copied first. So the other files are at least as new, and list all the rooms that it has.
         let history = self.copy_history(job, &scratch)?;
@@ -85,7 +85,7 @@ impl Backup {
         let sources = self.sources(job, history)?;
 
         let size = sources.iter().filter_map(|source| source.path.metadata().ok()).map(|metadata| metadata.len()).sum();
-        let advance = job.advance(ProgressDisplay::bytes("writing the backup", Some(size)));
+        let advance = job.progress_callback(ProgressDisplay::bytes("writing the backup", Some(size)));
         let unfinished = scratch.path().join("backup");
         let file = owner_only::file().write(true).create(true).open(&unfinished).map_err(write_failure)?;
         let mut writer =

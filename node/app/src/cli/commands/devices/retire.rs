@@ -9,7 +9,7 @@
 //! The file also stays while a team *waits*, because the old profile could not catch up with it.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_client::catch_up;
@@ -52,6 +52,17 @@ pub(crate) struct Retire {
     force: bool,
 }
 
+/// Whether step 3 has taken the old key out of its teams.
+enum TeamsOutcome {
+    Left,
+    /// Some team waits, and the next run tries again.
+    Waiting,
+    /// There was an error, and the next run tries again.
+    Failed,
+    /// There was an error, and `--force` says not to try again.
+    GivenUp,
+}
+
 fn with_profile(config: &Config, profile: String) -> Config {
     Config { profile, ..config.clone() }
 }
@@ -69,32 +80,7 @@ impl Retire {
             let message = format!("profile `{}` is in use by process {process}: stop that first", config.profile);
             return Err(Failure { message, code: IN_USE });
         }
-        let next = with_profile(&config, format!("{}.next", config.profile));
-        let next_directory = profile_directory(&next)?;
-
-        // The folder in which an interrupted run has left its file tells whether that run has swapped the folders.
-        let unswapped = block_in_place(|| Retiring::read(&next_directory))?;
-        let swapped = block_in_place(|| Retiring::read(&directory))?;
-        let is_resumed = unswapped.is_some() || swapped.is_some();
-        let needs_swap = !is_resumed || unswapped.is_some();
-        let mut retiring = match unswapped.or(swapped) {
-            Some(retiring) => {
-                context.client.shutdown().await;
-                retiring
-            }
-            // Step 1.
-            None => {
-                let old = self.ask(context).await?;
-                context.client.shutdown().await;
-                let (new, rooms) = Box::pin(self.make_new_profile(context, &config, &next)).await?;
-                block_in_place(|| Retiring::begin(old, new, rooms, &directory, &next_directory))?
-            }
-        };
-
-        // Step 2.
-        if needs_swap {
-            block_in_place(|| Retiring::swap(&directory, &next_directory))?;
-        }
+        let (mut retiring, is_resumed) = Box::pin(self.swap_in_new_key(context, &config, &directory)).await?;
         let old = retiring.old;
         let new = retiring.new;
         let old_profile = retiring.old_profile.clone();
@@ -115,31 +101,21 @@ impl Retire {
             let teams = retiring.waiting_teams().join(", ");
             failed.push(format!("only the profile {old_profile} can take your old key out of {teams}, and it is gone"));
         }
-        let can_retry_teams = !failed.is_empty() && !self.force;
-        if can_retry_teams {
+        let teams = if failed.is_empty() {
+            if retiring.waiting_teams().is_empty() { TeamsOutcome::Left } else { TeamsOutcome::Waiting }
+        } else if self.force {
+            TeamsOutcome::GivenUp
+        } else {
             failed.push("run this again once that is solved, or add --force to give up".to_owned());
-        }
-        let is_waiting = failed.is_empty() && !retiring.waiting_teams().is_empty();
+            TeamsOutcome::Failed
+        };
 
         // Step 4.
         context.client = start(context, config.profile.clone()).await?;
         spread_retirement(context).await?;
         super::teams::report(context, old, retiring.waiting_teams()).await?;
-        while let Some((room, invited)) = retiring.next_room() {
-            if latest.get(&room).is_some_and(|known| known.lacks_own_successor) {
-                failed.push(format!(
-                    "another device of yours has made a newer {room}, which the old key still reads: ask a member there to `remove` {}, \
-                     and to `invite` {new}",
-                    old.short()
-                ));
-            }
-            // If this room fails, the others must move on all the same.
-            if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), old).await? {
-                failed.push(format!("{} ({problem})", still_readable_warning(&room, old)));
-            }
-            block_in_place(|| retiring.mark_room_done(&directory))?;
-        }
-        let is_finished = !is_waiting && !can_retry_teams;
+        failed.extend(Box::pin(self.replace_rooms(context, &mut retiring, latest, &directory)).await?);
+        let is_finished = matches!(teams, TeamsOutcome::Left | TeamsOutcome::GivenUp);
         if is_finished {
             block_in_place(|| Retiring::end(&directory))?;
         }
@@ -154,7 +130,7 @@ impl Retire {
             context.notice(done).await?;
         }
         context.policy.waiting.linger(&context.client).await;
-        if is_waiting {
+        if matches!(teams, TeamsOutcome::Waiting) {
             let advice = super::teams::waiting_advice(context, retiring.waiting_teams());
             if failed.is_empty() {
                 return Err(Failure::unconfirmed(advice));
@@ -162,6 +138,68 @@ impl Retire {
             failed.push(advice);
         }
         if failed.is_empty() { Ok(()) } else { Err(Failure::unexpected(failed.join("; "))) }
+    }
+
+    /// Steps 1 and 2, as far as they are not done. Returns what is left to do, and whether an earlier run had begun.
+    async fn swap_in_new_key(
+        &self,
+        context: &mut Context,
+        config: &Config,
+        directory: &Path,
+    ) -> Result<(Retiring, bool), Failure> {
+        let next = with_profile(config, format!("{}.next", config.profile));
+        let next_directory = profile_directory(&next)?;
+
+        // The folder in which an interrupted run has left its file tells whether that run has swapped the folders.
+        let unswapped = block_in_place(|| Retiring::read(&next_directory))?;
+        let swapped = block_in_place(|| Retiring::read(directory))?;
+        let is_resumed = unswapped.is_some() || swapped.is_some();
+        let needs_swap = !is_resumed || unswapped.is_some();
+        let retiring = match unswapped.or(swapped) {
+            Some(retiring) => {
+                context.client.shutdown().await;
+                retiring
+            }
+            None => {
+                let old = self.ask(context).await?;
+                context.client.shutdown().await;
+                let (new, rooms) = Box::pin(self.make_new_profile(context, config, &next)).await?;
+                block_in_place(|| Retiring::begin(old, new, rooms, directory, &next_directory))?
+            }
+        };
+
+        if needs_swap {
+            block_in_place(|| Retiring::swap(directory, &next_directory))?;
+        }
+        Ok((retiring, is_resumed))
+    }
+
+    /// Gives each remaining private room a successor. Returns what has failed.
+    async fn replace_rooms(
+        &self,
+        context: &mut Context,
+        retiring: &mut Retiring,
+        mut latest: BTreeMap<RoomName, LatestRoom>,
+        directory: &Path,
+    ) -> Result<Vec<String>, Failure> {
+        let old = retiring.old;
+        let new = retiring.new;
+        let mut failed = Vec::new();
+        while let Some((room, invited)) = retiring.next_room() {
+            if latest.get(&room).is_some_and(|known| known.lacks_own_successor) {
+                failed.push(format!(
+                    "another device of yours has made a newer {room}, which the old key still reads: ask a member there to `remove` {}, \
+                     and to `invite` {new}",
+                    old.short()
+                ));
+            }
+            // If this room fails, the others must move on all the same.
+            if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), old).await? {
+                failed.push(format!("{} ({problem})", still_readable_warning(&room, old)));
+            }
+            block_in_place(|| retiring.mark_room_done(directory))?;
+        }
+        Ok(failed)
     }
 
     /// Explains, and returns the key once the user has agreed to retire it.

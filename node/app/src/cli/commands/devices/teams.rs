@@ -1,4 +1,7 @@
 //! What `distchat retire` does in the user's teams.
+//!
+//! When the old key leaves a team, that undoes those of its removals and invitations which this computer does not know of.
+//! So a team *waits* until a linked or restored profile has heard from a member or the relay.
 
 use std::time::Duration;
 
@@ -14,7 +17,6 @@ const MEMBER_WAIT: Duration = Duration::from_secs(10);
 /// What is left to do in the teams.
 #[derive(Default)]
 pub(super) struct Unfinished {
-    /// The teams of which the old profile may know too little to leave them.
     pub(super) waiting: Vec<String>,
     pub(super) failure: Option<String>,
 }
@@ -36,6 +38,7 @@ pub(super) async fn retire(
         return Ok(Unfinished::default());
     }
 
+    // The next steps are methods of `Node`, which a client does not offer. So the node is started again without one.
     let builder = crate::cli::builder(&context.args).profile(old.profile.clone());
     let online = builder.start().await.map_err(DeviceError::from)?;
     let mut waiting = online.teams().outdated(context.args.linger.max(MEMBER_WAIT)).await;
@@ -50,8 +53,8 @@ pub(super) async fn retire(
         }
     }
 
-    // The old profile has given away its disappearing messages. Online, it would take its rooms for complete, and its
-    // leave would not vouch for those messages.
+    // Leaving a team names the old key's last messages in each room, to mark them as genuine. But the disappearing ones
+    // have moved to the new profile. Online, the old node would take its emptied rooms for complete, and name none of them.
     let offline = async |config| Builder::from(config).offline(true).start().await.map_err(DeviceError::from);
     let old = offline(old).await?;
     let new = offline(new).await?;

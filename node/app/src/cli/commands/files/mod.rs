@@ -72,6 +72,6 @@ impl Bars {
             None => (stage, ProgressDisplay::busy(&format!("{stage} {}", self.name))),
         };
         let (_, bar) = self.shown.get_or_insert_with(new);
-        bar.advance(done.unwrap_or(0));
+        bar.advance_to(done.unwrap_or(0));
     }
 }

@@ -1,4 +1,4 @@
-//! Prints messages, and saves the cursor behind them.
+//! Prints messages, and saves the cursor that follows them.
 //!
 //! The invariant: the saved cursor never passes a message that the reader of stdout has not taken. A pipe holds one message at a
 //! time, so a reader that ends has no further ones in its buffers.

@@ -90,7 +90,7 @@ impl Tail {
         match self.since {
             Some(since) => {
                 printed.last = since.place();
-                show_after(context, &room, since.place(), |line| printed.note_read(line)).await?;
+                show_after(context, &room, since.place(), |line| printed.insert_read(line)).await?;
             }
             None => self.show_newest(context, &room, &mut printed).await?,
         }
@@ -111,7 +111,7 @@ impl Tail {
             printed.last = newest_before_now(room, &newest).await?;
         }
         if self.newest > 0 {
-            return show(context, room, newest, |line| printed.note_read(line)).await;
+            return show(context, room, newest, |line| printed.insert_read(line)).await;
         }
         // With `-n 0`, the message only marks the place. It is not noted as read: if it has only just arrived, its event
         // is to print it.
@@ -220,7 +220,7 @@ impl Default for Printed {
 
 impl Printed {
     /// Notes a message that was read from the room. Returns whether to print it.
-    fn note_read(&mut self, line: &Line) -> bool {
+    fn insert_read(&mut self, line: &Line) -> bool {
         self.read_ids.insert(line.key.id);
         let is_new = self.mark_printed(line);
         let is_withheld = self.is_for_bot && line.non_member;
@@ -230,7 +230,7 @@ impl Printed {
     /// Notes a message that an event reports. Returns whether to print it.
     ///
     /// A bot needs no check here: the node never reports a non-member's message as added.
-    fn note_event(&mut self, line: &Line) -> bool {
+    fn insert_event(&mut self, line: &Line) -> bool {
         let was_read = self.read_ids.remove(&line.key.id);
         if was_read {
             return false;
@@ -276,7 +276,7 @@ async fn follow(
                     && held_back.len() < MAX_HELD_BACK
                 {
                     held_back.push(line);
-                } else if printed.note_event(&line) {
+                } else if printed.insert_event(&line) {
                     context.say(&Report::Line { room: name, line }).await?;
                 }
             }
@@ -290,9 +290,9 @@ async fn follow(
                 if printed.read_ids.len() > MAX_READ_IDS {
                     printed.read_ids.clear();
                 }
-                show_after(context, room, printed.last, |line| printed.note_read(line)).await?;
+                show_after(context, room, printed.last, |line| printed.insert_read(line)).await?;
                 for line in held_back.take().into_iter().flatten() {
-                    if printed.note_event(&line) {
+                    if printed.insert_event(&line) {
                         context.say(&Report::Line { room: room.name().clone(), line }).await?;
                     }
                 }
@@ -350,28 +350,28 @@ mod tests {
     fn future_dated_message_does_not_hide_later_ones() {
         let mut printed = Printed::default();
         let [first, second, third] = [1, 2, 3].map(|n| line(n, "ann", "hi"));
-        assert!(printed.note_read(&first) && printed.note_read(&future(9)));
+        assert!(printed.insert_read(&first) && printed.insert_read(&future(9)));
         // A message that was read is not printed again when its event arrives. Another one is.
-        assert!(!printed.note_event(&first) && printed.note_event(&future(8)));
+        assert!(!printed.insert_event(&first) && printed.insert_event(&future(8)));
         assert_eq!(printed.last, first.key);
 
         // Events were missed, so everything after `last` is read again. Only what is new is printed.
         printed.read_ids.clear();
         assert!(
-            printed.note_read(&second)
-                && printed.note_read(&third)
-                && !printed.note_read(&future(8))
-                && !printed.note_read(&future(9))
+            printed.insert_read(&second)
+                && printed.insert_read(&third)
+                && !printed.insert_read(&future(8))
+                && !printed.insert_read(&future(9))
         );
         assert_eq!(printed.last, third.key);
 
         // The time of message 8 has come.
         printed.read_ids.clear();
-        assert!(!printed.note_read(&line(8, "eve", "from the past")) && printed.note_read(&line(10, "ann", "hi")));
+        assert!(!printed.insert_read(&line(8, "eve", "from the past")) && printed.insert_read(&line(10, "ann", "hi")));
         assert_eq!(printed.last, line(10, "ann", "hi").key);
         assert!(printed.future_dated.is_empty());
         // A late message is printed, but `last` does not go back to it.
-        assert!(printed.note_event(&line(4, "bob", "late")));
+        assert!(printed.insert_event(&line(4, "bob", "late")));
         assert_eq!(printed.last, line(10, "ann", "hi").key);
     }
 
@@ -381,7 +381,7 @@ mod tests {
         for n in 0..=MAX_FUTURE_DATED {
             let mut line = future(1);
             line.key.time = Timestamp::from_millis(n as u64);
-            assert!(printed.note_event(&line));
+            assert!(printed.insert_event(&line));
         }
         assert_eq!(printed.future_dated.len(), MAX_FUTURE_DATED);
     }
