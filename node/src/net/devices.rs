@@ -20,7 +20,7 @@ pub(crate) enum Request {
     /// Only between peers that have proved the same author.
     Hello(Identity),
     /// Asks for the author's key, with proof of the link code that the user has copied from the answering device. `name` is
-    /// the new device's. It is sent once the answerer has proved that it knows the code, too.
+    /// the new device's, and is `None` until the answerer has proved that it knows the code, too.
     Link { proof: Proof, name: Option<String> },
 }
 

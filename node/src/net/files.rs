@@ -9,7 +9,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 /// How many requests a node has under way to one peer.
 pub(crate) const REQUESTS_PER_PEER: usize = 16;
-/// A connection ends if one write takes too long, so a slow link needs short ones.
+/// The transport ends a connection if one write takes too long. On a slow network, that of a whole response would.
 const MAX_WRITE_LEN: usize = 64 * 1024;
 
 /// A request of a peer that has entered the room. Dropping `reply` answers "busy".

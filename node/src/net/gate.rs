@@ -6,6 +6,8 @@
 //!   peer is sent no enter, and its own is answered as if the room were not open.
 //! * Gossip requires only the room's name. So gossipsub is not told that a held peer has subscribed.
 //!
+//! A held peer that has subscribed to a room *waits* for it. A peer is *inside* if anything of the room can reach it.
+//!
 //! The gate decides nothing. It lists who waits and who is inside, and the node admits and revokes. gossipsub cannot be made to
 //! forget a subscription, so revoking closes the connection.
 
@@ -26,9 +28,9 @@ use tokio::sync::Notify;
 
 use super::teams::clearance::Clearances;
 
-/// A member *vouches* for an author by passing on that author's member record. This many such authors are remembered, in all
+/// A member *endorses* an author by passing on that author's member record. This many such authors are remembered, in all
 /// rooms together. Beyond that, the list begins anew.
-const MAX_VOUCHED: usize = 32 * 1024;
+const MAX_ENDORSED: usize = 32 * 1024;
 
 /// Whom a room holds back until they are admitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,9 +44,9 @@ pub(crate) enum Guard {
     Team(TeamId),
 }
 
-/// A peer and a guarded room that it waits for or is inside. See [`Gate::visits`].
+/// A peer and a guarded room that it waits for or is inside. See [`Gate::admission_cases`].
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Visit {
+pub(crate) struct AdmissionCase {
     pub(crate) peer: PeerId,
     pub(crate) topic: Topic,
     pub(crate) author: Option<AuthorId>,
@@ -71,15 +73,16 @@ pub(crate) struct Route {
     pub(crate) since: Instant,
 }
 
-/// A connected peer, and the guarded rooms that it is in without being admitted.
+/// What the node needs to know of a connected peer to decide on its admission.
 #[derive(Clone, Debug)]
-pub(crate) struct UnadmittedPeer {
+pub(crate) struct PeerInfo {
     pub(crate) peer: PeerId,
     pub(crate) route: Route,
     /// Known from the peer's first enter, for whichever room.
     pub(crate) author: Option<AuthorId>,
     /// The address that the user gave, if the peer has answered at one.
     pub(crate) given: Option<Multiaddr>,
+    /// The guarded rooms to which it has subscribed without being admitted.
     pub(crate) waits_for: BTreeSet<Topic>,
 }
 
@@ -113,13 +116,13 @@ struct GateState {
     peers: BTreeMap<PeerId, PeerAccess>,
     /// At most one for each admission, and one import for each room.
     arrivals: Vec<ArrivalRoute>,
-    /// The authors whose member record an entered peer has relayed.
-    vouched: BTreeSet<(Topic, AuthorId)>,
+    /// The authors whose member record a member of the room has passed on.
+    endorsed: BTreeSet<(Topic, AuthorId)>,
 }
 
 #[derive(Debug)]
 struct PeerAccess {
-    candidate: UnadmittedPeer,
+    info: PeerInfo,
     /// Whether the signature of an enter was checked. A peer gets one try.
     is_checked: bool,
     /// The rooms to which the peer has subscribed, open here or not. Gossip limits their number.
@@ -140,7 +143,7 @@ struct Admission {
 impl PeerAccess {
     fn new(peer: PeerId, route: Route) -> Self {
         Self {
-            candidate: UnadmittedPeer { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
+            info: PeerInfo { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
             is_checked: false,
             topics: BTreeSet::new(),
             known_to_gossip: BTreeSet::new(),
@@ -156,7 +159,7 @@ impl GateState {
         let is_guarded = match self.rooms.get(topic) {
             Some(Guard::Team(team)) => return !teams.is_inside(*team, *peer),
             Some(Guard::Earlier) => true,
-            Some(Guard::Public) => self.has_homes || connected.is_some_and(|access| access.candidate.route.is_far),
+            Some(Guard::Public) => self.has_homes || connected.is_some_and(|access| access.info.route.is_far),
             Some(Guard::Nobody) | None => false,
         };
         let is_admitted = || connected.is_some_and(|access| access.admitted.contains_key(topic));
@@ -196,11 +199,11 @@ impl Gate {
     }
 
     /// The peers that wait for a public room, or have answered at an address that the user gave.
-    pub(crate) fn candidates(&self) -> Vec<UnadmittedPeer> {
+    pub(crate) fn candidates(&self) -> Vec<PeerInfo> {
         let state = self.state();
         let mut candidates = Vec::with_capacity(state.peers.len());
         for connected in state.peers.values() {
-            let mut candidate = connected.candidate.clone();
+            let mut candidate = connected.info.clone();
             candidate.waits_for.retain(|topic| state.is_public(topic));
             if !candidate.waits_for.is_empty() || candidate.given.is_some() {
                 candidates.push(candidate);
@@ -209,19 +212,19 @@ impl Gate {
         candidates
     }
 
-    /// The cases that are not decided by home networks:
+    /// The cases that the node decides without regard to home networks:
     ///
-    /// * any peer in an earlier private room,
-    /// * a far peer in a public room,
+    /// * any peer that waits for an earlier private room, or is inside,
+    /// * a far peer that waits for a public room, or is inside,
     /// * a near peer that waits for a public room, if the node has no home networks. Such a peer was far before.
-    pub(crate) fn visits(&self) -> Vec<Visit> {
+    pub(crate) fn admission_cases(&self) -> Vec<AdmissionCase> {
         let state = self.state();
         let earlier_rooms = state.rooms.iter().filter(|(_, guard)| **guard == Guard::Earlier);
         let earlier_topics: BTreeSet<Topic> = earlier_rooms.map(|(topic, _)| *topic).collect();
 
-        let mut visits = Vec::new();
-        for PeerAccess { candidate, known_to_gossip, admitted, .. } in state.peers.values() {
-            let UnadmittedPeer { peer, route, author, waits_for, .. } = candidate;
+        let mut cases = Vec::new();
+        for PeerAccess { info, known_to_gossip, admitted, .. } in state.peers.values() {
+            let PeerInfo { peer, route, author, waits_for, .. } = info;
             let mut topics = earlier_topics.clone();
             if route.is_far || !state.has_homes {
                 topics.extend(waits_for.iter().filter(|topic| state.is_public(topic)));
@@ -232,13 +235,14 @@ impl Gate {
             for topic in topics {
                 let is_waiting = waits_for.contains(&topic);
                 let is_inside = known_to_gossip.contains(&topic) || admitted.contains_key(&topic);
-                let visit = Visit { peer: *peer, topic, author: *author, is_far: route.is_far, is_waiting, is_inside };
+                let case =
+                    AdmissionCase { peer: *peer, topic, author: *author, is_far: route.is_far, is_waiting, is_inside };
                 if is_waiting || is_inside {
-                    visits.push(visit);
+                    cases.push(case);
                 }
             }
         }
-        visits
+        cases
     }
 
     pub(crate) fn take_arrivals(&self) -> Vec<ArrivalRoute> {
@@ -250,15 +254,15 @@ impl Gate {
     pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
         let mut state = self.state();
         let is_public = state.is_public(&topic);
-        let Some(PeerAccess { candidate, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
+        let Some(PeerAccess { info, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
         // A far peer is on none of this machine's networks, so it cannot make one a home.
-        if !is_public || candidate.route.is_far {
+        if !is_public || info.route.is_far {
             return;
         }
         let Some(Admission { has_entered }) = admitted.get_mut(&topic) else { return };
         if !*has_entered {
             *has_entered = true;
-            let route = candidate.route.clone();
+            let route = info.route.clone();
             let is_away = away.contains(&topic);
             state.arrivals.push(ArrivalRoute::Peer { topic, author, route, is_away });
             self.notify();
@@ -275,17 +279,17 @@ impl Gate {
         }
     }
 
-    /// Whether a member has relayed this author's record since the room was opened.
-    pub(crate) fn is_vouched(&self, topic: Topic, author: AuthorId) -> bool {
-        self.state().vouched.contains(&(topic, author))
+    /// Whether a member has passed on this author's record since the room was opened.
+    pub(crate) fn is_endorsed(&self, topic: Topic, author: AuthorId) -> bool {
+        self.state().endorsed.contains(&(topic, author))
     }
 
-    pub(super) fn vouch(&self, topic: Topic, author: AuthorId) {
-        let vouched = &mut self.state().vouched;
-        if vouched.len() >= MAX_VOUCHED {
-            vouched.clear();
+    pub(super) fn endorse(&self, topic: Topic, author: AuthorId) {
+        let endorsed = &mut self.state().endorsed;
+        if endorsed.len() >= MAX_ENDORSED {
+            endorsed.clear();
         }
-        if vouched.insert((topic, author)) {
+        if endorsed.insert((topic, author)) {
             self.notify();
         }
     }
@@ -303,7 +307,7 @@ impl Gate {
         self.state().holds(peer, topic, &self.teams)
     }
 
-    /// Whether a peer in a team's room has yet to confirm a change of its members.
+    /// Whether a peer inside a team's room has yet to confirm the team's new epoch.
     pub(super) fn is_stale(&self, peer: PeerId, topic: &Topic) -> bool {
         matches!(self.state().rooms.get(topic), Some(Guard::Team(team)) if self.teams.is_stale(*team, peer))
     }
@@ -316,13 +320,13 @@ impl Gate {
     pub(super) fn open(&self, topic: Topic, guard: Guard) -> Vec<PeerId> {
         let mut state = self.state();
         state.rooms.insert(topic, guard);
-        let in_room = state.peers.iter().filter(|(_, connected)| connected.topics.contains(&topic));
-        let peers: Vec<PeerId> = in_room.map(|(peer, _)| *peer).collect();
+        let subscribers = state.peers.iter().filter(|(_, connected)| connected.topics.contains(&topic));
+        let peers: Vec<PeerId> = subscribers.map(|(peer, _)| *peer).collect();
         drop(state);
 
         let mut passed = Vec::new();
         for peer in peers {
-            let may_pass = self.subscribed(&peer, topic);
+            let may_pass = self.add_subscription(&peer, topic);
             if may_pass {
                 passed.push(peer);
             }
@@ -334,11 +338,11 @@ impl Gate {
         let mut state = self.state();
         state.rooms.remove(topic);
         let all_authors = (*topic, AuthorId([0; 32]))..=(*topic, AuthorId([u8::MAX; 32]));
-        state.vouched.extract_if(all_authors, |_| true).for_each(drop);
+        state.endorsed.extract_if(all_authors, |_| true).for_each(drop);
         for connected in state.peers.values_mut() {
             connected.admitted.remove(topic);
             connected.away.remove(topic);
-            if connected.candidate.waits_for.remove(topic) {
+            if connected.info.waits_for.remove(topic) {
                 self.notify();
             }
         }
@@ -348,7 +352,7 @@ impl Gate {
     pub(super) fn admit(&self, peer: &PeerId, topic: Topic) -> bool {
         let mut state = self.state();
         let Some(connected) = state.peers.get_mut(peer) else { return false };
-        let waited = connected.candidate.waits_for.remove(&topic);
+        let waited = connected.info.waits_for.remove(&topic);
         if waited {
             connected.admitted.insert(topic, Admission { has_entered: false });
             connected.known_to_gossip.insert(topic);
@@ -356,16 +360,16 @@ impl Gate {
         waited
     }
 
-    /// Notes that a peer is in a room. Returns whether gossipsub may know that: the room is open, and does not hold the
+    /// Notes a peer's subscription. Returns whether gossipsub may know of it: the room is open, and does not hold the
     /// peer back.
-    pub(super) fn subscribed(&self, peer: &PeerId, topic: Topic) -> bool {
+    pub(super) fn add_subscription(&self, peer: &PeerId, topic: Topic) -> bool {
         let mut state = self.state();
         let is_open = state.rooms.contains_key(&topic);
         let is_held = state.holds(peer, &topic, &self.teams);
         if let Some(connected) = state.peers.get_mut(peer) {
             connected.topics.insert(topic);
             if is_held {
-                let is_new = connected.candidate.waits_for.insert(topic);
+                let is_new = connected.info.waits_for.insert(topic);
                 if is_new {
                     self.notify();
                 }
@@ -376,30 +380,31 @@ impl Gate {
         is_open && !is_held
     }
 
-    pub(super) fn unsubscribed(&self, peer: &PeerId, topic: &Topic) {
+    pub(super) fn remove_subscription(&self, peer: &PeerId, topic: &Topic) {
         if let Some(connected) = self.state().peers.get_mut(peer) {
             connected.topics.remove(topic);
             connected.known_to_gossip.remove(topic);
-            if connected.candidate.waits_for.remove(topic) {
+            if connected.info.waits_for.remove(topic) {
                 self.notify();
             }
         }
     }
 
-    /// Each peer with each room that it is in.
+    /// Each peer with each room to which it has subscribed.
     pub(super) fn subscribers(&self) -> Vec<(PeerId, Topic)> {
         let state = self.state();
         state.peers.iter().flat_map(|(peer, access)| access.topics.iter().map(|topic| (*peer, *topic))).collect()
     }
 
     /// Learns a peer's author from an enter. Returns whether the peer is held back from that enter's room.
-    pub(super) fn holds_enter(&self, peer: &PeerId, enter: &Enter) -> bool {
+    pub(super) fn on_enter(&self, peer: &PeerId, enter: &Enter) -> bool {
         self.learn_author(peer, enter);
         if !self.holds(peer, &enter.topic) {
             return false;
         }
-        // The enter shows that the peer is in the room, even if its subscription has not arrived.
-        let may_pass = self.subscribed(peer, enter.topic);
+        // The enter stands in for a subscription that may not have arrived yet. The answer can differ from the one above,
+        // because another task may have let the peer inside its team meanwhile.
+        let may_pass = self.add_subscription(peer, enter.topic);
         !may_pass
     }
 
@@ -413,7 +418,7 @@ impl Gate {
 
         let verifier = Zip215::new(rand::random());
         if verify_peer(&verifier, &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature) {
-            connected.candidate.author = Some(enter.author);
+            connected.info.author = Some(enter.author);
             self.notify();
         }
     }
@@ -423,29 +428,29 @@ impl Gate {
         self.teams.connected(peer);
         let mut state = self.state();
         let GateState { rooms, peers, .. } = &mut *state;
-        let Some(PeerAccess { candidate, known_to_gossip, admitted, .. }) = peers.get_mut(&peer) else {
+        let Some(PeerAccess { info, known_to_gossip, admitted, .. }) = peers.get_mut(&peer) else {
             peers.insert(peer, PeerAccess::new(peer, route));
             return;
         };
         if route.is_far {
-            // Without home networks, the peer has been in public rooms without an admission. Now it needs one.
+            // Without home networks, the peer has been inside public rooms without an admission. Now it needs one.
             for topic in known_to_gossip.iter() {
                 let is_public = rooms.get(topic) == Some(&Guard::Public);
                 if is_public && !admitted.contains_key(topic) {
-                    candidate.waits_for.insert(*topic);
+                    info.waits_for.insert(*topic);
                 }
             }
         }
         // The route stays outbound when a peer that this node has dialled dials back. A dial through a relay does not count.
-        let was_dialled = !candidate.route.is_inbound && !candidate.route.is_far;
-        candidate.route = Route { is_inbound: route.is_inbound && !was_dialled, ..route };
+        let was_dialled = !info.route.is_inbound && !info.route.is_far;
+        info.route = Route { is_inbound: route.is_inbound && !was_dialled, ..route };
         self.notify();
     }
 
     /// Notes that a peer has answered at an address that the user gave.
-    pub(super) fn answered(&self, peer: &PeerId, given: &Multiaddr) {
+    pub(super) fn note_given_address(&self, peer: &PeerId, given: &Multiaddr) {
         if let Some(connected) = self.state().peers.get_mut(peer) {
-            connected.candidate.given = Some(given.clone());
+            connected.info.given = Some(given.clone());
             self.notify();
         }
     }

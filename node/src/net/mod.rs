@@ -73,7 +73,7 @@ pub(crate) use discovery::rundir::neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use files::{FileReply, FileRequest, REQUESTS_PER_PEER};
-pub(crate) use gate::{ArrivalRoute, Gate, Guard, Route, UnadmittedPeer, Visit};
+pub(crate) use gate::{AdmissionCase, ArrivalRoute, Gate, Guard, PeerInfo, Route};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
@@ -209,6 +209,7 @@ enum NetCommand {
         topic: Topic,
         is_away: bool,
     },
+    /// Disconnects a peer, which ends its admissions.
     Revoke {
         peer: PeerId,
     },
@@ -233,10 +234,12 @@ enum NetCommand {
         frame: Box<teams::Frame>,
         reply: teams::GreetingReply,
     },
+    /// Like `Admit`, for all rooms of a team.
     LetIn {
         peer: PeerId,
         team: TeamId,
     },
+    /// Disconnects a stale peer, without waiting for unsent data.
     Expel {
         peer: PeerId,
     },
@@ -332,7 +335,7 @@ impl Network {
         self.ask(|done| NetCommand::Forget { address, done }).await.ok_or(ConnectError::Closed)
     }
 
-    /// Sets what this node's member record says in the room with this handle.
+    /// Sets the author and the nick of this node's member record in the room with this handle.
     pub(crate) fn introduce(&self, handle: u32, room: RoomId, signer: Arc<dyn Signer>, nick: &str) {
         self.members.table().set_identity(handle, room, signer, nick);
     }
@@ -385,7 +388,7 @@ impl Network {
     }
 
     /// Admits a peer that waits at the gate for a room, for as long as it stays connected and the room open. If this node
-    /// `is_away` from the room's homes, the peer is told so first.
+    /// `is_away` from the room's homes, the peer is told so first, so that it does not take this network for a home.
     pub(crate) async fn admit(&self, peer: PeerId, topic: Topic, is_away: bool) {
         // If the network task has ended, so has the connection.
         let _ = self.commands.send(NetCommand::Admit { peer, topic, is_away }).await;
@@ -483,6 +486,7 @@ impl Network {
         }
     }
 
+    /// Counts a frame of signs that was dropped.
     pub(crate) fn signs_dropped(&self) {
         self.counting.presence_dropped.add();
     }

@@ -97,7 +97,7 @@ impl Mailbox {
     }
 
     /// Waits until all earlier work is done.
-    pub(super) async fn settle(&self) {
+    pub(super) async fn wait_until_idle(&self) {
         drop(self.items.lock().await);
     }
 }

@@ -162,7 +162,7 @@ impl Relay {
                 Box::pin(server::run(server, shared.clone(), stop.clone()))
             };
             restart::supervise("the relay", run).await;
-            shared.mailbox.settle().await;
+            shared.mailbox.wait_until_idle().await;
             // The directory must be free by the time that the end is reported.
             drop(shared);
             drop(ended);

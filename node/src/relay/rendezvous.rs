@@ -1,7 +1,7 @@
 //! The nodes that are connected to a relay, their tags, and what each has yet to be told. This does no I/O.
 //!
-//! A node is a *stranger* until it has said hello with the token, and is *welcomed*. A welcome holds for one TCP connection.
-//! A QUIC connection only shows from which address the node's UDP packets come.
+//! A node is a *stranger* until it has said hello with the relay's secret token, and is *welcomed*. A welcome holds for one
+//! TCP connection. A QUIC connection only shows from which address the node's UDP packets come.
 //!
 //! A node's *group* is itself and the nodes that have a tag in common with it. A stranger has none.
 
@@ -74,10 +74,11 @@ impl ConnectedNode {
 
 impl Rendezvous {
     /// Adds a connection, and returns the one that it replaces. A node dials again only if it has given up the old one.
-    pub(super) fn opened(&mut self, now: Instant, peer: PeerId, connection: Connection) -> Option<Connection> {
+    pub(super) fn add_connection(&mut self, now: Instant, peer: PeerId, connection: Connection) -> Option<Connection> {
         let is_tcp = tcp(&connection.remote).is_some();
         self.mark_group_changed(peer);
         if is_tcp {
+            // The node must say hello again on the new connection.
             self.dismiss(now, peer);
         }
         let new = ConnectedNode { tcp: None, quic: None, since: now, tags: None, port: None, mail: BTreeSet::new() };
@@ -85,7 +86,7 @@ impl Rendezvous {
         if is_tcp { node.tcp.replace(connection) } else { node.quic.replace(connection) }
     }
 
-    pub(super) fn closed(&mut self, now: Instant, peer: PeerId, id: ConnectionId) {
+    pub(super) fn remove_connection(&mut self, now: Instant, peer: PeerId, id: ConnectionId) {
         self.mark_group_changed(peer);
         let Some(node) = self.nodes.get_mut(&peer) else { return };
         node.quic.take_if(|quic| quic.id == id);
@@ -225,7 +226,7 @@ mod tests {
         let [ann, bob, eve, stranger] = all;
         let connections = || all.into_iter().zip((0..).map(ConnectionId::new_unchecked));
         for (peer, id) in connections() {
-            rendezvous.opened(now, peer, Connection { id, remote: "/ip4/192.0.2.1/tcp/1".parse().unwrap() });
+            rendezvous.add_connection(now, peer, Connection { id, remote: "/ip4/192.0.2.1/tcp/1".parse().unwrap() });
         }
         for (peer, tag) in [(ann, 1), (bob, 1), (eve, 2)] {
             rendezvous.welcome(now, peer, &[Tag([tag; 32])], None);
@@ -236,7 +237,7 @@ mod tests {
         assert_eq!(heard, [(Some(1), 1), (Some(0), 0), (None, 0)]);
         assert_eq!([now, now + HELLO_TIMEOUT].map(|at| rendezvous.overdue(at)), [vec![], vec![stranger]]);
         for (peer, id) in connections() {
-            rendezvous.closed(now, peer, id);
+            rendezvous.remove_connection(now, peer, id);
         }
         assert!(rendezvous.nodes.is_empty() && rendezvous.by_tag.is_empty() && rendezvous.changed.is_empty());
     }

@@ -222,8 +222,8 @@ impl Server {
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
                 let address = endpoint.get_remote_address();
                 let connection = Connection { id: connection_id, remote: address.clone() };
-                if let Some(old) = self.rendezvous.opened(now, peer_id, connection) {
-                    // A socket is cut by its remote address, so not if the new connection has the same one.
+                if let Some(old) = self.rendezvous.add_connection(now, peer_id, connection) {
+                    // `cut_to` cuts every socket with that remote address, and must not hit the new connection.
                     if old.remote != *address
                         && let Some(abandoned) = tcp(&old.remote)
                     {
@@ -235,7 +235,7 @@ impl Server {
                 self.disconnect(self.rendezvous.overdue(now));
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, .. } => {
-                self.rendezvous.closed(now, peer_id, connection_id);
+                self.rendezvous.remove_connection(now, peer_id, connection_id);
                 self.note_change(&peer_id);
             }
             SwarmEvent::Behaviour(ProtocolsEvent::Requests(Event::Message {
@@ -300,7 +300,7 @@ impl Server {
         let mailbox = self.shared.mailbox.clone();
         match request {
             Request::Hello { token, tags, port } => {
-                let response = self.hello(peer, token, &tags, port);
+                let response = self.on_hello(peer, token, &tags, port);
                 self.respond(channel, response);
             }
             _ if !self.serves(&peer) => self.respond(channel, Response::Refused(Refusal::Token)),
@@ -323,7 +323,7 @@ impl Server {
         }
     }
 
-    fn hello(&mut self, peer: PeerId, token: Token, tags: &[Tag], port: Option<u16>) -> Response {
+    fn on_hello(&mut self, peer: PeerId, token: Token, tags: &[Tag], port: Option<u16>) -> Response {
         let limits = self.shared.config.limits;
         let expected = self.shared.address.borrow().token();
         if aws_lc_rs::constant_time::verify_slices_are_equal(&token.0, &expected.0).is_err() {

@@ -47,7 +47,7 @@ pub(super) fn build(
         vec![Box::new(move |peer, _: &Multiaddr, _| served.borrow().contains(&peer))]
     };
     let config = circuits::Config {
-        // The limit of connections bounds them.
+        // Only served nodes get a reservation, and `Limits::connections` bounds their number.
         max_reservations: usize::MAX,
         reservation_duration: RESERVATION_DURATION,
         reservation_rate_limiters: needs_token(),

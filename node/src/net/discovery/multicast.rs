@@ -157,8 +157,9 @@ pub async fn call(link: &Link, packet: &[u8]) -> io::Result<()> {
     let mut sent = Ok(());
     for n in 0..CALLS {
         if n > 0 {
-            // This leaves half of the period for the last packet's way.
-            tokio::time::sleep(PERIOD / (CALLS as u32 + 2)).await;
+            // The gaps between the packets take half of the period. The other half is for the last packet's way.
+            let gaps = CALLS as u32 - 1;
+            tokio::time::sleep(PERIOD / 2 / gaps).await;
         }
         if let Err(error) = send(SockRef::from(&socket), link.address, packet) {
             sent = Err(error);

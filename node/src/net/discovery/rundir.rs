@@ -35,7 +35,7 @@ const MAX_FILES: usize = 4 * MAX_NEIGHBOURS;
 const MAX_FILE_LEN: u64 = 8192;
 const MAX_ADDRESSES: usize = 32;
 /// The age at which an unfinished file is considered abandoned.
-const STALE_AFTER: Duration = Duration::from_secs(60);
+const ABANDONED_AFTER: Duration = Duration::from_secs(60);
 /// After how many panics the task is given up, and the pause after each.
 const MAX_CRASHES: usize = 5;
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
@@ -109,7 +109,7 @@ async fn watch_dir(
         }
         let addresses = listening.borrow_and_update().clone();
         let scan = task::spawn_blocking(move || {
-            let result = files.ensure_written(&addresses).and_then(|()| Ok(files.others()?));
+            let result = files.ensure_written(&addresses).and_then(|()| Ok(files.scan_others()?));
             (files, result)
         });
         let (returned_files, result) = match scan.await {
@@ -177,7 +177,7 @@ pub(crate) fn neighbours(dir: &Path) -> Result<Neighbours, String> {
         check_own_dir(dir, &fs::metadata("/proc/self")?)?;
         // No node has this id, so all of them are "others".
         let nobody = PeerId::random();
-        Ok(RunFiles::new(dir.to_owned(), nobody).others()?)
+        Ok(RunFiles::new(dir.to_owned(), nobody).scan_others()?)
     };
     list().map_err(|Unusable(why)| why)
 }
@@ -212,7 +212,7 @@ impl RunFiles {
             if is_report_due || !is_listed {
                 return Some(());
             }
-            match files.others() {
+            match files.scan_others() {
                 Ok(others) if others == known => None,
                 _ => Some(()),
             }
@@ -240,7 +240,7 @@ impl RunFiles {
         let draft = self.path(&self.me, "addr.tmp");
         let written = create_private(&draft).and_then(|mut file| file.write_all(text.as_bytes()));
         if let Err(error) = written.and_then(|()| fs::rename(&draft, &addr)) {
-            // An unfinished file is useless. If it cannot be removed now, it is removed once it is stale.
+            // An unfinished file is useless. If it cannot be removed now, it is removed later as abandoned.
             let _ = fs::remove_file(&draft);
             return Err(Unusable(format!(
                 "other profiles on this computer may not find this one: {} ({error})",
@@ -258,7 +258,7 @@ impl RunFiles {
         let draft = self.path(&self.me, "lock.tmp");
         let file = create_private(&draft)?;
         if let Err(error) = self.check_and_lock(&file) {
-            // If the draft cannot be removed now, it is removed once it is stale.
+            // If the draft cannot be removed now, it is removed later as abandoned.
             let _ = fs::remove_file(&draft);
             return Err(error);
         }
@@ -273,7 +273,7 @@ impl RunFiles {
     }
 
     /// Returns the other nodes that are alive, and removes the files of dead ones.
-    fn others(&self) -> io::Result<Neighbours> {
+    fn scan_others(&self) -> io::Result<Neighbours> {
         let mut others = Neighbours::new();
         for entry in fs::read_dir(&self.dir)?.take(MAX_FILES).flatten() {
             if others.len() >= MAX_NEIGHBOURS {
@@ -283,7 +283,7 @@ impl RunFiles {
             match path.extension().and_then(|extension| extension.to_str()) {
                 Some("addr") => {}
                 Some("tmp") => {
-                    remove_if_stale(&path);
+                    remove_if_abandoned(&path);
                     continue;
                 }
                 _ => continue,
@@ -341,10 +341,10 @@ fn read_addresses(path: &Path) -> Option<Vec<Multiaddr>> {
     addresses.filter(|addresses| !addresses.is_empty())
 }
 
-fn remove_if_stale(path: &Path) {
+fn remove_if_abandoned(path: &Path) {
     let modified = fs::metadata(path).and_then(|metadata| metadata.modified());
     let age = modified.ok().and_then(|modified| SystemTime::now().duration_since(modified).ok());
-    if age.is_some_and(|age| age > STALE_AFTER) {
+    if age.is_some_and(|age| age > ABANDONED_AFTER) {
         // Another node may have removed it already, or will.
         let _ = fs::remove_file(path);
     }
@@ -400,12 +400,12 @@ mod tests {
         let mut b = files(&dir);
         a.ensure_written(&addresses(1)).unwrap();
         b.ensure_written(&addresses(2)).unwrap();
-        assert_eq!(a.others().unwrap(), Neighbours::from([(b.me, addresses(2))]));
-        assert_eq!(b.others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
+        assert_eq!(a.scan_others().unwrap(), Neighbours::from([(b.me, addresses(2))]));
+        assert_eq!(b.scan_others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
         b.ensure_written(&addresses(3)).unwrap();
-        assert_eq!(a.others().unwrap(), Neighbours::from([(b.me, addresses(3))]));
+        assert_eq!(a.scan_others().unwrap(), Neighbours::from([(b.me, addresses(3))]));
         b.remove();
-        assert_eq!(a.others().unwrap(), Neighbours::new());
+        assert_eq!(a.scan_others().unwrap(), Neighbours::new());
         assert_eq!(fs::read_dir(&dir).unwrap().count(), 2, "only a's files are left");
     }
 
@@ -417,7 +417,7 @@ mod tests {
         a.ensure_written(&addresses(1)).unwrap();
         b.ensure_written(&addresses(2)).unwrap();
         drop(b);
-        assert_eq!(a.others().unwrap(), Neighbours::new());
+        assert_eq!(a.scan_others().unwrap(), Neighbours::new());
         assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 2);
     }
 
@@ -431,7 +431,7 @@ mod tests {
         fs::remove_dir_all(&dir).unwrap();
         a.ensure_written(&addresses(1)).unwrap();
         b.ensure_written(&addresses(2)).unwrap();
-        assert_eq!(b.others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
+        assert_eq!(b.scan_others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
     }
 
     #[test]
@@ -444,9 +444,9 @@ mod tests {
         fs::write(temp.path().join("readme.addr"), "hello").unwrap();
         fs::write(temp.path().join("x.addr.tmp"), "hello").unwrap();
         fs::write(b.path(&b.me, "addr"), [0xff, 0xfe]).unwrap();
-        assert_eq!(a.others().unwrap(), Neighbours::new());
+        assert_eq!(a.scan_others().unwrap(), Neighbours::new());
         fs::write(b.path(&b.me, "addr"), "/ip4/127.0.0.1/tcp/1\nnonsense\n").unwrap();
-        assert_eq!(a.others().unwrap(), Neighbours::new());
+        assert_eq!(a.scan_others().unwrap(), Neighbours::new());
     }
 
     #[cfg(unix)]

@@ -2,7 +2,7 @@
 //!
 //! Gossip is for what people say to each other. An author who says more than anybody can read is not refused. But what
 //! exceeds the author's share is left to anti-entropy, which fetches it after everybody else's messages, from any node that
-//! has it. It is not forwarded either, so it costs the mesh no more than one node. An author's messages count whichever peer
+//! has it. It is not forwarded either, so the cost does not spread to other nodes. An author's messages count whichever peer
 //! sends them. Only messages that were verified count, so nobody can use up another author's share.
 //!
 //! An author's share depends on what the others say (see [`super::author_rates`]).

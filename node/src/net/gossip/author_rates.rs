@@ -58,7 +58,7 @@ impl AuthorRates {
     /// Counts what a speaker has said.
     pub(super) fn count(&mut self, now: Instant, speaker: Speaker, bytes: u64) {
         self.advance_period(now);
-        // If there are more authors than this, little is left for each anyway.
+        // Further authors are not counted. Among so many, the limit for all authors leaves little to each anyway.
         if self.counted.len() >= MAX_AUTHORS && !self.counted.contains_key(&speaker) {
             return;
         }
@@ -101,8 +101,7 @@ impl AuthorRates {
             0 => AUTHOR,
             others => {
                 let bytes = (LOUDER * others).clamp(AMONG_OTHERS, AUTHOR.per_second);
-                // The others may have to wait for a burst, so it is no more than this speaker may say in a quarter of a
-                // second.
+                // The others' frames wait while a burst is processed. So a burst is at most a quarter of a second's share.
                 Rate { per_second: bytes, burst: AUTHOR.burst.min(bytes / 4) }
             }
         }

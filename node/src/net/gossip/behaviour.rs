@@ -98,7 +98,8 @@ impl Gossip {
         let bytes = sealed.len();
         let published = self.gossipsub.publish(gossip_topic(topic), sealed);
 
-        // A frame counts towards the author's limit even if the queues are full, or they would be filled ever faster.
+        // The author's limit paces this node's publishing. A frame that found the queues full counts, too: otherwise
+        // publishing would speed up just when the peers cannot keep up.
         let has_subscribers = matches!(published, Ok(_) | Err(PublishError::AllQueuesFull(_)));
         if has_subscribers {
             self.heartbeat.note_frame(Instant::now());
@@ -259,7 +260,7 @@ impl Gossip {
         self.peer_limits.given_up()
     }
 
-    /// Gives gossipsub the subscription of a peer that may now be in the room. Until then it was withheld by the [`Gate`],
+    /// Gives gossipsub the subscription of a peer that is no longer held back. Until then it was withheld by the [`Gate`],
     /// which keeps peers out of rooms to which they were not admitted.
     pub(in crate::net) fn replay_subscription(&mut self, peer: PeerId, topic: &Topic) {
         let Some(id) = self.peer_limits.connection_to(peer) else { return };
@@ -347,7 +348,7 @@ impl NetworkBehaviour for Gossip {
         }
         let polled = self.gossipsub.poll(cx);
         if polled.is_pending() {
-            self.heartbeat.drained(now);
+            self.heartbeat.note_drained(now);
         }
         polled
     }

@@ -1,8 +1,8 @@
 //! Splits frames that name thousands of topics into chunks.
 //!
 //! A node in thousands of rooms names all of them to a new peer in one frame. When gossipsub meets a peer in n topics at
-//! once, it compares each with each, and the network task would stand still meanwhile. So gossipsub gets such a frame in
-//! chunks, between which everything else has its turn.
+//! once, it compares each topic with each other, and the network task would stand still meanwhile. So gossipsub gets
+//! such a frame in chunks, between which everything else has its turn.
 
 use std::{collections::VecDeque, hash::Hash};
 

@@ -2,7 +2,7 @@
 //!
 //! In a crowd, the author has sent its frame to everybody, and forwarding is only a second path. An immediate copy would compete with
 //! the first one, and two neighbours in the mesh would send the frame to each other. gossipsub does not forward a frame to a
-//! peer that has sent a copy. So after random waits only one of the two sends it.
+//! peer from which it has got a copy. So after random waits only one of the two sends it.
 
 use std::{
     collections::BTreeMap,

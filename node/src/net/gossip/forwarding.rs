@@ -24,7 +24,8 @@ pub(super) struct Forwarding {
 }
 
 impl Forwarding {
-    /// Reports a verdict to gossipsub, which forwards the frames that it is told to accept.
+    /// Reports a verdict to gossipsub, which forwards the frames that it is told to accept. `crowd` is `None` in a small
+    /// room.
     pub(super) fn forward_or_drop(
         &mut self,
         gossipsub: &mut Gossipsub,
@@ -42,6 +43,7 @@ impl Forwarding {
             && let Some(crowd) = crowd
             && sender_reaches_mesh(gossipsub, ticket, crowd)
         {
+            // Every receiver should have the frame already, so this copy can wait.
             let is_deferred = self.deferred.add(&ticket.id, ticket.from, crowd.len());
             if is_deferred {
                 return;

@@ -1,7 +1,7 @@
 //! Keeps gossipsub from seeing the peers that the [`Gate`] holds back.
 //!
 //! gossipsub sends a topic's frames to whoever subscribes or asks to join the mesh, and cannot be made to forget a
-//! subscription. So the gate withholds each subscription until the room is open and the peer may be in it.
+//! subscription. So the gate withholds each subscription until the room is open and does not hold the peer back.
 
 use std::fmt::Debug;
 
@@ -36,7 +36,7 @@ impl Gated {
             let Some(topic) = room_topic(&subscription.topic_hash) else { return false };
             let is_unsubscribe = !is_one_of(&subscription.action, &["Subscribe"]);
             if is_unsubscribe {
-                self.gate.unsubscribed(&peer, &topic);
+                self.gate.remove_subscription(&peer, &topic);
                 return true;
             }
             // The gate remembers the subscriptions that it withholds, so gossipsub's limit must apply here, too.
@@ -44,7 +44,7 @@ impl Gated {
             if !is_within_limit {
                 return false;
             }
-            self.gate.subscribed(&peer, topic)
+            self.gate.add_subscription(&peer, topic)
         });
         // A graft is a request to join the mesh.
         let is_held = |topic: Option<Topic>| topic.is_some_and(|topic| self.gate.holds(&peer, &topic));

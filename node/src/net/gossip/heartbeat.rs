@@ -14,7 +14,8 @@ use super::{FromHandler, control::is_one_of};
 const AFTER_FRAME: Duration = Duration::from_secs(6);
 /// The same after something that may change a mesh: until its back-offs are over.
 const AFTER_CHANGE: Duration = Duration::from_secs(90);
-/// The time between beats after that, while there are connections. A peer may have asked for a longer back-off.
+/// The time between beats after that, while there are connections. Beats do not stop altogether, because a peer may
+/// have asked for a back-off that outlasts [`AFTER_CHANGE`].
 const RESTING_INTERVAL: Duration = Duration::from_secs(15);
 
 #[derive(Debug)]
@@ -54,7 +55,7 @@ impl Heartbeat {
     }
 
     /// Notes that gossipsub was polled until it had nothing more to report.
-    pub(super) fn drained(&mut self, now: Instant) {
+    pub(super) fn note_drained(&mut self, now: Instant) {
         self.drained = Some(now);
     }
 
@@ -92,7 +93,7 @@ mod tests {
         heartbeat.note_frame(start);
         assert!(heartbeat.is_lively(later - AFTER_FRAME) && !heartbeat.is_lively(later));
         assert!(heartbeat.is_due(later, false), "the process was stopped with an event waiting");
-        heartbeat.drained(later);
+        heartbeat.note_drained(later);
         assert!(!heartbeat.is_due(later + RESTING_INTERVAL / 2, true));
         assert!(heartbeat.is_due(later + RESTING_INTERVAL, true) && !heartbeat.is_due(later + RESTING_INTERVAL, false));
     }

@@ -38,7 +38,7 @@ impl Strangers {
     }
 }
 
-/// A limit, and since when less than half of it has been left.
+/// Detects a flood: a limit that delays nothing, and since when less than half of it has been left.
 #[derive(Debug)]
 struct Blame {
     bucket: TokenBucket,

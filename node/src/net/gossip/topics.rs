@@ -73,7 +73,7 @@ impl DataTransform for OwnTopics {
 /// bytes.
 const FOREIGN_PER_PEER: usize = 1024;
 const FOREIGN_POOL: usize = 128 * 1024;
-/// The most for one peer. It is more than a node can have at once, because unsubscribing gives nothing back.
+/// The most for one peer. It is more than a node can have at once, because unsubscribing does not lower the count.
 const MAX_FOREIGN_PER_PEER: usize = 2 * MAX_TOPICS;
 
 /// Decides which subscriptions of peers gossipsub notes.

@@ -35,7 +35,7 @@ const TIME_TO_ENTER: Duration = Duration::from_secs(5);
 /// How many connections of room members are never closed.
 const KEPT_MEMBERS: usize = 16;
 /// How often a member that is alone at its address makes way for a newcomer. It would dial again and displace the next
-/// one, so without a limit a crowd would never settle.
+/// one, so without a limit the connections of a large network would never settle.
 const ROTATION: Duration = Duration::from_secs(60);
 /// How many handshakes an address may begin at once, and how many a second after that.
 const ATTEMPT_RATE: Rate = Rate { burst: 64, per_second: 8 };
@@ -57,7 +57,7 @@ pub(super) enum Denied {
     #[error("too many connections with this peer")]
     TooManyWithPeer,
     #[error("too many outgoing connections")]
-    Dialled,
+    TooManyDialled,
 }
 
 /// Limits the connection attempts of each address with a token bucket.
@@ -118,40 +118,40 @@ impl InboundConnections {
     fn admit(
         &mut self,
         id: ConnectionId,
-        inbound: InboundConnection,
+        newcomer: InboundConnection,
         entered: impl Fn(&PeerId) -> bool,
     ) -> Result<Option<Evicted>, Denied> {
         let mut by_origin: BTreeMap<Origin, usize> = BTreeMap::new();
-        for inbound in self.connections.values() {
-            *by_origin.entry(inbound.origin).or_default() += 1;
+        for other in self.connections.values() {
+            *by_origin.entry(other.origin).or_default() += 1;
         }
         let count = |origin: &Origin| by_origin.get(origin).copied().unwrap_or(0);
-        if count(&inbound.origin) >= MAX_PER_ORIGIN && inbound.origin != CIRCUIT_ORIGIN {
+        if count(&newcomer.origin) >= MAX_PER_ORIGIN && newcomer.origin != CIRCUIT_ORIGIN {
             return Err(Denied::TooManyFromAddress);
         }
         let too_much_quic =
-            inbound.is_quic && self.connections.values().filter(|other| other.is_quic).count() >= MAX_OVER_QUIC;
+            newcomer.is_quic && self.connections.values().filter(|other| other.is_quic).count() >= MAX_OVER_QUIC;
 
         let mut evicted = None;
         if self.connections.len() >= self.places || too_much_quic {
-            let (peer, connection) = self.choose_evicted(&inbound, too_much_quic, count, entered)?;
+            let (peer, connection) = self.choose_evicted(&newcomer, too_much_quic, count, entered)?;
             self.connections.remove(&connection);
             evicted = Some((peer, connection));
         }
-        self.connections.insert(id, inbound);
+        self.connections.insert(id, newcomer);
         Ok(evicted)
     }
 
-    /// Chooses the connection that makes way for `inbound`. `count` tells how many connections an address has.
+    /// Chooses the connection that makes way for `newcomer`. `count` tells how many connections an address has.
     /// With `too_much_quic`, it must be one over QUIC.
     fn choose_evicted(
         &mut self,
-        inbound: &InboundConnection,
+        newcomer: &InboundConnection,
         too_much_quic: bool,
         count: impl Fn(&Origin) -> usize,
         entered: impl Fn(&PeerId) -> bool,
     ) -> Result<Evicted, Denied> {
-        let now = inbound.since;
+        let now = newcomer.since;
         let kept = self.kept(&entered);
         let rank = |other: &InboundConnection| {
             let age = now.saturating_duration_since(other.since);
@@ -160,18 +160,19 @@ impl InboundConnections {
         let frees_a_place = |other: &InboundConnection| other.is_quic || !too_much_quic;
         let candidates = self.connections.iter().filter(|(id, other)| !kept.contains(id) && frees_a_place(other));
         let worst = candidates.clone().map(|(_, other)| rank(other)).max().ok_or(Denied::Full)?;
-        let mut from_own_origin = count(&inbound.origin);
+        let mut from_newcomers_origin = count(&newcomer.origin);
         if too_much_quic {
             // For the few QUIC places, the newcomer counts towards its address. So it cannot displace a member that is alone
             // at its own address: honest peers would do that to each other for ever.
-            from_own_origin += 1;
+            from_newcomers_origin += 1;
         }
         // If no address has more connections than the newcomer's own, the newcomer itself is the one too many.
-        if !worst.is_idle && from_own_origin >= worst.from_origin {
+        if !worst.is_idle && from_newcomers_origin >= worst.from_origin {
             return Err(Denied::Full);
         }
 
         let mut equals: Vec<_> = candidates.filter(|(_, other)| rank(other) == worst).collect();
+        // All candidates are alone at their addresses, and none is idle: see `ROTATION`.
         let is_rotation = !worst.is_idle && worst.from_origin == 1;
         if is_rotation {
             let has_rotated_lately = self.rotated.is_some_and(|at| now.saturating_duration_since(at) < ROTATION);
@@ -218,6 +219,7 @@ impl Admission {
 
     /// Counts the beginning of a handshake.
     pub(super) fn attempt(&mut self, remote: &Multiaddr) -> Result<(), Denied> {
+        // A circuit has no address to count by.
         let Some(origin) = Origin::of(remote) else { return Ok(()) };
         let is_allowed = self.attempts.try_attempt(Instant::now(), origin);
         if is_allowed { Ok(()) } else { Err(Denied::TooManyAttempts) }

@@ -66,10 +66,10 @@ impl Allowance {
         }
     }
 
-    /// Handles a request of this many bytes, for at most `wanted` bytes. Returns the length limit of its answer, or `None`
-    /// if the peer has to wait.
-    pub(crate) fn ask(&mut self, now: Instant, bytes: u64, wanted: u64) -> Option<u64> {
-        let earned = REQUEST_FACTOR.saturating_mul(bytes).saturating_add(TAKEN_FACTOR.saturating_mul(self.taken));
+    /// Credits a request, and reserves the length limit of its answer. Returns that limit, or `None` if the peer has to wait.
+    pub(crate) fn reserve(&mut self, now: Instant, request_bytes: u64, wanted_bytes: u64) -> Option<u64> {
+        let earned =
+            REQUEST_FACTOR.saturating_mul(request_bytes).saturating_add(TAKEN_FACTOR.saturating_mul(self.taken));
         self.bucket.credit(now, earned, MAX_SAVED);
         self.taken = 0;
         // This fails if the peer is in debt.
@@ -78,13 +78,13 @@ impl Allowance {
             return None;
         }
         // Half is kept for the requests that the peer may send before this one is answered.
-        let limit = (left / 2).min(wanted).clamp(MIN_ANSWER, MAX_ANSWER);
+        let limit = (left / 2).min(wanted_bytes).clamp(MIN_ANSWER, MAX_ANSWER);
         self.bucket.spend(now, limit);
         Some(limit)
     }
 
     /// Replaces the reserved limit of an answer by its real cost.
-    pub(crate) fn answered(&mut self, now: Instant, limit: u64, cost: u64) {
+    pub(crate) fn settle(&mut self, now: Instant, limit: u64, cost: u64) {
         self.bucket.credit(now, limit, MAX_SAVED);
         self.bucket.spend(now, cost);
     }
@@ -100,8 +100,8 @@ impl Allowance {
 pub(crate) struct Funds(BTreeMap<Origin, TokenBucket>);
 
 impl Funds {
-    /// Returns the initial allowance of a new connection from this address.
-    pub(crate) fn start(&mut self, now: Instant, origin: Option<Origin>) -> u64 {
+    /// Takes the initial allowance of a new connection out of its address's fund. A circuit has no `origin`.
+    pub(crate) fn draw(&mut self, now: Instant, origin: Option<Origin>) -> u64 {
         let Some(origin) = origin else { return MIN_INITIAL_BYTES };
         if self.0.len() >= MAX_FUNDS && !self.0.contains_key(&origin) {
             self.0.retain(|_, fund| !fund.is_full(now));
@@ -160,8 +160,8 @@ mod tests {
         let mut allowance = Allowance::new(now, INITIAL_BYTES);
         let mut out = 0;
         for _ in 0..1000 {
-            let Some(limit) = allowance.ask(now, REQUEST, MAX_ANSWER) else { continue };
-            allowance.answered(now, limit, limit);
+            let Some(limit) = allowance.reserve(now, REQUEST, MAX_ANSWER) else { continue };
+            allowance.settle(now, limit, limit);
             out += limit;
         }
         assert!(out <= INITIAL_BYTES + REQUEST_FACTOR * 1000 * REQUEST, "{out}");
@@ -174,8 +174,8 @@ mod tests {
         let mut allowance = Allowance::new(now, INITIAL_BYTES);
         let limits: Vec<u64> = (0..8)
             .map(|_| {
-                let limit = allowance.ask(now, REQUEST, MAX_ANSWER).unwrap();
-                allowance.answered(now, limit, limit);
+                let limit = allowance.reserve(now, REQUEST, MAX_ANSWER).unwrap();
+                allowance.settle(now, limit, limit);
                 allowance.took(limit);
                 limit
             })
@@ -187,31 +187,31 @@ mod tests {
     fn initial_allowance_covers_six_requests() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, INITIAL_BYTES);
-        assert!((0..6).all(|_| allowance.ask(now, REQUEST, MAX_ANSWER).is_some()));
+        assert!((0..6).all(|_| allowance.reserve(now, REQUEST, MAX_ANSWER).is_some()));
     }
 
     #[test]
     fn allowance_never_blocks_for_good() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, MIN_INITIAL_BYTES);
-        while let Some(limit) = allowance.ask(now, 0, MAX_ANSWER) {
-            allowance.answered(now, limit, 2 * limit);
+        while let Some(limit) = allowance.reserve(now, 0, MAX_ANSWER) {
+            allowance.settle(now, limit, 2 * limit);
         }
-        assert_eq!(allowance.ask(now, 0, MAX_ANSWER), None);
-        assert!(allowance.ask(now + 30 * SECOND, 0, MAX_ANSWER).is_some());
+        assert_eq!(allowance.reserve(now, 0, MAX_ANSWER), None);
+        assert!(allowance.reserve(now + 30 * SECOND, 0, MAX_ANSWER).is_some());
     }
 
     #[test]
     fn reconnecting_does_not_renew_the_allowance() {
         let now = Instant::now();
         let mut funds = Funds::default();
-        let given: u64 = (0..100).map(|_| funds.start(now, origin(1))).sum();
+        let given: u64 = (0..100).map(|_| funds.draw(now, origin(1))).sum();
         assert!(given <= FUND.burst + 100 * MIN_INITIAL_BYTES);
-        assert_eq!(funds.start(now, origin(1)), MIN_INITIAL_BYTES);
-        assert_eq!(funds.start(now, origin(2)), INITIAL_BYTES, "of another address that is no concern");
-        assert_eq!(funds.start(now + 60 * SECOND, origin(1)), INITIAL_BYTES);
+        assert_eq!(funds.draw(now, origin(1)), MIN_INITIAL_BYTES);
+        assert_eq!(funds.draw(now, origin(2)), INITIAL_BYTES, "of another address that is no concern");
+        assert_eq!(funds.draw(now + 60 * SECOND, origin(1)), INITIAL_BYTES);
         for n in 0..2000 {
-            funds.start(now, Origin::of(&format!("/ip4/10.1.{}.{}/tcp/1", n / 250, n % 250).parse().unwrap()));
+            funds.draw(now, Origin::of(&format!("/ip4/10.1.{}.{}/tcp/1", n / 250, n % 250).parse().unwrap()));
         }
         assert!(funds.0.len() <= MAX_FUNDS);
     }

@@ -113,7 +113,7 @@ impl NetworkBehaviour for Limits {
     ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
         self.check_peer_limit(&peer).map_err(ConnectionDenied::new)?;
         if self.dialled.len() >= MAX_DIALLED {
-            return Err(ConnectionDenied::new(Denied::Dialled));
+            return Err(ConnectionDenied::new(Denied::TooManyDialled));
         }
         Ok(dummy::ConnectionHandler)
     }

@@ -75,7 +75,7 @@ impl Transport for Handshakes {
             // So the fallback is never used.
             let origin = from.unwrap_or(Origin(IpAddr::from([0, 0, 0, 0])));
             let handshakes = self.handshakes.clone();
-            // A connection that is refused before this future is first polled has taken nobody's place.
+            // The place is taken only at the first poll. So a connection that the swarm refuses at once evicts nobody.
             event.map_upgrade(|upgrade| async move { handshakes.wait(origin, upgrade).await }.boxed())
         })
     }
@@ -122,7 +122,7 @@ impl PendingHandshakes {
 
     /// Runs a connection's setup until it is complete, or until the connection is closed to make way for another.
     async fn wait<T>(self, origin: Origin, upgrade: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-        let (place, evicted) = self.enter(origin);
+        let (place, evicted) = self.take_place(origin);
         let done = tokio::select! {
             done = upgrade => done,
             // The sender exists for as long as the place does.
@@ -132,7 +132,7 @@ impl PendingHandshakes {
         done
     }
 
-    fn enter(&self, origin: Origin) -> (HandshakeSlot, oneshot::Receiver<()>) {
+    fn take_place(&self, origin: Origin) -> (HandshakeSlot, oneshot::Receiver<()>) {
         let (evict, evicted) = oneshot::channel();
         let mut waiting = self.waiting();
         if waiting.all.len() >= MAX_WAITING

@@ -234,8 +234,8 @@ impl Prober {
                     sleep_until(sent + ECHO_PAUSE).await;
                 }
                 Err(OutboundFailure::UnsupportedProtocols) => return None,
-                // The transport ends a connection on which nothing moves, before the echo times out. So any late failure
-                // is a stall.
+                // A stall need not show as a timeout, because the transport may end the stalled connection first. So any
+                // failure after a long wait counts as one.
                 Err(_) if sent.elapsed() > ECHO_TIMEOUT / 2 => transfer.stalled = true,
                 Err(_) => transfer.dropped = true,
             }

@@ -70,7 +70,7 @@ pub(crate) struct WantedLink {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LinkStatus {
-    /// The addresses that this is about.
+    /// The relay's addresses, as in [`WantedLink`].
     pub(crate) addresses: BTreeSet<RelayAddress>,
     pub(crate) state: RelayState,
     pub(crate) problem: Option<String>,
@@ -94,7 +94,7 @@ pub(super) struct Far {
     pub(super) peer: PeerId,
     /// `None` once the connection is direct.
     pub(super) relayed_since: Option<Instant>,
-    /// What would explain a failed punch.
+    /// The likely cause, should the attempts at a direct connection fail.
     pub(super) obstacle: Option<PunchFailure>,
 }
 
@@ -127,6 +127,7 @@ impl Links {
     pub(crate) fn status(&self, address: &RelayAddress) -> LinkStatus {
         let wanted = self.wanted.borrow();
         if wanted.len() >= MAX_RELAYS && !wanted.values().any(|wanted| wanted.addresses.contains(address)) {
+            // This relay is one too many, so it gets no link.
             let problem = Some(PrivateError::TooManyRelays.to_string());
             return LinkStatus { state: RelayState::Full, problem, ..LinkStatus::default() };
         }

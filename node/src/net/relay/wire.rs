@@ -1,4 +1,6 @@
 //! The frames between a node and a relay. PROTOCOL.md specifies their bytes.
+//!
+//! The *token* is here the secret in a relay's address. A *position* is an item's place in the relay's mailbox.
 
 use distchat_crdt::{
     relay::{Tag, Token},
@@ -81,6 +83,7 @@ pub(crate) struct Listed {
     pub(crate) peer: Blob<64>,
     /// Whether this peer's hello came before that of the node that is told. The later one dials.
     pub(crate) earlier: bool,
+    /// As in [`News`], for this peer's router.
     pub(crate) keeps_port: Option<bool>,
     /// Whether the relay sees both nodes at one IP address, so that they are behind the same router.
     pub(crate) same_address: bool,

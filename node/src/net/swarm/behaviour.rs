@@ -43,9 +43,7 @@ const PROTOCOL_VERSION: &str = "/distchat/1";
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The same for the protocols with short frames.
 const SHORT_TIMEOUT: Duration = Duration::from_secs(15);
-/// How many requests may be open on a connection, in both directions together.
-const MAX_REQUESTS: usize = 64;
-/// The same for the protocols with short frames.
+/// How many requests of a protocol with short frames may be open on a connection, in both directions together.
 const SHORT_REQUESTS: usize = 4;
 /// The same for signs of presence, which do not wait for each other.
 const PRESENCE_REQUESTS: usize = 8;
@@ -120,17 +118,17 @@ impl Chat {
     fn new(keypair: &Keypair, gate: Option<Gate>, counting: Arc<LiveCounters>) -> Result<Self, String> {
         let identify = identify::Config::new(PROTOCOL_VERSION.to_owned(), keypair.public())
             .with_agent_version(concat!("distchat/", env!("CARGO_PKG_VERSION")).to_owned())
-            // The addresses that peers claim to have are never dialled. A machine may have so many that its message would be
-            // too long, and others would take it for a node that does not identify itself.
+            // No node dials the addresses in an identify message. A machine may have so many that the message would be too
+            // long, and others would take it for a node that does not identify itself.
             .with_hide_listen_addrs(true)
             // Only the first answer on a connection is used.
             .with_interval(IDLE)
             .with_cache_size(0);
-        // Both directions count, and so do the requests of a fetch that has just ended.
+        // Both directions count. The margin is for requests that are still open after their fetch has ended.
         let file_streams = 2 * REQUESTS_PER_PEER + 8;
         Ok(Self {
             gossip: Gossip::new(gate, counting)?,
-            sync: requests(codec::protocol(), REQUEST_TIMEOUT, MAX_REQUESTS),
+            sync: requests(codec::protocol(), REQUEST_TIMEOUT, transport::MAX_SYNC_REQUESTS),
             probe: requests(probe::protocol(), SHORT_TIMEOUT, SHORT_REQUESTS),
             echo: requests(ECHO_PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             members: requests(StreamProtocol::new(members::PROTOCOL), SHORT_TIMEOUT, SHORT_REQUESTS),

@@ -46,7 +46,7 @@ impl Dials {
 impl NetworkTask {
     pub(super) fn want(&mut self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
         self.dialer.want(Instant::now(), &address, reason)?;
-        self.supervised.wanted(address, reason);
+        self.supervised.add_wanted(address, reason);
         self.note_given();
         Ok(())
     }
@@ -54,7 +54,7 @@ impl NetworkTask {
     /// Stops dialling an address. Returns whether it was dialled or remembered.
     pub(super) fn forget(&mut self, address: &Multiaddr) -> bool {
         let Some(bare) = dialable_or_named(address).map(|dialable| dialable.address) else { return false };
-        self.supervised.unwanted(&bare);
+        self.supervised.remove_wanted(&bare);
         let was_dialled = self.dialer.unwant(&bare);
         let was_remembered = self.supervised.book().forget(&bare);
         was_dialled || was_remembered
@@ -80,10 +80,10 @@ impl NetworkTask {
             for address in &addresses {
                 let is_own = ip(address).is_some_and(|ip| own.contains(&ip));
                 if is_loopback(address) || (!has_loopback && is_own) {
-                    self.dialer.seen(now, AnnouncedBy::Machine, peer, address);
+                    self.dialer.note_announced(now, AnnouncedBy::Machine, peer, address);
                 }
             }
-            self.dialer.listed(now, &peer, are_older);
+            self.dialer.note_start_order(now, &peer, are_older);
         }
     }
 
@@ -209,7 +209,7 @@ impl NetworkTask {
     fn dial_failed(&mut self, dial: Dial, error: &DialError) {
         debug!(target = ?dial.target, address = %dial.address, %error, "a dial failed");
         let failure = dial_failure(&dial, error);
-        let should_warn = self.dialer.failed(Instant::now(), &dial.target, &dial.address, failure);
+        let should_warn = self.dialer.on_failure(Instant::now(), &dial.target, &dial.address, failure);
         if !should_warn {
             return;
         }
@@ -252,7 +252,8 @@ fn dial_failure(dial: &Dial, error: &DialError) -> Failure {
         // This node itself denied the connection, because it has too many. For an address that the user wants, that counts
         // as a failure below, so that the user is told.
         DialError::Denied { .. } if matches!(dial.target, Target::Found(_)) => Failure::Unneeded,
-        // The swarm leaves out addresses on which it listens itself. So this node is at that address, and no found peer is.
+        // The swarm leaves out addresses on which it listens itself. So this node is at that address: the user has given
+        // their own, or a found peer is not where it was announced.
         DialError::NoAddresses => match dial.target {
             Target::Wanted(_) => Failure::Myself,
             Target::Found(_) => Failure::OtherPeer,

@@ -1,4 +1,6 @@
 //! How the network task handles libp2p's events.
+//!
+//! A peer is *ready* once it has identified itself as speaking the sync protocol. [`Path`] has the kinds of connections.
 
 use std::time::Instant;
 
@@ -49,11 +51,11 @@ impl NetworkTask {
             }
             SwarmEvent::IncomingConnectionError { error, .. } => debug!(%error, "no incoming connection"),
             SwarmEvent::NewListenAddr { listener_id, address } => {
-                self.listeners.reported(listener_id, address);
+                self.listeners.add_address(listener_id, address);
                 self.listeners_changed();
             }
             SwarmEvent::ExpiredListenAddr { listener_id, address } => {
-                if let Some(gone) = self.listeners.expired(listener_id, &address) {
+                if let Some(gone) = self.listeners.remove_address(listener_id, &address) {
                     self.teardown.cut_from(gone);
                 }
                 self.listeners_changed();
@@ -136,14 +138,16 @@ impl NetworkTask {
         let now = Instant::now();
         let is_inbound = endpoint.is_listener();
         let was_far = self.peers.is_far(&peer);
-        let is_ordinary_dial = self.dials.has(id);
-        let path = self.note_path(peer, id, endpoint, is_ordinary_dial);
+        let path = self.path_of(now, &peer, id, endpoint);
+        if path == Path::Circuit {
+            self.on_circuit_opened(now, peer, id, is_inbound);
+        }
         self.on_dial_success(id, peer, endpoint.get_remote_address());
         let address = address_of(endpoint, path);
         self.cut_dead_connections(now, peer, &address, path, is_inbound);
 
         let is_first =
-            self.peers.opened(peer, id, Connection { address: address.clone(), since: now, path, is_inbound });
+            self.peers.add_connection(peer, id, Connection { address: address.clone(), since: now, path, is_inbound });
         if is_first {
             // The address of a circuit is the relay's, and says nothing about the peer.
             let origin = if path == Path::Circuit { None } else { Origin::of(&address) };
@@ -173,6 +177,7 @@ impl NetworkTask {
             }
             // The peer would not come through the relay if its direct connection still worked.
             Path::Circuit if is_inbound && self.peers.is_settled_directly(now, &peer) => self.cut_off(peer),
+            // Such a connection is expected beside others, because punching goes over a circuit.
             Path::Circuit | Path::Punched => {}
         }
     }
@@ -193,7 +198,7 @@ impl NetworkTask {
 
     fn closed(&mut self, peer: PeerId, connection: ConnectionId) {
         let now = Instant::now();
-        match self.peers.closed(now, &peer, connection) {
+        match self.peers.remove_connection(now, &peer, connection) {
             // The peer's best path may be another now.
             End::Remains if self.may_be_far(&peer) => self.peers_changed(),
             End::Remains => {}
@@ -206,30 +211,30 @@ impl NetworkTask {
         }
     }
 
-    /// Forgets a peer whose last connection has ended. It was `ready` if it had shown that it speaks the protocol.
-    fn on_disconnected(&mut self, now: Instant, peer: PeerId, address: Multiaddr, ready: bool) {
+    /// Forgets a peer whose last connection has ended.
+    fn on_disconnected(&mut self, now: Instant, peer: PeerId, address: Multiaddr, was_ready: bool) {
         self.end_expulsion(peer);
         self.stop_answering(&peer);
         if let Some(gate) = self.supervised.gate() {
             gate.retain(|other| *other != peer);
         }
         self.dialer.disconnected(now, peer);
-        self.note_lost(&peer, ready);
+        self.note_lost(&peer, was_ready);
         self.supervised.members().disconnected(&peer);
         self.give_up_unsent(peer);
 
         // This comes before the rooms are told, because a room that is just waking up reads the list of peers
         // itself.
-        if ready {
+        if was_ready {
             self.peers_changed();
         }
         // Rooms may know a peer from requests that it sent before it identified itself. They do not know a peer that
         // has neither entered nor identified itself.
         let had_entered = self.rooms.entered.remove_peer(&peer);
-        if had_entered || ready {
+        if had_entered || was_ready {
             self.rooms.deliver_all(|| NetInput::PeerDown { peer });
         }
-        if ready {
+        if was_ready {
             self.out.event(NetEvent::Disconnected { peer, address });
         }
     }

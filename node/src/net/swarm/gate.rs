@@ -62,7 +62,7 @@ impl NetworkTask {
         let Some(gate) = self.supervised.gate() else { return };
         for (address, peer, reason) in self.dialer.working() {
             if reason.is_given() {
-                gate.answered(&peer, address);
+                gate.note_given_address(&peer, address);
             }
         }
     }

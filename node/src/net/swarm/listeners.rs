@@ -126,6 +126,7 @@ impl Listeners {
             if is_wait_over && let Some(initial) = self.supervised.initial_listen_addresses().into_iter().nth(nth) {
                 slot.address = initial;
             }
+            // No socket has held the port since the crash, so it may be taken.
             let check_port = true;
             match listen_on(swarm, &slot.address, check_port) {
                 Ok(listener) => {
@@ -152,7 +153,7 @@ impl Listeners {
         self.slots.iter().any(|slot| slot.retry.is_some())
     }
 
-    pub(super) fn reported(&mut self, listener: ListenerId, address: Multiaddr) {
+    pub(super) fn add_address(&mut self, listener: ListenerId, address: Multiaddr) {
         let slot = self.slots.iter_mut().find(|slot| slot.listener == Some(listener));
         if let Some(slot) = slot
             && let Some(chosen) = port(&address)
@@ -165,7 +166,7 @@ impl Listeners {
     }
 
     /// Removes an address. Returns its IP address if nothing listens there any more.
-    pub(super) fn expired(&mut self, listener: ListenerId, address: &Multiaddr) -> Option<IpAddr> {
+    pub(super) fn remove_address(&mut self, listener: ListenerId, address: &Multiaddr) -> Option<IpAddr> {
         self.active.retain(|(id, active)| (*id, active) != (listener, address));
         ip(address).filter(|gone| self.addresses().all(|other| ip(other) != Some(*gone)))
     }

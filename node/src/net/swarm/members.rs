@@ -23,7 +23,7 @@ use crate::{
 
 impl NetworkTask {
     pub(super) fn send_member_updates(&mut self) {
-        let due = self.supervised.members().due(Instant::now(), now_ms());
+        let due = self.supervised.members().take_due(Instant::now(), now_ms());
         for (peer, updates) in due {
             self.swarm.behaviour_mut().chat.members.send_request(&peer, updates);
         }
@@ -40,12 +40,12 @@ impl NetworkTask {
                 let _ = self.swarm.behaviour_mut().chat.members.send_response(channel, Accepted::cut(accepted));
             }
             Event::Message { peer, message: Message::Response { response, .. }, .. } => {
-                self.supervised.members().acknowledged(Instant::now(), &peer, &response);
+                self.supervised.members().on_response(Instant::now(), &peer, &response);
             }
             Event::OutboundFailure { peer, error, .. } => {
                 debug!(%peer, %error, "member records were not sent");
                 let none_accepted: &[bool] = &[];
-                self.supervised.members().acknowledged(Instant::now(), &peer, none_accepted);
+                self.supervised.members().on_response(Instant::now(), &peer, none_accepted);
             }
             Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "member records were not received"),
             Event::ResponseSent { .. } => {}
@@ -64,7 +64,7 @@ impl NetworkTask {
         self.out.counting.records_dropped.add_all(applied.dropped);
         if let Some(gate) = self.supervised.gate().filter(|gate| gate.has_homes()) {
             for record in &applied.relayed {
-                gate.vouch(topic, record.author);
+                gate.endorse(topic, record.author);
             }
         }
         if let Some(record) = applied.changed
@@ -90,7 +90,7 @@ impl NetworkTask {
         let now_ms = now_ms();
         for record in records.iter().filter(|record| record.expires_ms > now_ms && !self.peers.contains(&record.peer)) {
             for address in record.addresses.iter().filter(|address| is_routable(address)) {
-                self.dialer.seen(now, AnnouncedBy::Member, record.peer, address);
+                self.dialer.note_announced(now, AnnouncedBy::Member, record.peer, address);
             }
         }
     }

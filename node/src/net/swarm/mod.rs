@@ -160,7 +160,7 @@ impl NetworkTask {
                 Some(event) = inputs.run_dir_events.recv() => self.on_run_dir(event),
                 Some(found) = inputs.found.recv() => {
                     for (peer, address) in found {
-                        self.dialer.seen(Instant::now(), AnnouncedBy::Network, peer, &address);
+                        self.dialer.note_announced(Instant::now(), AnnouncedBy::Network, peer, &address);
                     }
                 }
                 // The next turn of the loop dials.
@@ -223,7 +223,7 @@ impl NetworkTask {
         }
         let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
         self.supervised.joined(handle, topic, key, inbox);
-        // No event will come for the subscriptions that gossipsub knew before.
+        // A sleeping room must wake to sync with subscribers, and no event will come for those that gossipsub knew before.
         if self.swarm.behaviour().chat.gossip.has_subscriber(&topic) {
             self.rooms.make_due(&topic);
         }

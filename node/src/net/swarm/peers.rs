@@ -56,14 +56,15 @@ impl Connection {
         (self.path, is_quic, self.since)
     }
 
-    /// Whether the peer, too, still had the far connection `gone` when this one opened. The peer was then never without a
-    /// connection, and still knows this node's topics.
+    /// Whether this connection has overlapped with the far connection `gone`, also as the peer sees it. If so, the peer was
+    /// never without a connection, and no [`End::Reset`] is needed.
     fn takes_over_from(&self, gone: &Self) -> bool {
         match self.path {
             // Punching needs a circuit that works.
             Path::Punched => true,
-            // It opened before `gone`, or in a race with it.
+            // `gone` was not settled yet when this one opened, so the peer cannot have given it up as dead.
             Path::Ordinary => !gone.is_settled(self.since),
+            // The peer may have opened it because it had lost `gone`.
             Path::Circuit => false,
         }
     }
@@ -146,15 +147,14 @@ impl Peers {
     }
 
     /// Records a new connection. Returns true if it is the peer's first.
-    pub(super) fn opened(&mut self, id: PeerId, connection: ConnectionId, opened: Connection) -> bool {
+    pub(super) fn add_connection(&mut self, id: PeerId, connection: ConnectionId, opened: Connection) -> bool {
         let first = !self.0.contains_key(&id);
         self.0.entry(id).or_default().connections.insert(connection, opened);
         first
     }
 
-    /// Returns the addresses that a peer seems to have left, now that it has connected from `address`. Two peers settle on
-    /// one connection at once. So if one opens another later, and from another host, the old connection leads nowhere any
-    /// more.
+    /// Returns the addresses that a peer seems to have left, now that it has connected from `address`. A peer does not dial
+    /// while it has an ordinary connection that works. So a settled one at another IP address leads nowhere any more.
     pub(super) fn abandoned_addresses(
         &self,
         now: Instant,
@@ -168,7 +168,7 @@ impl Peers {
     }
 
     /// Removes a connection that has ended.
-    pub(super) fn closed(&mut self, now: Instant, id: &PeerId, connection: ConnectionId) -> End {
+    pub(super) fn remove_connection(&mut self, now: Instant, id: &PeerId, connection: ConnectionId) -> End {
         let Some(peer) = self.0.get_mut(id) else { return End::Remains };
         let Some(gone) = peer.connections.remove(&connection) else { return End::Remains };
         if peer.connections.is_empty() {
@@ -185,6 +185,7 @@ impl Peers {
             return End::Remains;
         }
         let was_oldest = peer.connections.values().all(|remaining| remaining.since >= gone.since);
+        // An unsettled connection has merely lost a race between two dials.
         if gone.is_settled(now) && was_oldest { End::Reset } else { End::Remains }
     }
 
@@ -240,9 +241,11 @@ impl Peers {
 
     /// Returns the far connections that are no longer needed. Only one side `chooses` among equally good connections:
     /// otherwise each side might close the one that the other keeps.
-    pub(super) fn replaced(&self, now: Instant, id: &PeerId, chooses: bool) -> Vec<ConnectionId> {
-        let all = || self.0.get(id).into_iter().flat_map(|peer| &peer.connections);
-        let Some((kept, best)) = all().min_by_key(|(_, connection)| connection.rank()) else { return Vec::new() };
+    pub(super) fn replaced(&self, now: Instant, peer: &PeerId, chooses: bool) -> Vec<ConnectionId> {
+        let Some(Peer { connections, .. }) = self.0.get(peer) else { return Vec::new() };
+        let Some((kept, best)) = connections.iter().min_by_key(|(_, connection)| connection.rank()) else {
+            return Vec::new();
+        };
         // The other side may still refuse a new connection.
         if !best.is_settled(now) {
             return Vec::new();
@@ -250,13 +253,17 @@ impl Peers {
         let is_replaced = |connection: &Connection| match (best.path, connection.path) {
             (_, Path::Ordinary) => false,
             // The side that has dialled the ordinary connection closes the rest. The other side may take it for punched.
-            (Path::Ordinary, _) => all().any(|(_, other)| other.path == Path::Ordinary && !other.is_inbound),
+            (Path::Ordinary, _) => connections.values().any(|other| other.path == Path::Ordinary && !other.is_inbound),
             (Path::Punched, Path::Circuit) => true,
             (Path::Punched, Path::Punched) => chooses,
             // A further circuit serves for punching, and stays until that is over.
             (Path::Circuit, _) => chooses && now.saturating_duration_since(connection.since) >= PUNCHING_TIME,
         };
-        all().filter(|(id, connection)| *id != kept && is_replaced(connection)).map(|(id, _)| *id).collect()
+        connections
+            .iter()
+            .filter(|(id, connection)| *id != kept && is_replaced(connection))
+            .map(|(id, _)| *id)
+            .collect()
     }
 
     /// Records that a peer only wants to test the network.
@@ -321,11 +328,11 @@ mod tests {
         let now = Instant::now();
         let peer = PeerId::random();
         let later = now + 3 * SETTLED_AFTER;
-        peers.opened(peer, connection(1), by(Path::Circuit, now));
-        peers.opened(peer, connection(2), by(Path::Punched, later));
+        peers.add_connection(peer, connection(1), by(Path::Circuit, now));
+        peers.add_connection(peer, connection(2), by(Path::Punched, later));
         assert_eq!(peers.replaced(later, &peer, true), [], "the other side may still refuse it");
         assert_eq!(peers.replaced(later + SETTLED_AFTER, &peer, false), [connection(1)]);
-        assert_eq!(peers.closed(later + SETTLED_AFTER, &peer, connection(1)), End::Remains);
+        assert_eq!(peers.remove_connection(later + SETTLED_AFTER, &peer, connection(1)), End::Remains);
         assert!(peers.is_far(&peer));
     }
 
@@ -334,10 +341,10 @@ mod tests {
         let mut peers = Peers::default();
         let now = Instant::now();
         let peer = PeerId::random();
-        peers.opened(peer, connection(1), Connection { is_inbound: true, ..by(Path::Circuit, now) });
+        peers.add_connection(peer, connection(1), Connection { is_inbound: true, ..by(Path::Circuit, now) });
         assert_eq!(peers.make_ordinary(&peer), None, "a circuit is never ordinary");
-        peers.opened(peer, connection(2), by(Path::Ordinary, now));
-        assert_eq!(peers.closed(now, &peer, connection(2)), End::Reset);
+        peers.add_connection(peer, connection(2), by(Path::Ordinary, now));
+        assert_eq!(peers.remove_connection(now, &peer, connection(2)), End::Reset);
     }
 
     #[test]
@@ -345,13 +352,13 @@ mod tests {
         let mut peers = Peers::default();
         let now = Instant::now();
         let peer = PeerId::random();
-        assert!(peers.opened(peer, connection(1), by(Path::Ordinary, now)));
-        assert!(!peers.opened(peer, connection(2), by(Path::Ordinary, now)));
+        assert!(peers.add_connection(peer, connection(1), by(Path::Ordinary, now)));
+        assert!(!peers.add_connection(peer, connection(2), by(Path::Ordinary, now)));
         peers.get_mut(&peer).unwrap().ready = true;
         assert_eq!(peers.ready().count(), 1);
-        assert_eq!(peers.closed(now, &peer, connection(1)), End::Remains, "it lost a race");
-        assert_eq!(peers.closed(now, &peer, connection(1)), End::Remains, "it is not there");
-        assert_eq!(peers.closed(now, &peer, connection(2)), End::Last { ready: true, address: address() });
+        assert_eq!(peers.remove_connection(now, &peer, connection(1)), End::Remains, "it lost a race");
+        assert_eq!(peers.remove_connection(now, &peer, connection(1)), End::Remains, "it is not there");
+        assert_eq!(peers.remove_connection(now, &peer, connection(2)), End::Last { ready: true, address: address() });
         assert_eq!(peers.ready().count(), 0);
     }
 
@@ -361,15 +368,15 @@ mod tests {
         let now = Instant::now();
         let peer = PeerId::random();
         let later = now + 100 * SETTLED_AFTER;
-        peers.opened(peer, connection(1), by(Path::Ordinary, now));
-        peers.opened(peer, connection(2), by(Path::Ordinary, later));
-        peers.opened(peer, connection(3), by(Path::Ordinary, later));
+        peers.add_connection(peer, connection(1), by(Path::Ordinary, now));
+        peers.add_connection(peer, connection(2), by(Path::Ordinary, later));
+        peers.add_connection(peer, connection(3), by(Path::Ordinary, later));
         assert_eq!(
-            peers.closed(later + SETTLED_AFTER, &peer, connection(3)),
+            peers.remove_connection(later + SETTLED_AFTER, &peer, connection(3)),
             End::Remains,
             "the older one is still there"
         );
-        assert_eq!(peers.closed(later + SETTLED_AFTER, &peer, connection(1)), End::Reset);
+        assert_eq!(peers.remove_connection(later + SETTLED_AFTER, &peer, connection(1)), End::Reset);
     }
 
     #[test]
@@ -378,7 +385,7 @@ mod tests {
         let now = Instant::now();
         let peer = PeerId::random();
         let elsewhere: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
-        peers.opened(peer, connection(1), by(Path::Ordinary, now));
+        peers.add_connection(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.abandoned_addresses(now, &peer, &elsewhere).count(), 0, "both are just coming");
         assert_eq!(peers.abandoned_addresses(now + SETTLED_AFTER, &peer, &elsewhere).collect::<Vec<_>>(), [address()]);
         assert_eq!(peers.abandoned_addresses(now + SETTLED_AFTER, &peer, &address()).count(), 0, "from the same host");
@@ -394,7 +401,7 @@ mod tests {
         let mut peers = Peers::default();
         let now = Instant::now();
         let peer = PeerId::random();
-        peers.opened(peer, connection(1), by(Path::Ordinary, now));
+        peers.add_connection(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.overdue(now), []);
         assert_eq!(peers.overdue(now + IDENTIFY_TIMEOUT), [peer]);
         peers.note_prober(&peer);

@@ -24,6 +24,7 @@ impl NetworkTask {
     pub(super) fn send_signs(&mut self, handle: u32, peers: &[PeerId], signs: &Signs) {
         let Some(topic) = self.rooms.topic_of(handle) else { return };
         for peer in peers.iter().filter(|peer| self.rooms.entered.has(peer, handle)) {
+            // A stale peer may have been removed from the team.
             let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(*peer, &topic));
             if !is_stale && self.peers.get_mut(peer).is_some_and(|peer| peer.speaks_presence) {
                 self.swarm.behaviour_mut().chat.presence.send_request(peer, (topic, signs.clone()));

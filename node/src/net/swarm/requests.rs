@@ -26,7 +26,7 @@ use crate::net::{
         inbound::{Grant, Inbound},
         outbound::{Outbound, Turn},
         pacer::{Pacer, PageId},
-        routing::{Merged, OutgoingRequest, PATIENCE, RequestPart, merge, split},
+        routing::{ANSWER_TIMEOUT, Merged, OutgoingRequest, RequestPart, merge, split},
     },
 };
 
@@ -164,7 +164,7 @@ impl NetworkTask {
     /// Removes a request that has ended, and sends the next one that waits for the same peer. Returns the peer and the rooms
     /// that asked.
     fn finish_request(&mut self, id: OutboundRequestId) -> Option<(PeerId, Vec<RequestPart>)> {
-        let finished = self.sync.outbound.ended(&id)?;
+        let finished = self.sync.outbound.finish(&id)?;
         if let Some(next) = finished.next {
             self.send(next);
         }
@@ -180,7 +180,7 @@ impl NetworkTask {
 
     /// Fails the requests that still waited to be sent to a peer that has disconnected.
     pub(super) fn give_up_unsent(&mut self, peer: PeerId) {
-        for merged in self.sync.outbound.disconnected(&peer) {
+        for merged in self.sync.outbound.remove_peer(&peer) {
             self.give_up(peer, merged.parts, RequestError::Gone);
         }
     }
@@ -188,7 +188,7 @@ impl NetworkTask {
     /// Drops the quota and the waiting pages of a peer that has disconnected.
     pub(super) fn stop_answering(&mut self, peer: &PeerId) {
         self.sync.inbound.disconnected(peer);
-        for reply in self.sync.pacer.disconnected(peer) {
+        for reply in self.sync.pacer.remove_peer(peer) {
             // The peer does not get this, but the failure frees the page's share of the send buffer.
             self.send_reply(reply);
         }
@@ -196,7 +196,7 @@ impl NetworkTask {
 
     /// Passes a peer's request to the rooms, or answers "busy" if there are too many.
     fn ask_rooms(&mut self, peer: PeerId, id: InboundRequestId, request: Request, channel: ResponseChannel<Response>) {
-        let page = self.sync.pacer.asked(Instant::now(), peer, &request);
+        let page = self.sync.pacer.on_request(Instant::now(), peer, &request);
         // The request may have acknowledged a page, so that the next one can leave.
         self.send_paced();
         let Some((grant, max_bytes)) = self.sync.inbound.admit(Instant::now(), peer, &request) else {
@@ -211,7 +211,7 @@ impl NetworkTask {
         }
 
         let is_held = match (&request, self.supervised.gate()) {
-            (Request::Enter(enter), Some(gate)) => gate.holds_enter(&peer, enter),
+            (Request::Enter(enter), Some(gate)) => gate.on_enter(&peer, enter),
             _ => false,
         };
         // The reception answers as if the room were not open, so a held peer learns nothing.
@@ -221,7 +221,7 @@ impl NetworkTask {
             self.rooms.ask(peer, request, max_bytes)
         };
         self.sync.answers.push(Box::pin(async move {
-            let response = asked.answer(PATIENCE).await;
+            let response = asked.answer(ANSWER_TIMEOUT).await;
             SyncAnswer { id, channel, response, grant, page }
         }));
     }
@@ -231,9 +231,9 @@ impl NetworkTask {
         if response == Response::Refused(Refusal::Busy) {
             self.out.counting.busy.add();
         }
-        match page.and_then(|id| self.sync.pacer.page(id, &response)) {
-            Some(page) => {
-                self.sync.pacer.add(Instant::now(), page, ReadyResponse { id, channel, response });
+        match page.and_then(|page_id| self.sync.pacer.page(page_id, &response)) {
+            Some(paced) => {
+                self.sync.pacer.add(Instant::now(), paced, ReadyResponse { id, channel, response });
                 self.send_paced();
             }
             None => self.send_reply(ReadyResponse { id, channel, response }),

@@ -81,12 +81,12 @@ pub(crate) async fn start(
     }
     let reserved = if config.listen.is_empty() { port::reserve(config.ports.iter().copied()) } else { None };
     let supervised = Arc::new(Supervised::new(keypair, config, out, entered.clone(), members.clone()));
-    let (port, reservation) = reserved.unzip();
+    let (port, port_holder) = reserved.unzip();
     let addresses = match port {
         Some(port) => port::addresses(port),
         None => supervised.initial_listen_addresses(),
     };
-    let task = Box::pin(task(&supervised, addresses, Start::First(reservation))).await?;
+    let task = Box::pin(task(&supervised, addresses, Start::First(port_holder))).await?;
     if let Some(port) = port {
         supervised.book().set_port(port);
     }
@@ -158,7 +158,7 @@ pub(super) async fn task(
         .with_idle_connection_timeout(IDLE)
         // A request follows the name of its protocol at once, which saves a round trip.
         .with_substream_upgrade_protocol_override(upgrade::Version::V1Lazy)
-        // Otherwise further streams would wait, with the data that they have brought.
+        // Streams beyond this limit would wait with their unread data. So it is as many as a connection can have.
         .with_max_negotiating_inbound_streams(transport::MAX_STREAMS);
     let mut task = Box::new(NetworkTask {
         swarm: Swarm::new(transport, behaviour, me, settings),

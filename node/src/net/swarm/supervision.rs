@@ -133,7 +133,7 @@ impl Supervised {
     }
 
     /// Records an address that the user has asked to connect to.
-    pub(super) fn wanted(&self, address: Multiaddr, reason: Reason) {
+    pub(super) fn add_wanted(&self, address: Multiaddr, reason: Reason) {
         let mut state = self.state();
         let wanted = (address, reason);
         if !state.wanted.contains(&wanted) && state.wanted.len() < MAX_WANTED {
@@ -142,7 +142,7 @@ impl Supervised {
     }
 
     /// Records that the user no longer wants an address. It is *bare*: it has no peer id.
-    pub(super) fn unwanted(&self, bare: &Multiaddr) {
+    pub(super) fn remove_wanted(&self, bare: &Multiaddr) {
         self.state().wanted.retain(|(address, _)| !is_at(address, bare));
     }
 
@@ -184,7 +184,8 @@ impl Supervised {
         if let Some(gate) = self.gate() {
             gate.retain(|_| false);
         }
-        for (peer, address) in self.out.peers.send_replace(Vec::new()) {
+        let lost_peers = self.out.peers.send_replace(Vec::new());
+        for (peer, address) in lost_peers {
             self.entered.remove_peer(&peer);
             self.members().disconnected(&peer);
             task.rooms.deliver_all(|| NetInput::PeerDown { peer });

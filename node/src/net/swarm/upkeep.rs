@@ -17,7 +17,7 @@ use crate::net::counters::{Counters, LiveCounters};
 /// The shortest time between two *turns*, in each of which the work is done once.
 const TICK: Duration = Duration::from_secs(1);
 /// How often [`NetworkTask::review_members`] runs although no member has come or gone: discovery may have found or lost
-/// one. In a crowd, a review in every turn would be costly.
+/// one. With many peers, a review in every turn would be costly.
 const REVIEW_MEMBERS: Duration = Duration::from_secs(10);
 /// How often member records are refreshed.
 const REFRESH_MEMBERS: Duration = Duration::from_secs(300);
@@ -109,16 +109,16 @@ impl NetworkTask {
     pub(super) fn do_upkeep(&mut self, upkeep: &mut Upkeep) {
         let now = Instant::now();
         let members_have_changed = self.rooms.entered.take_changed();
-        let is_review_due = upkeep.review.take(now);
+        let is_review_due = upkeep.review.take_due(now);
         if members_have_changed || is_review_due {
             self.review_members();
         }
         self.maintain(now);
         self.listeners.retry(&mut self.swarm, now);
-        if upkeep.refresh.take(now) {
+        if upkeep.refresh.take_due(now) {
             self.refresh_members();
         }
-        if upkeep.log.take(now) {
+        if upkeep.log.take_due(now) {
             upkeep.log_counters(&self.out.counting);
         }
     }
@@ -156,7 +156,7 @@ impl Every {
     }
 
     /// Returns whether the work is to be done now. If so, the next period begins.
-    fn take(&mut self, now: Instant) -> bool {
+    fn take_due(&mut self, now: Instant) -> bool {
         let is_due = now.saturating_duration_since(self.last_run) >= self.period;
         if is_due {
             self.last_run = now;

@@ -160,7 +160,7 @@ impl Codec {
         let length = announced?;
         // All requests share a limited memory. If it runs out, a faster request may put this one off.
         let mut read = self.long_reads.begin();
-        let put_off = read.put_off();
+        let put_off = read.until_put_off();
         tokio::select! {
             body = self.read_whole(io, length, &mut read) => body,
             error = put_off => Err(error),

@@ -72,14 +72,14 @@ impl Load {
 pub(crate) struct Grant {
     peer: PeerId,
     /// How many bytes of messages the request carried, if it was an offer.
-    offered: Option<usize>,
+    offered_bytes: Option<usize>,
     /// The bytes that are reserved of the peer's allowance.
     reserved: u64,
 }
 
 impl Inbound {
     pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, origin: Option<Origin>) {
-        let allowance = Allowance::new(now, self.funds.start(now, origin));
+        let allowance = Allowance::new(now, self.funds.draw(now, origin));
         self.quotas
             .insert(peer, PeerQuota { budget: TokenBucket::full(ANSWERS, now), allowance, load: Load::default() });
     }
@@ -90,33 +90,33 @@ impl Inbound {
 
     /// Returns a grant and roughly how many bytes the response may have, or `None` if the answer is "busy".
     pub(crate) fn admit(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<(Grant, usize)> {
-        let offered = if let Request::Offer(offer) = request { Some(offer.messages.len()) } else { None };
-        let wanted = if let Request::Fetch(fetch) = request { fetch.page_limit() } else { MAX_PAGE };
+        let offered_bytes = if let Request::Offer(offer) = request { Some(offer.messages.len()) } else { None };
+        let wanted_bytes = if let Request::Fetch(fetch) = request { fetch.page_limit() } else { MAX_PAGE };
         let quota = self.quotas.get_mut(&peer)?;
-        let is_offer = offered.is_some();
+        let is_offer = offered_bytes.is_some();
         let has_space =
             self.load.has_space(is_offer, &MAX_TOTAL_LOAD) && quota.load.has_space(is_offer, &MAX_PEER_LOAD);
         if !has_space || quota.budget.left(now) <= 0 {
             return None;
         }
-        let reserved = quota.allowance.ask(now, length(request), wanted as u64)?;
+        let reserved = quota.allowance.reserve(now, length(request), wanted_bytes as u64)?;
         quota.load.add(is_offer);
         self.load.add(is_offer);
         let space = usize::try_from(reserved.min(self.unsent.space(&peer))).unwrap_or(usize::MAX);
-        Some((Grant { peer, offered, reserved }, space))
+        Some((Grant { peer, offered_bytes, reserved }, space))
     }
 
     /// Accounts for a room's response. Returns what to send: "busy" if there is no space for it.
     pub(crate) fn settle(&mut self, now: Instant, grant: Grant, id: InboundRequestId, response: Response) -> Response {
-        let Grant { peer, offered, reserved } = grant;
+        let Grant { peer, offered_bytes, reserved } = grant;
         let fits = self.unsent.add(id, peer, cost(&response));
         let response = if fits { response } else { Response::Refused(Refusal::Busy) };
-        let is_offer = offered.is_some();
+        let is_offer = offered_bytes.is_some();
         self.load.remove(is_offer);
         if let Some(quota) = self.quotas.get_mut(&peer) {
             quota.load.remove(is_offer);
-            quota.allowance.answered(now, reserved, cost(&response));
-            let offer_cost = match offered {
+            quota.allowance.settle(now, reserved, cost(&response));
+            let offer_cost = match offered_bytes {
                 Some(bytes) => cost_of_offer(bytes as u64, &response),
                 None => 0,
             };

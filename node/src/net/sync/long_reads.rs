@@ -24,9 +24,9 @@ use tokio::{
 use super::codec::Malformed;
 
 /// How many bytes of a request are read before it takes a part of [`MEMORY_KIB`].
-const FREE_BYTES: usize = 16 * 1024;
-/// How many KiB of requests, beyond the first [`FREE_BYTES`] bytes of each, may be in memory while they are read. They are taken
-/// as bytes arrive, so a merely announced length blocks nobody.
+const UNCOUNTED_BYTES: usize = 16 * 1024;
+/// How many KiB of requests, beyond the first [`UNCOUNTED_BYTES`] bytes of each, may be in memory while they are read.
+/// They are taken as bytes arrive, so a merely announced length blocks nobody.
 pub(super) const MEMORY_KIB: usize = 16 * 1024;
 /// How many requests may wait for a part of that. Meanwhile their data stays in their connections, up to 256 KiB each, which
 /// is what any stream may hold unread (see [`crate::net::transport::muxer`]). Further requests are put off.
@@ -135,7 +135,7 @@ impl<'a> LongRead<'a> {
     pub(super) async fn grow(&mut self, bytes: usize) -> io::Result<()> {
         self.progress.bytes.store(bytes as u64, Ordering::Relaxed);
         let held_kib = self.held.as_ref().map_or(0, SemaphorePermit::num_permits);
-        let missing_kib = bytes.saturating_sub(FREE_BYTES).div_ceil(1024).saturating_sub(held_kib);
+        let missing_kib = bytes.saturating_sub(UNCOUNTED_BYTES).div_ceil(1024).saturating_sub(held_kib);
         if missing_kib == 0 {
             return Ok(());
         }
@@ -173,7 +173,7 @@ impl<'a> LongRead<'a> {
     }
 
     /// Waits until the request is put off in favour of another. Returns the error to end with.
-    pub(super) fn put_off(&self) -> impl Future<Output = io::Error> + use<> {
+    pub(super) fn until_put_off(&self) -> impl Future<Output = io::Error> + use<> {
         let progress = Arc::clone(&self.progress);
         async move {
             progress.put_off.notified().await;
@@ -211,8 +211,8 @@ mod tests {
             let all = Arc::clone(all);
             tokio::spawn(async move {
                 let mut read = all.begin_at(began);
-                read.grow(FREE_BYTES + 512 * 1024).await.unwrap();
-                read.put_off().await
+                read.grow(UNCOUNTED_BYTES + 512 * 1024).await.unwrap();
+                read.until_put_off().await
             });
         }
         while all.free() > 0 {
@@ -226,7 +226,7 @@ mod tests {
         stall(&all).await;
         let reads = (0..10).map(|_| async {
             let mut read = all.begin();
-            for bytes in (0..=MIB).step_by(FREE_BYTES) {
+            for bytes in (0..=MIB).step_by(UNCOUNTED_BYTES) {
                 read.grow(bytes).await.unwrap();
             }
         });
@@ -239,7 +239,7 @@ mod tests {
         let all = Arc::<LongReads>::default();
         stall(&all).await;
         let mut slow = all.begin_at(Instant::now() - 10 * UNDISTURBED);
-        let grown = timeout(Duration::from_millis(50), slow.grow(FREE_BYTES + 1)).await;
+        let grown = timeout(Duration::from_millis(50), slow.grow(UNCOUNTED_BYTES + 1)).await;
         assert!(grown.is_err() && all.free() == 0);
     }
 }

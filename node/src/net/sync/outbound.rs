@@ -88,7 +88,7 @@ impl<Id: Ord> Outbound<Id> {
     }
 
     /// Removes a request that has ended.
-    pub(crate) fn ended(&mut self, id: &Id) -> Option<EndedRequest> {
+    pub(crate) fn finish(&mut self, id: &Id) -> Option<EndedRequest> {
         let (peer, parts) = self.sent.remove(id)?;
         let Some(queue) = self.queues.get_mut(&peer) else { return Some(EndedRequest { peer, parts, next: None }) };
         let next = queue.waiting.pop_front();
@@ -100,7 +100,7 @@ impl<Id: Ord> Outbound<Id> {
     }
 
     /// Returns the requests that were not sent yet. The open ones end by themselves.
-    pub(crate) fn disconnected(&mut self, peer: &PeerId) -> VecDeque<Merged> {
+    pub(crate) fn remove_peer(&mut self, peer: &PeerId) -> VecDeque<Merged> {
         self.queues.remove(peer).unwrap_or_default().waiting
     }
 }
@@ -123,8 +123,8 @@ mod tests {
         }
         assert!((0..MAX_WAITING_OFFERS).all(|_| matches!(outbound.add(offer()), Turn::Waits)));
         assert!(matches!(outbound.add(offer()), Turn::Refused(_)));
-        assert!(matches!(outbound.ended(&0), Some(EndedRequest { next: Some(_), .. })));
+        assert!(matches!(outbound.finish(&0), Some(EndedRequest { next: Some(_), .. })));
         assert_eq!((outbound.awaited_peer(&0), outbound.awaited_peer(&1)), (None, Some(peer)));
-        assert_eq!(outbound.disconnected(&peer).len(), MAX_WAITING_OFFERS - 1);
+        assert_eq!(outbound.remove_peer(&peer).len(), MAX_WAITING_OFFERS - 1);
     }
 }

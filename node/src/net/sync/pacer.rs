@@ -44,7 +44,7 @@ const MAX_GAP: Duration = Duration::from_secs(2);
 /// How many turns in a row a backlog leaves out at most. Peers that have gone silent must not stop the others.
 const MAX_SKIPPED: usize = 3;
 /// How much of a delay, such as a late timer, is made up for by the next page.
-const CATCH_UP: Duration = Duration::from_millis(20);
+const MAX_MADE_UP_DELAY: Duration = Duration::from_millis(20);
 /// The credit of a new peer.
 const NEW_CREDIT: i8 = -2;
 /// The credit after a late page.
@@ -119,30 +119,31 @@ impl<T> Pacer<T> {
 
     /// Takes the acknowledgement in a request. Returns the id of the page that it asks for. `None` unless it is a fetch
     /// whose asker numbers its fetches, without which it cannot acknowledge a page.
-    pub(crate) fn asked(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<PageId> {
+    pub(crate) fn on_request(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<PageId> {
         let Request::Fetch(fetch) = request else { return None };
         let numbers = fetch.numbers()?;
         let handle = fetch.handle;
-        self.acknowledged(now, PageId { peer, handle, number: numbers.acknowledged });
+        self.on_acknowledgement(now, PageId { peer, handle, number: numbers.acknowledged });
         Some(PageId { peer, handle, number: numbers.own })
     }
 
-    /// How long the answer to a request may be. One long page would overflow the queue by itself.
+    /// How long the answer to a request may be, or `usize::MAX` for no limit. A peer that must wait for its turns gets the
+    /// shortest pages, because a longer one would overflow the link's queue by itself.
     pub(crate) fn space(&self, peer: &PeerId, request: &Request) -> usize {
         let is_short = matches!(request, Request::Fetch(fetch) if fetch.page_limit() <= MAX_PACED);
         let waits = self.flows.get(peer).is_some_and(|flow| !flow.is_exempt && flow.credit <= 0);
         if is_short && waits && self.is_contended() { PAGE } else { usize::MAX }
     }
 
-    fn acknowledged(&mut self, now: Instant, id: PageId) {
+    fn on_acknowledgement(&mut self, now: Instant, id: PageId) {
         let is_holding = self.flows.values().any(|flow| !flow.held.is_empty());
         let Some(flow) = self.flows.get_mut(&id.peer).filter(|flow| !flow.is_exempt) else { return };
-        let Some(at) = flow.sent.iter().position(|(_, sent)| sent.id == id) else { return };
+        let Some(at) = flow.sent.iter().position(|(_, page)| page.id == id) else { return };
         // The earlier pages are acknowledged with this one, but only this one is timed.
-        let Some((sent, page)) = flow.sent.drain(..=at).next_back() else { return };
-        let took = now - sent;
-        // The time behind the peer's own previous page says nothing about the others.
-        let took_alone = now - sent.max(flow.acknowledged);
+        let Some((sent_at, page)) = flow.sent.drain(..=at).next_back() else { return };
+        let took = now - sent_at;
+        // This leaves out the wait for the peer's own previous page, which other peers have not caused.
+        let took_alone = now - sent_at.max(flow.acknowledged);
         flow.acknowledged = now;
         if page.bytes < MIN_TIMED {
             return;
@@ -163,15 +164,18 @@ impl<T> Pacer<T> {
         } else if is_early {
             flow.credit = (flow.credit + 1).min(MAX_CREDIT);
         }
-        // If pages are late although they are too far apart to meet, a longer gap would not help.
+        // If a late page took well less than the gap, it has met no other page in the queue. Pacing cannot help then.
         let is_late_by_itself = is_late && self.gap > took_alone * 3 / 2;
         flow.is_exempt = took < FAST_ACK || is_late_by_itself;
         // While no page is held, the gap is not what determines the times.
         if is_holding && !is_first_timing {
-            // The first limit keeps one retransmission from counting as a long queue. The second keeps a page that was not
-            // late from widening the gap.
-            let queued =
-                if is_late { (took_alone - quickest).min(2 * QUEUE_DELAY) } else { (took - quickest).min(QUEUE_DELAY) };
+            let queued = if is_late {
+                // One retransmission must not count as a long queue.
+                (took_alone - quickest).min(2 * QUEUE_DELAY)
+            } else {
+                // A page that was not late must not widen the gap.
+                (took - quickest).min(QUEUE_DELAY)
+            };
             let lateness = queued.div_duration_f64(QUEUE_DELAY) - 1.;
             self.adjust(lateness);
         }
@@ -229,13 +233,13 @@ impl<T> Pacer<T> {
         let longest_unserved = waiting.min_by_key(|flow| flow.served)?;
         let (page, item) = longest_unserved.send(now)?;
         let gap = self.gap.mul_f64(page.bytes as f64 / PAGE as f64);
-        let delay = (now - turn).min(CATCH_UP);
+        let delay = (now - turn).min(MAX_MADE_UP_DELAY);
         self.turn = now + gap.saturating_sub(delay);
         Some(item)
     }
 
     /// Forgets a peer, and returns its held pages.
-    pub(crate) fn disconnected(&mut self, peer: &PeerId) -> impl Iterator<Item = T> + use<T> {
+    pub(crate) fn remove_peer(&mut self, peer: &PeerId) -> impl Iterator<Item = T> + use<T> {
         self.flows.remove(peer).into_iter().flat_map(|flow| flow.held).map(|held| held.item)
     }
 
@@ -251,7 +255,8 @@ impl<T> Pacer<T> {
         for flow in self.flows.values() {
             let Some(sent) = flow.unacknowledged_since() else { continue };
             match flow.quickest {
-                // A peer has to be timed on an empty queue, or all its pages seem early.
+                // A peer's first timing needs an empty queue. Otherwise its `quickest` would include a wait, and all
+                // its pages would seem early.
                 None => untimed += 1,
                 Some(quickest) if at > sent + quickest + QUEUE_DELAY => late += 1,
                 Some(_) => {}

@@ -53,7 +53,7 @@ impl Fetching {
             let now = self.now;
             for Acknowledgement { index, id, .. } in self.under_way.extract_if(.., |ack| ack.arrives <= now) {
                 traffic.pages[index] += 1;
-                self.pacer.acknowledged(now, id);
+                self.pacer.on_acknowledgement(now, id);
                 let next = page(id.peer, id.number + 2);
                 self.pacer.add(now, next, (index, next.id));
             }
@@ -129,7 +129,7 @@ fn peers_that_acknowledge_nothing_hold_nobody_for_long() {
     let sent: Vec<PeerId> = std::iter::from_fn(|| pacer.next(now)).collect();
     assert_eq!(sent.len(), 1);
     let gone = peers.iter().find(|peer| !sent.contains(peer)).unwrap();
-    assert_eq!(pacer.disconnected(gone).collect::<Vec<_>>(), [*gone]);
+    assert_eq!(pacer.remove_peer(gone).collect::<Vec<_>>(), [*gone]);
     assert_eq!(pacer.deadline(), Some(now + 2 * FIRST_GAP));
     assert_eq!(std::iter::from_fn(|| pacer.next(now + MAX_HOLD)).count(), 98);
 }

@@ -2,7 +2,7 @@
 //! request that compares fingerprints, and several rooms can share one.
 //!
 //! The network task never waits for a room. Inputs that must not be lost wait in the room's backlog until its inbox has
-//! space, ahead of everything else. Behind them wait those that may be lost, in one queue for each peer, so that one peer's
+//! space, ahead of everything else. After them come those that may be lost, in one queue for each peer, so that one peer's
 //! flood does not delay the others (see [`FairQueue`]).
 //!
 //! A sleeping room is not told of peers; it looks them up when it wakes. If a peer connects that seems to be in the
@@ -34,7 +34,7 @@ use crate::{
 /// The handle that no room ever gets.
 pub(crate) const NO_ROOM: u32 = 0;
 /// How long a room may take to answer a request.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How many due rooms are woken at a time. While more than `MAX_AWAKE` rooms are awake, they are woken one by one.
 const WOKEN_AT_ONCE: usize = 16;
@@ -210,7 +210,7 @@ impl Rooms {
 
     /// Gives a room a gossip frame, which may be lost. If the room is asleep and the sender has not entered it, the
     /// frame is dropped and the room becomes due, ahead of others. If it were woken at once, strangers could wake all
-    /// rooms.
+    /// rooms. Returns whether the frame was queued.
     pub(crate) fn offer_gossip(&mut self, handle: u32, from: PeerId, input: NetInput) -> bool {
         let asleep = self.rooms.get(&handle).is_some_and(|room| !room.is_awake());
         if asleep && !self.entered.has(&from, handle) {
@@ -249,13 +249,13 @@ impl Rooms {
     /// Wakes some of the rooms that are due.
     pub(crate) fn wake_due(&mut self) {
         let awake = self.rooms.values().filter(|room| room.is_awake()).count();
-        let mut left = if awake < MAX_AWAKE { WOKEN_AT_ONCE } else { 1 };
+        let mut wakes_left = if awake < MAX_AWAKE { WOKEN_AT_ONCE } else { 1 };
         let mut opening = Vec::new();
-        while left > 0
+        while wakes_left > 0
             && let Some(handle) = self.urgent.pop_first().or_else(|| self.due.pop_first())
         {
             let Some(room) = self.rooms.get(&handle).filter(|room| !room.is_awake()) else { continue };
-            left -= 1;
+            wakes_left -= 1;
             let is_woken = room.inbox.waker().ring();
             if !is_woken {
                 opening.push(handle);

@@ -166,7 +166,7 @@ async fn a_hello_is_split_and_its_answers_are_gathered_in_order() {
     }
     let asked = rooms.ask(peer, hello(&[two, 99, one, three]), PAGE);
     drop(third);
-    let answer = tokio::spawn(asked.answer(PATIENCE));
+    let answer = tokio::spawn(asked.answer(ANSWER_TIMEOUT));
     let Some(NetInput::Request { request, reply, .. }) = first.recv().await else { panic!() };
     assert_eq!(request, hello(&[one]));
     reply.send(greeting(77, &[10])).unwrap();
@@ -186,7 +186,7 @@ async fn a_hello_is_split_and_its_answers_are_gathered_in_order() {
 
 #[tokio::test]
 async fn an_empty_hello_is_answered_by_the_clock() {
-    let Response::Hello(answer) = Rooms::default().ask(PeerId::random(), hello(&[]), PAGE).answer(PATIENCE).await
+    let Response::Hello(answer) = Rooms::default().ask(PeerId::random(), hello(&[]), PAGE).answer(ANSWER_TIMEOUT).await
     else {
         panic!()
     };
@@ -201,7 +201,7 @@ async fn a_room_that_is_slow_or_drops_the_reply_is_busy() {
     rooms.entered.note(peer, handle, AUTHOR);
     let asked = rooms.ask(peer, have(handle), PAGE);
     drop(inputs.recv().await);
-    assert_eq!(asked.answer(PATIENCE).await, Response::Refused(Refusal::Busy));
+    assert_eq!(asked.answer(ANSWER_TIMEOUT).await, Response::Refused(Refusal::Busy));
     let asked = rooms.ask(peer, have(handle), PAGE);
     let _held = inputs.recv().await;
     assert_eq!(asked.answer(Duration::from_millis(1)).await, Response::Refused(Refusal::Busy));

@@ -40,7 +40,7 @@ pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 struct ClearanceTable {
     policies: BTreeMap<TeamId, AdmissionPolicy>,
     /// When each peer connected. What it confirmed on an earlier connection does not count.
-    sessions: BTreeMap<PeerId, Instant>,
+    connected_since: BTreeMap<PeerId, Instant>,
     inside: BTreeMap<(TeamId, PeerId), (AuthorId, Epoch)>,
     stale: BTreeMap<(TeamId, PeerId), Expulsion>,
 }
@@ -90,9 +90,9 @@ impl Clearances {
     /// Notes that a peer has confirmed an epoch. Returns true only if the peer is inside now, and was not before.
     pub(crate) fn confirm(&self, team: TeamId, peer: PeerId, author: AuthorId, epoch: Epoch) -> bool {
         let mut is_new = false;
-        self.0.send_if_modified(|ClearanceTable { policies, sessions, inside, stale }| {
-            let is_admitted =
-                sessions.contains_key(&peer) && policies.get(&team).is_some_and(|policy| policy.admits(author, epoch));
+        self.0.send_if_modified(|ClearanceTable { policies, connected_since, inside, stale }| {
+            let is_admitted = connected_since.contains_key(&peer)
+                && policies.get(&team).is_some_and(|policy| policy.admits(author, epoch));
             if !is_admitted {
                 return false;
             }
@@ -104,8 +104,8 @@ impl Clearances {
     }
 
     /// The connected peers, and when each has connected.
-    pub(crate) fn sessions(&self) -> BTreeMap<PeerId, Instant> {
-        self.0.borrow().sessions.clone()
+    pub(crate) fn connected_since(&self) -> BTreeMap<PeerId, Instant> {
+        self.0.borrow().connected_since.clone()
     }
 
     pub(crate) fn authors_inside(&self, team: TeamId) -> BTreeSet<AuthorId> {
@@ -152,13 +152,13 @@ impl Clearances {
 
     pub(in crate::net) fn connected(&self, peer: PeerId) {
         self.0.send_modify(|table| {
-            table.sessions.entry(peer).or_insert_with(Instant::now);
+            table.connected_since.entry(peer).or_insert_with(Instant::now);
         });
     }
 
     pub(in crate::net) fn retain(&self, is_connected: impl Fn(&PeerId) -> bool) {
         self.0.send_modify(|table| {
-            table.sessions.retain(|peer, _| is_connected(peer));
+            table.connected_since.retain(|peer, _| is_connected(peer));
             table.inside.retain(|(_, peer), _| is_connected(peer));
             table.stale.retain(|(_, peer), _| is_connected(peer));
         });

@@ -116,7 +116,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Frames<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         let this = &mut *self;
         this.check_fault()?;
-        // A frame that has begun to arrive is always read to its end, because it is already counted.
+        // A frame that has begun to arrive is always read to its end, because `unread` counts all of it by its header.
         if this.read.is_between_frames() {
             ready!(this.unread.poll_space(cx));
         }

@@ -16,13 +16,13 @@ use tokio::time::{Instant, Sleep, sleep};
 use super::teardown::Lifeline;
 
 /// A connection is congested if its first bytes, the handshake and a little more, take this long. Its timeouts are then
-/// lengthened, because TCP's pauses between retransmissions soon exceed [`super::PATIENCE`] there.
+/// lengthened, because TCP's pauses between retransmissions soon exceed [`super::UNRESPONSIVE_LIMIT`] there.
 const CONGESTED_AFTER: Duration = Duration::from_millis(1500);
 const FIRST_BYTES: usize = 512;
 const CONGESTION_FACTOR: u32 = 6;
 /// Where the system watches TCP connections: after how much silence it sends probes, how many, and how far apart. Together
-/// that takes no longer than [`super::PATIENCE`]. A probe and its answer are 132 bytes, a ping with everything that goes with it is
-/// 350, and in a quiet room with 25 hosts there is hardly any other traffic.
+/// that takes no longer than [`super::UNRESPONSIVE_LIMIT`]. Probes are cheaper than pings (132 bytes instead of 350),
+/// which matters because a quiet room has hardly any other traffic.
 #[cfg(target_os = "linux")]
 const PROBE_AFTER: Duration = Duration::from_secs(6);
 #[cfg(target_os = "linux")]
@@ -33,17 +33,17 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) trait Socket {
     /// Makes the system notice that the other host is gone, whether or not there is data to send. Only Linux does this;
     /// elsewhere pings do.
-    fn watch_over(&self, _patience: Duration) {}
+    fn enable_keepalive(&self, _timeout: Duration) {}
 }
 
 impl Socket for tcp::tokio::TcpStream {
     #[cfg(target_os = "linux")]
-    fn watch_over(&self, patience: Duration) {
+    fn enable_keepalive(&self, timeout: Duration) {
         let keepalive =
             TcpKeepalive::new().with_time(PROBE_AFTER).with_retries(PROBE_COUNT).with_interval(PROBE_INTERVAL);
         let socket = SockRef::from(&self.0);
-        let watched = socket.set_tcp_keepalive(&keepalive).and_then(|()| socket.set_tcp_user_timeout(Some(patience)));
-        if let Err(error) = watched {
+        let enabled = socket.set_tcp_keepalive(&keepalive).and_then(|()| socket.set_tcp_user_timeout(Some(timeout)));
+        if let Err(error) = enabled {
             tracing::warn!(%error, "cannot set TCP keepalive: a lost connection will be noticed late");
         }
     }
@@ -55,7 +55,7 @@ impl Socket for tcp::tokio::TcpStream {
 /// If a host is gone, the system keeps a TCP connection to it for a quarter of an hour. Closing the connection gracefully
 /// does not help, because that waits for unsent data, and until then the peer counts as connected. A failure ends the
 /// connection at once.
-pub(super) struct StallTimeout<S> {
+pub(super) struct SocketTimeout<S> {
     stream: S,
     silence_limit: Duration,
     stall_limit: Duration,
@@ -70,7 +70,7 @@ pub(super) struct StallTimeout<S> {
     lifeline: Option<Lifeline>,
 }
 
-impl<S: Socket> StallTimeout<S> {
+impl<S: Socket> SocketTimeout<S> {
     pub(super) fn new(stream: S, silence_limit: Duration, stall_limit: Duration, lifeline: Option<Lifeline>) -> Self {
         let silence = Box::pin(sleep(silence_limit));
         Self {
@@ -98,7 +98,7 @@ impl<S: Socket> StallTimeout<S> {
             self.first_bytes_left = 0;
             self.stall_limit *= CONGESTION_FACTOR;
             self.silence_limit = self.silence_limit.max(self.stall_limit);
-            self.stream.watch_over(self.stall_limit);
+            self.stream.enable_keepalive(self.stall_limit);
         }
     }
 
@@ -114,7 +114,7 @@ impl<S: Socket> StallTimeout<S> {
     }
 }
 
-impl<S: AsyncRead + Socket + Unpin> AsyncRead for StallTimeout<S> {
+impl<S: AsyncRead + Socket + Unpin> AsyncRead for SocketTimeout<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_read(cx, buf);
         if let Poll::Ready(read) = &result {
@@ -137,7 +137,7 @@ impl<S: AsyncRead + Socket + Unpin> AsyncRead for StallTimeout<S> {
     }
 }
 
-impl<S: AsyncWrite + Socket + Unpin> AsyncWrite for StallTimeout<S> {
+impl<S: AsyncWrite + Socket + Unpin> AsyncWrite for SocketTimeout<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_write(cx, buf);
         self.after_write(cx, result)
@@ -199,9 +199,9 @@ mod tests {
         }
     }
 
-    fn stream(takes: usize, gives: usize) -> StallTimeout<Narrow> {
+    fn stream(takes: usize, gives: usize) -> SocketTimeout<Narrow> {
         let limit = Duration::from_millis(20);
-        StallTimeout::new(Narrow { takes, gives }, limit, limit, None)
+        SocketTimeout::new(Narrow { takes, gives }, limit, limit, None)
     }
 
     #[tokio::test]
@@ -218,8 +218,8 @@ mod tests {
         let ends = Teardown::default();
         let limit = Duration::from_secs(60);
         let here = std::net::IpAddr::from([10, 0, 0, 1]);
-        let lifeline = ends.note(here, (here, 1).into());
-        let mut narrow = StallTimeout::new(Narrow { takes: 0, gives: 0 }, limit, limit, Some(lifeline));
+        let lifeline = ends.register(here, (here, 1).into());
+        let mut narrow = SocketTimeout::new(Narrow { takes: 0, gives: 0 }, limit, limit, Some(lifeline));
         let mut byte = [0; 1];
         let (read, ()) = futures::join!(narrow.read(&mut byte), async { ends.cut_from(here) });
         assert_eq!(read.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);

@@ -1,4 +1,11 @@
 //! The transports: TCP with Noise and yamux, QUIC, and circuits through a relay.
+//!
+//! Four mechanisms end a connection that has stopped working. QUIC has an idle timeout in place of the first three.
+//!
+//! * TCP keepalive, if the other host is gone. It is used only on Linux.
+//! * [`SocketTimeout`], if nothing arrives for too long, or the socket accepts no data.
+//! * [`Teardown`], if this node knows that either end's address has changed.
+//! * [`StreamTimeout`], if the peer is alive but does not read one of the streams.
 
 pub(super) mod frames;
 mod link_local;
@@ -27,9 +34,9 @@ use tokio::net::TcpStream;
 
 use self::{
     link_local::LinkLocal,
-    liveness::{Socket, StallTimeout},
+    liveness::{Socket, SocketTimeout},
     muxer::Muxing,
-    stall::Watched,
+    stall::StreamTimeout,
     teardown::{Lifeline, Teardown},
     throttle::{Bandwidth, Throttled},
 };
@@ -38,23 +45,26 @@ use super::{counters::LiveCounters, limits::handshakes::Handshakes, relay::Relay
 /// How long the setup of a connection may take.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a connection may go without a sign of life from the other host, or without accepting any written data.
-const PATIENCE: Duration = Duration::from_secs(9);
+const UNRESPONSIVE_LIMIT: Duration = Duration::from_secs(9);
 /// How often a connection is pinged. On Linux, TCP keepalive notices a host that is gone, so pings need only detect a
 /// program that hangs.
 const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 90 } else { 3 });
 /// How long a ping may take. It only provokes a sign of life.
 const PING_TIMEOUT: Duration = Duration::from_secs(6);
-/// For how long a connection may be silent, although both sides send pings. This is a multiple of their interval, so that
-/// its timer needs no wake-up of its own.
+/// For how long a connection may be silent, although both sides send pings. On an idle connection the timer counts from a
+/// ping. As a multiple of their interval, it expires when another ping wakes the task anyway.
 const SILENCE_LIMIT: Duration = Duration::from_secs(SILENT_PING_INTERVALS * PING_INTERVAL.as_secs());
 const SILENT_PING_INTERVALS: u64 = if cfg!(target_os = "linux") { 2 } else { 3 };
 /// How many unread bytes a stream and a connection may hold over QUIC. Over TCP, a stream may hold 256 KiB (see
 /// [`self::muxer`]) and a connection as much as here (see [`self::unread`]).
 const QUIC_STREAM_WINDOW: u32 = 512 * 1024;
 const QUIC_CONNECTION_WINDOW: u32 = 2 * 1024 * 1024;
-/// How many streams a connection may have: twice as many as there may be open requests. Gossip and the rest need few, and
-/// further requests are dropped without ending the connection. Each stream may hold a window of unread bytes.
-pub(super) const MAX_STREAMS: usize = 128;
+/// How many sync requests may be open on a connection, in both directions together. libp2p drops further ones, and the
+/// connection goes on.
+pub(super) const MAX_SYNC_REQUESTS: usize = 64;
+/// How many streams a connection may have: one for each sync request, and as many again for the other protocols. Each may
+/// hold a window of unread bytes.
+pub(super) const MAX_STREAMS: usize = 2 * MAX_SYNC_REQUESTS;
 
 type Transports = Boxed<(PeerId, StreamMuxerBox)>;
 
@@ -82,7 +92,7 @@ pub(super) fn for_node(
         .authenticate(noise::Config::new(keypair).map_err(|error| error.to_string())?)
         .multiplex(Muxing::new(counting.clone()))
         .timeout(2 * SETUP_TIMEOUT)
-        .map(move |(peer, muxer), _| (peer, StreamMuxerBox::new(Watched::new(muxer, counting))));
+        .map(move |(peer, muxer), _| (peer, StreamMuxerBox::new(StreamTimeout::new(muxer, counting))));
     Ok(OrTransport::new(circuits, direct).map(|either, _| either.into_inner()).boxed())
 }
 
@@ -108,9 +118,9 @@ fn direct(
     let tcp = OrTransport::new(LinkLocal, tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
         .map(move |stream, _| {
             let stream = stream.into_inner();
-            stream.watch_over(PATIENCE);
-            let lifeline = lifeline(&teardown, &stream.0);
-            Throttled::new(StallTimeout::new(stream, SILENCE_LIMIT, PATIENCE, lifeline), bandwidth)
+            stream.enable_keepalive(UNRESPONSIVE_LIMIT);
+            let lifeline = register_for_teardown(&teardown, &stream.0);
+            Throttled::new(SocketTimeout::new(stream, SILENCE_LIMIT, UNRESPONSIVE_LIMIT, lifeline), bandwidth)
         })
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise)
@@ -118,11 +128,11 @@ fn direct(
         .timeout(SETUP_TIMEOUT);
     let quic = quic::tokio::Transport::new(quic_config(keypair)?);
     let both = OrTransport::new(quic, tcp).map(move |output, _| match output {
-        Either::Left((peer, quic)) => (peer, StreamMuxerBox::new(Watched::new(quic, Arc::clone(&counting)))),
-        // Each stream of a relay link is a circuit. `Watched` ends a connection when one stream stalls, which would end
-        // all other circuits. A QUIC connection with a relay carries none.
+        // Circuits go only over TCP, so QUIC needs no exception for relays.
+        Either::Left((peer, quic)) => (peer, StreamMuxerBox::new(StreamTimeout::new(quic, Arc::clone(&counting)))),
+        // Each stream of a relay link is a circuit. If one stalled, `StreamTimeout` would end all the others, too.
         Either::Right((peer, yamux)) if is_relay_link(&peer) => (peer, StreamMuxerBox::new(yamux)),
-        Either::Right((peer, yamux)) => (peer, StreamMuxerBox::new(Watched::new(yamux, Arc::clone(&counting)))),
+        Either::Right((peer, yamux)) => (peer, StreamMuxerBox::new(StreamTimeout::new(yamux, Arc::clone(&counting)))),
     });
     Ok(both.boxed())
 }
@@ -130,7 +140,7 @@ fn direct(
 fn quic_config(keypair: &Keypair) -> Result<quic::Config, String> {
     let mut config = quic::Config::new(keypair);
     config.handshake_timeout = SETUP_TIMEOUT;
-    config.max_idle_timeout = u32::try_from(PATIENCE.as_millis()).map_err(|error| error.to_string())?;
+    config.max_idle_timeout = u32::try_from(UNRESPONSIVE_LIMIT.as_millis()).map_err(|error| error.to_string())?;
     config.keep_alive_interval = Duration::from_secs(3);
     config.max_stream_data = QUIC_STREAM_WINDOW;
     config.max_connection_data = QUIC_CONNECTION_WINDOW;
@@ -138,9 +148,9 @@ fn quic_config(keypair: &Keypair) -> Result<quic::Config, String> {
     Ok(config)
 }
 
-/// Registers a stream with [`Teardown`]. A stream without addresses is about to fail anyway.
-fn lifeline(teardown: &Teardown, stream: &TcpStream) -> Option<Lifeline> {
+/// Returns `None` for a stream without addresses, which is about to fail anyway.
+fn register_for_teardown(teardown: &Teardown, stream: &TcpStream) -> Option<Lifeline> {
     let local = stream.local_addr().ok()?;
     let remote = stream.peer_addr().ok()?;
-    Some(teardown.note(local.ip(), remote))
+    Some(teardown.register(local.ip(), remote))
 }

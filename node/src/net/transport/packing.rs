@@ -29,7 +29,7 @@ const FAST_PERIOD: Duration = Duration::from_millis(500);
 pub(super) struct Packing<S> {
     io: S,
     unflushed: usize,
-    /// How many of the next [`FAST_BYTES`] were written, and since when.
+    /// How many bytes were written `since` this measurement began. It ends at [`FAST_BYTES`].
     written: usize,
     since: Instant,
     fast_until: Instant,

@@ -22,13 +22,13 @@ use crate::net::counters::LiveCounters;
 
 /// How long a stream may take to accept what is written at once, such as a frame. Gossip is read slowly on purpose, but
 /// with shorter pauses (see [`crate::net::gossip`]).
-const PATIENCE: Duration = Duration::from_secs(20);
+const STALL_LIMIT: Duration = Duration::from_secs(20);
 
 /// A connection that fails when one of its streams has stalled.
-pub(super) struct Watched<M> {
+pub(super) struct StreamTimeout<M> {
     inner: M,
     stalled: Arc<Stalled>,
-    patience: Duration,
+    stall_limit: Duration,
     counting: Arc<LiveCounters>,
 }
 
@@ -39,22 +39,22 @@ struct Stalled {
     connection_waker: AtomicWaker,
 }
 
-impl<M> Watched<M> {
+impl<M> StreamTimeout<M> {
     pub(super) fn new(inner: M, counting: Arc<LiveCounters>) -> Self {
-        Self { inner, stalled: Arc::default(), patience: PATIENCE, counting }
+        Self { inner, stalled: Arc::default(), stall_limit: STALL_LIMIT, counting }
     }
 
-    fn stream<S>(&self, inner: S) -> WatchedStream<S> {
-        WatchedStream { inner, stalled: Arc::clone(&self.stalled), patience: self.patience, stall: None }
+    fn stream<S>(&self, inner: S) -> TimedStream<S> {
+        TimedStream { inner, stalled: Arc::clone(&self.stalled), stall_limit: self.stall_limit, stall: None }
     }
 }
 
-impl<M: StreamMuxer + Unpin> StreamMuxer for Watched<M>
+impl<M: StreamMuxer + Unpin> StreamMuxer for StreamTimeout<M>
 where
     M::Substream: Unpin,
     M::Error: Send + Sync + 'static,
 {
-    type Substream = WatchedStream<M::Substream>;
+    type Substream = TimedStream<M::Substream>;
     type Error = io::Error;
 
     fn poll_inbound(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<Self::Substream>> {
@@ -82,33 +82,33 @@ where
 }
 
 /// A stream whose connection ends if it accepts data too slowly.
-pub(super) struct WatchedStream<S> {
+pub(super) struct TimedStream<S> {
     inner: S,
     stalled: Arc<Stalled>,
-    patience: Duration,
+    stall_limit: Duration,
     /// Runs from the first time that no data is accepted until all of it is.
     stall: Option<Pin<Box<Sleep>>>,
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for TimedStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.inner).poll_read(cx, buf)
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for TimedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         if let Poll::Ready(written) = Pin::new(&mut self.inner).poll_write(cx, buf) {
             // A partial write does not stop the timer. A peer that takes a byte now and then would otherwise keep everything
-            // behind this write in memory.
+            // queued after this write in memory.
             let is_partial = matches!(written, Ok(bytes) if bytes < buf.len());
             if !is_partial {
                 self.stall = None;
             }
             return Poll::Ready(written);
         }
-        let patience = self.patience;
-        let timer = self.stall.get_or_insert_with(|| Box::pin(sleep(patience)));
+        let stall_limit = self.stall_limit;
+        let timer = self.stall.get_or_insert_with(|| Box::pin(sleep(stall_limit)));
         ready!(timer.as_mut().poll(cx));
         self.stalled.flag.store(true, Ordering::Release);
         self.stalled.connection_waker.wake();
@@ -158,7 +158,10 @@ mod tests {
             Poll::Pending
         }));
         let muxer = muxing().upgrade_outbound(Io(dialled), "").await.unwrap();
-        let mut muxer = Watched { patience: Duration::from_millis(100), ..Watched::new(muxer, Arc::clone(&counting)) };
+        let mut muxer = StreamTimeout {
+            stall_limit: Duration::from_millis(100),
+            ..StreamTimeout::new(muxer, Arc::clone(&counting))
+        };
         let mut stream = poll_fn(|cx| Pin::new(&mut muxer).poll_outbound(cx)).await.unwrap();
         let writing = tokio::spawn(async move { while stream.write_all(&[0; 4096]).await.is_ok() {} });
         let ended = soon("its end", poll_fn(|cx| Pin::new(&mut muxer).poll(cx))).await;

@@ -42,7 +42,7 @@ pub(super) struct Lifeline {
 
 impl Teardown {
     /// Registers a stream between these two addresses.
-    pub(super) fn note(&self, local: IpAddr, remote: SocketAddr) -> Lifeline {
+    pub(super) fn register(&self, local: IpAddr, remote: SocketAddr) -> Lifeline {
         let token = Arc::new(CancellationToken::new());
         let cut = Box::pin((*token).clone().cancelled_owned());
         // Nothing panics while the lock is held, and the list would be intact in any case.
@@ -99,7 +99,7 @@ mod tests {
         let connections = Teardown::default();
         let ip = |n| IpAddr::from([10, 0, 0, n]);
         let mut lifelines: Vec<_> = [(1, 2, 1), (1, 3, 1), (9, 2, 2)]
-            .map(|(local, remote, port)| connections.note(ip(local), (ip(remote), port).into()))
+            .map(|(local, remote, port)| connections.register(ip(local), (ip(remote), port).into()))
             .into();
         let mut cut = || -> Vec<bool> {
             lifelines.iter_mut().map(|line| poll_fn(|cx| line.poll_cut(cx)).now_or_never().is_some()).collect()
@@ -111,14 +111,14 @@ mod tests {
         connections.cut_from(ip(1));
         assert_eq!(cut(), [true, true, true]);
         drop(lifelines);
-        let _last = connections.note(ip(1), (ip(2), 1).into());
+        let _last = connections.register(ip(1), (ip(2), 1).into());
         assert_eq!(connections.0.lock().unwrap().len(), 1);
     }
 
     #[tokio::test]
     async fn link_local_connection_is_cut_without_its_scope_id() {
         let connections = Teardown::default();
-        let mut lifeline = connections.note("fe80::1".parse().unwrap(), "[fe80::2%3]:7650".parse().unwrap());
+        let mut lifeline = connections.register("fe80::1".parse().unwrap(), "[fe80::2%3]:7650".parse().unwrap());
         connections.cut_to("[fe80::2]:7650".parse().unwrap());
         assert!(poll_fn(|cx| lifeline.poll_cut(cx)).now_or_never().is_some());
     }

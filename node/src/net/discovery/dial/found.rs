@@ -26,20 +26,21 @@ pub(super) const MAX_ON_HOST: usize = 16;
 pub(super) const MAX_ADDRESSES: usize = 8;
 /// How many dials may be in progress to unsure addresses: see [`FoundPeer::is_sure`].
 pub(super) const MAX_UNSURE: usize = 16;
-/// The same once [`WELL_CONNECTED`] peers are connected. The rest is not urgent, and in a crowd that starts together,
+/// The same once [`WELL_CONNECTED`] peers are connected. More peers are not urgent, and if many nodes start together,
 /// more handshakes at once would only time out.
 const MAX_UNSURE_LATER: usize = 2;
 const WELL_CONNECTED: usize = 8;
-/// A well connected node also pauses after each new connection, for this many times as long as the handshake took. So a
-/// crowd fills its mesh no faster than its machines and its network can, and chats meanwhile.
+/// A well connected node also *rests* after each successful dial, for this many times as long as the handshake took.
+/// Handshakes slow down under load, so nodes that start together keep enough capacity for the chat.
 const REST_FACTOR: u32 = 20;
 const MAX_REST: Duration = Duration::from_secs(10);
-/// A well connected node dials a new peer after a random delay, of at most this for each further peer. Otherwise a whole crowd would
-/// dial a newcomer at once, and no handshake would finish before all do.
+/// A well connected node dials a new peer after a random delay, of at most this for each peer beyond
+/// [`WELL_CONNECTED`]. Otherwise all nodes would dial a newcomer at once, and no handshake would finish before all do.
 const SPREAD_PER_PEER: Duration = Duration::from_millis(25);
-/// A connection that ends sooner than this was refused. The pause after it doubles each time, up to [`MAX_REFUSED_PAUSE`].
+/// A connection that ends sooner than this was turned down by the peer. The pause after it doubles each time, up to
+/// [`MAX_PAUSE_AFTER_BRIEF`].
 const BRIEF_CONNECTION: Duration = Duration::from_secs(1);
-const MAX_REFUSED_PAUSE: Duration = Duration::from_secs(60);
+const MAX_PAUSE_AFTER_BRIEF: Duration = Duration::from_secs(60);
 /// How long the node with the higher peer id waits for the other one to dial.
 pub(super) const YIELD_DELAY: Duration = Duration::from_secs(3);
 /// How long a node that has just started on this machine is left to finish its own dial.
@@ -59,7 +60,7 @@ pub(super) struct FoundPeers {
     penalties: Penalties,
     /// The hosts with a dial to an unsure address in progress, and the peer that was announced there.
     unsure: BTreeMap<IpAddr, PeerId>,
-    /// The end of the pause: see [`REST_FACTOR`].
+    /// The end of the rest: see [`REST_FACTOR`].
     rest_until: Option<Instant>,
     /// How many peers had no space since [`Self::take_dropped`].
     dropped: u64,
@@ -77,13 +78,13 @@ struct FoundPeer {
     next: Instant,
     pause: Duration,
     /// When the peer was last announced or connected.
-    seen: Instant,
-    /// When the peer was last connected.
+    last_heard: Instant,
+    /// When its present connection began, or its last one ended.
     last_connected: Option<Instant>,
     /// The host of that connection, if that is known.
     last_host: Option<IpAddr>,
     /// How many connections in a row ended at once.
-    refusals: u32,
+    brief_connections: u32,
     dialing: bool,
     /// When the last dial began. It is kept to measure the handshake: see [`REST_FACTOR`].
     dialled_at: Option<Instant>,
@@ -151,7 +152,7 @@ impl FoundPeers {
     }
 
     /// Notes an announcement of a peer. A new address ends the peer's pause.
-    pub(super) fn seen(
+    pub(super) fn note_announced(
         &mut self,
         now: Instant,
         source: AnnouncedBy,
@@ -181,14 +182,14 @@ impl FoundPeers {
             failed_dials: 0,
             next,
             pause: FIRST_PAUSE,
-            seen: now,
+            last_heard: now,
             last_connected: connected.contains(&peer).then_some(now),
             last_host: None,
-            refusals: 0,
+            brief_connections: 0,
             dialing: false,
             dialled_at: None,
         });
-        found.seen = now;
+        found.last_heard = now;
 
         if let Some(known) = found.addresses.iter_mut().find(|known| known.address == address) {
             // The most trusted source is kept: this machine, then the network, then a member.
@@ -207,7 +208,7 @@ impl FoundPeers {
     }
 
     /// Of two nodes on this machine, the one that started later dials. `is_older` says that the peer started first.
-    pub(super) fn listed(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
+    pub(super) fn note_start_order(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
         if let Some(found) = self.peers.get_mut(peer) {
             found.next = if is_older { now } else { found.next.max(now + NEWCOMER_DELAY) };
         }
@@ -217,7 +218,7 @@ impl FoundPeers {
     pub(super) fn connected(&mut self, now: Instant, peer: &PeerId, address: &Multiaddr) {
         self.penalties.host_answered(address);
         if let Some(found) = self.peers.get_mut(peer) {
-            found.seen = now;
+            found.last_heard = now;
             found.last_connected = Some(now);
             found.last_host = ip(address);
             found.pause = FIRST_PAUSE;
@@ -233,14 +234,14 @@ impl FoundPeers {
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
         let yield_delay = self.yield_delay(peer);
         if let Some(found) = self.peers.get_mut(peer) {
-            let refused = found
+            let was_brief = found
                 .last_connected
                 .is_some_and(|last_connected| now.saturating_duration_since(last_connected) < BRIEF_CONNECTION);
-            found.refusals = if refused { found.refusals.saturating_add(1) } else { 0 };
-            let doublings = found.refusals.saturating_sub(1);
+            found.brief_connections = if was_brief { found.brief_connections.saturating_add(1) } else { 0 };
+            let doublings = found.brief_connections.saturating_sub(1);
             let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(doublings));
-            let next = now + jittered(random, pause.min(MAX_REFUSED_PAUSE)) + yield_delay;
-            found.seen = now;
+            let next = now + jittered(random, pause.min(MAX_PAUSE_AFTER_BRIEF)) + yield_delay;
+            found.last_heard = now;
             found.last_connected = Some(now);
             found.tried = 0;
             found.next = next;
@@ -254,12 +255,12 @@ impl FoundPeers {
         let Some(found) = self.peers.get_mut(peer) else { return };
         found.dialing = false;
         // The address that worked is tried first the next time.
-        if let Some(address) = found.take(address) {
-            found.addresses.push_front(KnownAddress { reached: true, ..address });
+        if let Some(known) = found.take(address) {
+            found.addresses.push_front(KnownAddress { reached: true, ..known });
         }
     }
 
-    pub(super) fn failed(
+    pub(super) fn on_failure(
         &mut self,
         now: Instant,
         peer: &PeerId,
@@ -269,8 +270,10 @@ impl FoundPeers {
     ) {
         let was_unsure = self.unsure.values().any(|dialled| dialled == peer);
         self.unsure.retain(|_, dialled| dialled != peer);
-        if was_unsure && failure != Failure::Unneeded {
-            self.penalties.failed(now, address, random);
+        // A dial that this node has called off says nothing about the address.
+        let is_address_at_fault = failure != Failure::Unneeded;
+        if was_unsure && is_address_at_fault {
+            self.penalties.on_failure(now, address, random);
         }
 
         let yield_delay = self.yield_delay(peer);
@@ -281,8 +284,8 @@ impl FoundPeers {
             Failure::OtherPeer | Failure::Myself => found.addresses.retain(|known| known.address != *address),
             // Moved to the end, so that the next address is tried first.
             Failure::Unreachable => {
-                if let Some(address) = found.take(address) {
-                    found.addresses.push_back(address);
+                if let Some(known) = found.take(address) {
+                    found.addresses.push_back(known);
                 }
             }
             Failure::Unneeded => {}
@@ -293,10 +296,10 @@ impl FoundPeers {
         }
 
         found.tried += 1;
-        if failure != Failure::Unneeded {
+        if is_address_at_fault {
             found.failed_dials = found.failed_dials.saturating_add(1);
         }
-        let needs_next_address = failure != Failure::Unneeded && found.tried < found.addresses.len();
+        let needs_next_address = is_address_at_fault && found.tried < found.addresses.len();
         if needs_next_address {
             found.next = now;
         } else {
@@ -336,18 +339,18 @@ impl FoundPeers {
     }
 
     /// The address of a peer that can be dialled soonest; of equals, the best. `None` if other dials have to end first.
-    fn earliest_dial<'a>(&self, now: Instant, found: &'a FoundPeer, connected: usize) -> Option<DialOption<'a>> {
+    fn earliest_dial<'a>(&self, now: Instant, found: &'a FoundPeer, peer_count: usize) -> Option<DialOption<'a>> {
         let options = found.addresses.iter().filter_map(|known| {
             let is_sure = found.is_sure(now, known);
-            let at = if is_sure { found.next } else { self.unsure_dial_at(found.next, &known.address, connected)? };
+            let at = if is_sure { found.next } else { self.unsure_dial_at(found.next, &known.address, peer_count)? };
             Some(DialOption { at, address: &known.address, is_sure })
         });
         options.min_by_key(|option| option.at)
     }
 
     /// When an address that may be forged can be dialled. `None` if another dial has to end first.
-    fn unsure_dial_at(&self, not_before: Instant, address: &Multiaddr, connected: usize) -> Option<Instant> {
-        let is_well_connected = connected >= WELL_CONNECTED;
+    fn unsure_dial_at(&self, not_before: Instant, address: &Multiaddr, peer_count: usize) -> Option<Instant> {
+        let is_well_connected = peer_count >= WELL_CONNECTED;
         let max_unsure = if is_well_connected { MAX_UNSURE_LATER } else { MAX_UNSURE };
         let is_host_busy = ip(address).is_some_and(|ip| self.unsure.contains_key(&ip));
         if is_host_busy || self.unsure.len() >= max_unsure {
@@ -364,11 +367,11 @@ impl FoundPeers {
         Some(at)
     }
 
-    pub(super) fn forget(&mut self, now: Instant, connected: &BTreeSet<PeerId>) {
+    pub(super) fn forget_expired(&mut self, now: Instant, connected: &BTreeSet<PeerId>) {
         self.peers.retain(|peer, found| {
-            !found.is_idle(peer, connected) || now.saturating_duration_since(found.seen) < FORGET_AFTER
+            !found.is_idle(peer, connected) || now.saturating_duration_since(found.last_heard) < FORGET_AFTER
         });
-        self.penalties.forget(now);
+        self.penalties.forget_expired(now);
     }
 
     /// How long this node waits for the other one to dial.
@@ -400,7 +403,7 @@ impl FoundPeers {
             peers_on_host: peers_on(host),
             failed_dials: found.failed_dials,
             host_rank: self.penalties.rank(Some(*host)),
-            age: Reverse(found.seen),
+            age: Reverse(found.last_heard),
         });
         let evicted = worst.map(|(peer, ..)| *peer);
         // Either that peer is dropped, or the new one.
@@ -449,7 +452,7 @@ impl FoundPeer {
         true
     }
 
-    /// Inserts an address behind those that were reached. TCP comes before QUIC, because the kernel does more of the work
+    /// Inserts an address after those that were reached. TCP comes before QUIC, because the kernel does more of the work
     /// for it.
     fn insert(&mut self, new: KnownAddress) {
         let is_quic = tcp(&new.address).is_none();

@@ -13,7 +13,7 @@
 //! * Few such dials are in progress at once, so that they do not delay the dials to other peers.
 //!
 //! A node dials a limited number of found peers. At that limit it keeps its connections, and now and then trades one for a
-//! peer that waits, so that a crowd does not stay divided.
+//! peer that waits, so that a large network does not stay divided.
 //!
 //! Every dial tries one address. Trying several at once would be faster if some of them are dead. But each one that succeeds
 //! is a connection that the other side must process, and all but one would be closed again at once.
@@ -97,6 +97,7 @@ pub(crate) struct Dialer {
     /// The found peers that this node has dialled, and when it next trades one of them.
     dialled: BTreeSet<PeerId>,
     rotate_at: Option<Instant>,
+    /// Until when each refused peer is not dialled.
     refused: BTreeMap<PeerId, Instant>,
     in_flight: usize,
     /// Whether the run directory has been read before.
@@ -178,13 +179,13 @@ impl Dialer {
     }
 
     /// Handles the announcement that this peer is at this address.
-    pub(crate) fn seen(&mut self, now: Instant, source: AnnouncedBy, peer: PeerId, address: &Multiaddr) {
+    pub(crate) fn note_announced(&mut self, now: Instant, source: AnnouncedBy, peer: PeerId, address: &Multiaddr) {
         let Some(Dialable { address, .. }) = dialable(address) else { return };
         if peer == self.me || self.refused.get(&peer).is_some_and(|until| *until > now) {
             return;
         }
         self.cached_deadline = CachedDeadline::Outdated;
-        self.found.seen(now, source, peer, address, &self.connected, &mut self.random);
+        self.found.note_announced(now, source, peer, address, &self.connected, &mut self.random);
     }
 
     /// Notes that the run directory has been read. Returns true for the first listing, whose nodes have started before
@@ -195,11 +196,11 @@ impl Dialer {
         is_first
     }
 
-    /// Notes whether a peer that was [seen](Self::seen) in the run directory was there before this node. The younger of two
+    /// Notes whether a peer that the run directory has announced was there before this node. The younger of two
     /// nodes dials, because it reads the directory as it starts, and the older one only once a second.
-    pub(crate) fn listed(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
+    pub(crate) fn note_start_order(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
         self.cached_deadline = CachedDeadline::Outdated;
-        self.found.listed(now, peer, is_older);
+        self.found.note_start_order(now, peer, is_older);
     }
 
     /// Whether the peer was announced by the network or this machine. A member record alone does not count.
@@ -259,15 +260,15 @@ impl Dialer {
 
     /// Notes that a dial has failed. Returns true if the user should be told, which happens once for each outage of an
     /// address that the user gave.
-    pub(crate) fn failed(&mut self, now: Instant, target: &Target, address: &Multiaddr, failure: Failure) -> bool {
+    pub(crate) fn on_failure(&mut self, now: Instant, target: &Target, address: &Multiaddr, failure: Failure) -> bool {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.cached_deadline = CachedDeadline::Outdated;
         match target {
             Target::Found(peer) => {
-                self.found.failed(now, peer, address, failure, &mut self.random);
+                self.found.on_failure(now, peer, address, failure, &mut self.random);
                 false
             }
-            Target::Wanted(wanted) => self.wanted.failed(now, wanted, failure, &mut self.random),
+            Target::Wanted(wanted) => self.wanted.on_failure(now, wanted, failure, &mut self.random),
         }
     }
 
@@ -304,7 +305,7 @@ impl Dialer {
     /// Forgets found peers of which nothing was heard for long, and old failures.
     pub(crate) fn forget_expired(&mut self, now: Instant) {
         self.cached_deadline = CachedDeadline::Outdated;
-        self.found.forget(now, &self.connected);
+        self.found.forget_expired(now, &self.connected);
     }
 }
 

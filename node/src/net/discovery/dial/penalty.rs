@@ -76,7 +76,7 @@ impl Penalties {
     }
 
     /// Notes a failed dial: nobody answered, or another peer.
-    pub(super) fn failed(&mut self, now: Instant, address: &Multiaddr, random: &mut StdRng) {
+    pub(super) fn on_failure(&mut self, now: Instant, address: &Multiaddr, random: &mut StdRng) {
         note_failure(&mut self.ports, now, address.clone(), PORT_FAILURES_TO_PAUSE, random);
         if let Some(ip) = ip(address) {
             note_failure(&mut self.hosts, now, ip, HOST_FAILURES_TO_PAUSE, random);
@@ -97,7 +97,7 @@ impl Penalties {
     }
 
     /// Forgets failures whose pause has been over for long.
-    pub(super) fn forget(&mut self, now: Instant) {
+    pub(super) fn forget_expired(&mut self, now: Instant) {
         self.ports.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET_AFTER);
         self.hosts.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET_AFTER);
     }
@@ -152,11 +152,11 @@ mod tests {
             match penalties.until(&address).filter(|until| *until > now) {
                 Some(until) => now = until,
                 None => {
-                    penalties.failed(now, &address, &mut random);
+                    penalties.on_failure(now, &address, &mut random);
                     count += 1;
                 }
             }
-            penalties.forget(now);
+            penalties.forget_expired(now);
         }
         count
     }
@@ -175,7 +175,7 @@ mod tests {
         let mut random = StdRng::seed_from_u64(7);
         let mut penalties = Penalties::default();
         for port in 1..10 {
-            penalties.failed(now, &addr(1, port), &mut random);
+            penalties.on_failure(now, &addr(1, port), &mut random);
         }
         assert!(penalties.until(&addr(1, 77)) > Some(now + FIRST_PAUSE));
         assert_eq!(penalties.rank(ip(&addr(1, 77))).failures, 9);
@@ -190,14 +190,14 @@ mod tests {
         let mut random = StdRng::seed_from_u64(7);
         let mut penalties = Penalties::default();
         for port in 1..10 {
-            penalties.failed(now, &addr(1, port), &mut random);
+            penalties.on_failure(now, &addr(1, port), &mut random);
         }
         for host in 2..10_000 {
-            penalties.failed(now, &addr(host, 1), &mut random);
+            penalties.on_failure(now, &addr(host, 1), &mut random);
         }
         assert_eq!((penalties.hosts.len(), penalties.ports.len()), (MAX_ENTRIES, MAX_ENTRIES));
         assert_eq!(penalties.rank(ip(&addr(1, 1))).failures, 9);
-        penalties.forget(now + MAX_PAUSE + FORGET_AFTER);
+        penalties.forget_expired(now + MAX_PAUSE + FORGET_AFTER);
         assert_eq!((penalties.hosts.len(), penalties.ports.len()), (0, 0));
     }
 }

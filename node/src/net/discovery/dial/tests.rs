@@ -21,7 +21,7 @@ fn setup() -> (Dialer, Instant, PeerId, PeerId) {
 fn fail_all(dialer: &mut Dialer, now: Instant) -> usize {
     let mut count = 0;
     while let Some(dial) = dialer.next(now) {
-        dialer.failed(now, &dial.target, &dial.address, Failure::Unreachable);
+        dialer.on_failure(now, &dial.target, &dial.address, Failure::Unreachable);
         count += 1;
         assert!(count < 1000, "no end");
     }
@@ -38,8 +38,8 @@ fn meet(dialer: &mut Dialer, now: Instant, dial: &Dial) {
 #[test]
 fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
     let (mut dialer, now, higher, lower) = setup();
-    dialer.seen(now, AnnouncedBy::Network, higher, &addr("/ip4/10.0.0.1/tcp/1"));
-    dialer.seen(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
+    dialer.note_announced(now, AnnouncedBy::Network, higher, &addr("/ip4/10.0.0.1/tcp/1"));
+    dialer.note_announced(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     assert_eq!(dialer.next(now).unwrap().target, Target::Found(higher));
     assert_eq!(dialer.next(now), None);
     assert_eq!(dialer.deadline(now), Some(now + YIELD_DELAY));
@@ -50,8 +50,8 @@ fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
 fn younger_node_on_a_machine_dials_first() {
     let (mut dialer, now, younger, older) = setup();
     for (peer, port) in [(younger, 1), (older, 2)] {
-        dialer.seen(now, AnnouncedBy::Machine, peer, &addr(&format!("/ip4/127.0.0.1/tcp/{port}")));
-        dialer.listed(now, &peer, peer == older);
+        dialer.note_announced(now, AnnouncedBy::Machine, peer, &addr(&format!("/ip4/127.0.0.1/tcp/{port}")));
+        dialer.note_start_order(now, &peer, peer == older);
     }
     assert_eq!(dialer.next(now).unwrap().target, Target::Found(older));
     assert_eq!(dialer.deadline(now), Some(now + NEWCOMER_DELAY));
@@ -60,7 +60,7 @@ fn younger_node_on_a_machine_dials_first() {
 #[test]
 fn connected_peer_is_not_dialled() {
     let (mut dialer, now, _, lower) = setup();
-    dialer.seen(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
+    dialer.note_announced(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     dialer.connected(now + SECOND, lower, &addr(SOMEWHERE));
     assert_eq!(dialer.next(now + YIELD_DELAY), None);
     assert_eq!(dialer.deadline(now), None);
@@ -74,11 +74,11 @@ fn addresses_are_tried_in_turn_and_the_last_working_one_first() {
     let (mut dialer, now, peer, _) = setup();
     let quic = addr("/ip4/10.0.0.1/udp/1/quic-v1");
     let tcp = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.seen(now, AnnouncedBy::Network, peer, &quic);
-    dialer.seen(now, AnnouncedBy::Network, peer, &tcp);
+    dialer.note_announced(now, AnnouncedBy::Network, peer, &quic);
+    dialer.note_announced(now, AnnouncedBy::Network, peer, &tcp);
     let first = dialer.next(now).unwrap();
     assert_eq!(first.address, tcp);
-    dialer.failed(now, &first.target, &tcp, Failure::Unreachable);
+    dialer.on_failure(now, &first.target, &tcp, Failure::Unreachable);
     let second = dialer.next(now).unwrap();
     assert_eq!(second.address, quic, "the other one, without a pause");
     meet(&mut dialer, now, &second);
@@ -101,7 +101,7 @@ fn once_reached_peer_is_redialled_often_and_others_back_off() {
         }
         (pauses, now)
     };
-    dialer.seen(start, AnnouncedBy::Network, peer, &address);
+    dialer.note_announced(start, AnnouncedBy::Network, peer, &address);
     let (strange, now) = pauses(&mut dialer, start);
     assert!(strange[0] < 2 * SECOND && strange[9] > 200 * SECOND, "{strange:?}");
     let dial = dialer.next(now).unwrap();
@@ -116,7 +116,7 @@ fn once_reached_peer_is_redialled_often_and_others_back_off() {
 #[test]
 fn local_peer_is_never_penalised() {
     let (mut dialer, start, peer, _) = setup();
-    dialer.seen(start, AnnouncedBy::Machine, peer, &addr("/ip4/127.0.0.1/tcp/1"));
+    dialer.note_announced(start, AnnouncedBy::Machine, peer, &addr("/ip4/127.0.0.1/tcp/1"));
     let mut now = start;
     for _ in 0..20 {
         assert_eq!(fail_all(&mut dialer, now), 1);
@@ -133,7 +133,12 @@ fn host_announced_for_hundreds_of_peers_is_dialled_a_few_times() {
         let now = start + second * SECOND;
         for n in 0..10 {
             let port = 1 + (second * 10 + n) % 60_000;
-            dialer.seen(now, AnnouncedBy::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
+            dialer.note_announced(
+                now,
+                AnnouncedBy::Network,
+                PeerId::random(),
+                &addr(&format!("/ip4/10.0.0.1/tcp/{port}")),
+            );
         }
         assert!(dialer.found.len() <= MAX_ON_HOST);
         if fail_all(&mut dialer, now) > 0 {
@@ -172,14 +177,14 @@ fn wait_in_a_crowd(comes: u32, is_lower: bool) -> Option<Duration> {
         let now = start + SECOND / 10 * tenth;
         for n in 0..6 {
             let address = format!("/ip4/10.0.1.{}/tcp/{}", (tenth * 6 + n) % 250, 1 + n);
-            dialer.seen(now, AnnouncedBy::Network, PeerId::random(), &addr(&address));
+            dialer.note_announced(now, AnnouncedBy::Network, PeerId::random(), &addr(&address));
         }
         if tenth == comes {
-            dialer.seen(now, AnnouncedBy::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
+            dialer.note_announced(now, AnnouncedBy::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
         }
         // A dial to an address where nobody is fails after some seconds.
         for (_, dial) in under_way.extract_if(.., |(since, _)| now - *since >= 3 * SECOND) {
-            dialer.failed(now, &dial.target, &dial.address, Failure::Unreachable);
+            dialer.on_failure(now, &dial.target, &dial.address, Failure::Unreachable);
         }
         while let Some(dial) = dialer.next(now) {
             if dial.peer == Some(peer) {
@@ -204,13 +209,13 @@ fn a_restart_on_the_same_host_is_found_at_once() {
         while peer < dialer.me {
             peer = PeerId::random();
         }
-        dialer.seen(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
+        dialer.note_announced(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
         let mut dials = std::iter::from_fn(|| dialer.next(now)).collect::<Vec<_>>();
         let at = dials.iter().position(|dial| dial.peer == Some(peer)).expect("it is dialled at once");
         let dial = dials.swap_remove(at);
         meet(&mut dialer, now, &dial);
         for dial in dials {
-            dialer.failed(now, &dial.target, &dial.address, Failure::Unreachable);
+            dialer.on_failure(now, &dial.target, &dial.address, Failure::Unreachable);
         }
         now += SECOND;
         dialer.disconnected(now, peer);
@@ -223,16 +228,16 @@ fn dials_to_a_program_that_has_ended_do_not_hold_up_the_next_one() {
     let (mut dialer, now, next, ended) = setup();
     let addresses = [addr("/ip4/10.0.0.1/tcp/1"), addr("/ip4/10.0.0.1/udp/1/quic-v1")];
     for address in &addresses {
-        dialer.seen(now, AnnouncedBy::Network, ended, address);
+        dialer.note_announced(now, AnnouncedBy::Network, ended, address);
     }
     // It has dialled this node, so none of its addresses was reached.
     dialer.connected(now, ended, &addr("/ip4/10.0.0.1/tcp/50000"));
     dialer.disconnected(now + 2 * SECOND, ended);
     let later = now + 10 * SECOND;
     let refused = dialer.next(later).unwrap();
-    dialer.failed(later, &refused.target, &refused.address, Failure::Unreachable);
+    dialer.on_failure(later, &refused.target, &refused.address, Failure::Unreachable);
     assert_eq!(dialer.next(later).unwrap().address, addresses[1]);
-    dialer.seen(later, AnnouncedBy::Network, next, &addresses[0]);
+    dialer.note_announced(later, AnnouncedBy::Network, next, &addresses[0]);
     assert_eq!(dialer.next(later).unwrap().target, Target::Found(next));
 }
 
@@ -241,17 +246,17 @@ fn peers_and_addresses_are_bounded_and_the_largest_host_is_evicted() {
     let (mut dialer, now, higher, _) = setup();
     let mut known = Vec::new();
     for port in 1..=20 {
-        dialer.seen(now, AnnouncedBy::Network, higher, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
+        dialer.note_announced(now, AnnouncedBy::Network, higher, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
     }
     assert_eq!(dialer.found.addresses(&higher).unwrap().len(), MAX_ADDRESSES);
     for n in 0..20 {
         let peer = PeerId::random();
-        dialer.seen(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.2.{n}/tcp/1")));
+        dialer.note_announced(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.2.{n}/tcp/1")));
         known.push(peer);
     }
     for n in 0..2 * MAX_KNOWN {
         let address = addr(&format!("/ip4/10.1.0.{}/tcp/{}", n % 30, n + 1));
-        dialer.seen(now + SECOND, AnnouncedBy::Network, PeerId::random(), &address);
+        dialer.note_announced(now + SECOND, AnnouncedBy::Network, PeerId::random(), &address);
     }
     assert_eq!(dialer.found.len(), MAX_KNOWN);
     assert!(known.iter().all(|peer| dialer.found.addresses(peer).is_some()), "one on a host stays");
@@ -262,7 +267,7 @@ fn peers_and_addresses_are_bounded_and_the_largest_host_is_evicted() {
     dialer.want(later, &addr("/ip4/10.0.0.7/tcp/1"), Reason::Given).unwrap();
     assert!(dialer.next(later).is_some(), "there is always a place for whom a person wants");
     assert_eq!(dialer.deadline(later), None, "a dial has to end first");
-    dialer.failed(later, &dials[0].target, &dials[0].address, Failure::Unreachable);
+    dialer.on_failure(later, &dials[0].target, &dials[0].address, Failure::Unreachable);
     assert!(dialer.next(later).is_some());
 }
 
@@ -270,13 +275,13 @@ fn peers_and_addresses_are_bounded_and_the_largest_host_is_evicted() {
 fn once_connected_peers_are_not_evicted() {
     let (mut dialer, now, higher, lower) = setup();
     for (peer, host) in [(higher, 1), (lower, 2)] {
-        dialer.seen(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.0.{host}/tcp/1")));
+        dialer.note_announced(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.0.{host}/tcp/1")));
         dialer.connected(now, peer, &addr(SOMEWHERE));
     }
     dialer.disconnected(now, lower);
     for n in 0..4 * MAX_KNOWN {
         let address = addr(&format!("/ip4/10.1.{}.{}/tcp/1", n / 200, n % 200));
-        dialer.seen(now + SECOND, AnnouncedBy::Network, PeerId::random(), &address);
+        dialer.note_announced(now + SECOND, AnnouncedBy::Network, PeerId::random(), &address);
     }
     assert_eq!(dialer.found.len(), MAX_KNOWN);
     assert!(dialer.found.addresses(&higher).is_some() && dialer.found.addresses(&lower).is_some());
@@ -286,10 +291,10 @@ fn once_connected_peers_are_not_evicted() {
 fn unreachable_peer_is_forgotten_unless_announced_again() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.seen(now, AnnouncedBy::Network, peer, &address);
+    dialer.note_announced(now, AnnouncedBy::Network, peer, &address);
     fail_all(&mut dialer, now);
     dialer.forget_expired(now + FORGET_AFTER - SECOND);
-    dialer.seen(now + FORGET_AFTER - SECOND, AnnouncedBy::Network, peer, &address);
+    dialer.note_announced(now + FORGET_AFTER - SECOND, AnnouncedBy::Network, peer, &address);
     dialer.forget_expired(now + FORGET_AFTER);
     assert!(dialer.deadline(now).is_some());
     dialer.forget_expired(now + 2 * FORGET_AFTER);
@@ -301,9 +306,9 @@ fn banned_peers_are_not_dialled_for_a_while() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.refuse(now, peer, now + 60 * SECOND);
-    dialer.seen(now + SECOND, AnnouncedBy::Network, peer, &address);
+    dialer.note_announced(now + SECOND, AnnouncedBy::Network, peer, &address);
     assert_eq!(dialer.deadline(now), None);
-    dialer.seen(now + 60 * SECOND, AnnouncedBy::Network, peer, &address);
+    dialer.note_announced(now + 60 * SECOND, AnnouncedBy::Network, peer, &address);
     assert!(dialer.next(now + 60 * SECOND).is_some());
 }
 
@@ -317,7 +322,7 @@ fn full_ban_list_drops_the_shortest_remaining_ban() {
         dialer.refuse(now, *peer, now + left * SECOND);
     }
     for peer in &peers {
-        dialer.seen(now, AnnouncedBy::Machine, *peer, &addr("/ip4/10.0.0.1/tcp/1"));
+        dialer.note_announced(now, AnnouncedBy::Machine, *peer, &addr("/ip4/10.0.0.1/tcp/1"));
     }
     let known: Vec<&PeerId> = peers.iter().filter(|peer| dialer.found.addresses(peer).is_some()).collect();
     assert_eq!(known, [&peers[MAX_REFUSED - 1]], "the last one was added afterwards");
@@ -326,9 +331,9 @@ fn full_ban_list_drops_the_shortest_remaining_ban() {
 #[test]
 fn a_dial_that_was_not_needed_does_not_count_against_a_peer() {
     let (mut dialer, now, peer, _) = setup();
-    dialer.seen(now, AnnouncedBy::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
+    dialer.note_announced(now, AnnouncedBy::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
     let dial = dialer.next(now).unwrap();
-    dialer.failed(now, &dial.target, &dial.address, Failure::Unneeded);
+    dialer.on_failure(now, &dial.target, &dial.address, Failure::Unneeded);
     assert_eq!(dialer.found.failed_dials(&peer), Some(0));
 }
 
@@ -336,9 +341,9 @@ fn a_dial_that_was_not_needed_does_not_count_against_a_peer() {
 fn an_address_of_somebody_else_is_dropped() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.seen(now, AnnouncedBy::Network, peer, &address);
+    dialer.note_announced(now, AnnouncedBy::Network, peer, &address);
     let dial = dialer.next(now).unwrap();
-    dialer.failed(now, &dial.target, &address, Failure::OtherPeer);
+    dialer.on_failure(now, &dial.target, &address, Failure::OtherPeer);
     assert_eq!(dialer.found.len(), 0);
 }
 
@@ -352,7 +357,7 @@ fn a_wanted_address_is_dialled_for_ever() {
     for _ in 0..2000 {
         let dial = dialer.next(now).unwrap();
         assert_eq!(dial, Dial { target: Target::Wanted(address.clone()), peer: None, address: address.clone() });
-        let should_warn = dialer.failed(now, &dial.target, &address, Failure::Unreachable);
+        let should_warn = dialer.on_failure(now, &dial.target, &address, Failure::Unreachable);
         if should_warn {
             told += 1;
         }
@@ -377,7 +382,7 @@ fn a_wanted_peer_that_has_restarted_is_taken_as_it_is() {
     dialer.want(now, &bare.clone().with_p2p(before).unwrap(), Reason::Given).unwrap();
     let dial = dialer.next(now).unwrap();
     assert_eq!(dial.peer, Some(before));
-    dialer.failed(now, &dial.target, &bare, Failure::OtherPeer);
+    dialer.on_failure(now, &dial.target, &bare, Failure::OtherPeer);
     let dial = dialer.next(now).unwrap();
     assert_eq!(dial.peer, None);
     dialer.reached(&dial.target, after, &bare);
@@ -406,18 +411,23 @@ fn own_address_is_reported_once_and_redialled() {
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.want(now, &address, Reason::Given).unwrap();
     let dial = dialer.next(now).unwrap();
-    assert!(dialer.failed(now, &dial.target, &address, Failure::Myself));
+    assert!(dialer.on_failure(now, &dial.target, &address, Failure::Myself));
     let later = dialer.deadline(now).unwrap();
     assert!(later > now + 10 * SECOND);
     assert!(dialer.next(later).is_some());
-    assert!(!dialer.failed(later, &dial.target, &address, Failure::Myself));
+    assert!(!dialer.on_failure(later, &dial.target, &address, Failure::Myself));
 }
 
 #[test]
 fn dial_limit_keeps_connections_and_rotates_slowly() {
     let (mut dialer, start, ..) = setup();
     for n in 0..MAX_FOUND_DIALLED + 10 {
-        dialer.seen(start, AnnouncedBy::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
+        dialer.note_announced(
+            start,
+            AnnouncedBy::Network,
+            PeerId::random(),
+            &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)),
+        );
     }
     let mut dials = 0;
     let mut rotations = 0;
@@ -439,7 +449,7 @@ fn dial_limit_keeps_connections_and_rotates_slowly() {
 #[test]
 fn peer_that_closes_at_once_is_dialled_ever_less() {
     let (mut dialer, start, peer, _) = setup();
-    dialer.seen(start, AnnouncedBy::Network, peer, &addr(SOMEWHERE));
+    dialer.note_announced(start, AnnouncedBy::Network, peer, &addr(SOMEWHERE));
     let mut now = start;
     for _ in 0..10 {
         let dial = dialer.next(now).unwrap();
@@ -454,7 +464,12 @@ fn peer_that_closes_at_once_is_dialled_ever_less() {
 fn well_connected_node_pauses_after_a_slow_handshake() {
     let (mut dialer, start, ..) = setup();
     for n in 0..20 {
-        dialer.seen(start, AnnouncedBy::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
+        dialer.note_announced(
+            start,
+            AnnouncedBy::Network,
+            PeerId::random(),
+            &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)),
+        );
     }
     let mut now = start + 10 * SECOND;
     for _ in 0..8 {
@@ -474,7 +489,7 @@ fn crowd_spreads_its_dials_to_a_newcomer() {
         for peer in &crowd {
             dialer.connected(now, *peer, &addr(SOMEWHERE));
         }
-        dialer.seen(now, AnnouncedBy::Network, newcomer, &addr("/ip4/10.0.0.1/tcp/1"));
+        dialer.note_announced(now, AnnouncedBy::Network, newcomer, &addr("/ip4/10.0.0.1/tcp/1"));
         dialer.deadline(now).unwrap() - now
     };
     let delays: Vec<Duration> = (0..100).map(delay).collect();

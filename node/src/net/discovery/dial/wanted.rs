@@ -127,26 +127,35 @@ impl WantedPeers {
     }
 
     /// Notes a failed dial. Returns whether to warn the user.
-    pub(super) fn failed(&mut self, now: Instant, address: &Multiaddr, failure: Failure, random: &mut StdRng) -> bool {
+    pub(super) fn on_failure(
+        &mut self,
+        now: Instant,
+        address: &Multiaddr,
+        failure: Failure,
+        random: &mut StdRng,
+    ) -> bool {
         let Some(wanted) = self.0.get_mut(address) else { return false };
         wanted.dialing = false;
-        if failure == Failure::OtherPeer {
+        match failure {
             // Accept the peer that is there now, because a node has a new peer id after every start.
-            wanted.peer = None;
-            wanted.next = now;
-            return false;
-        }
-        if failure == Failure::Myself {
+            Failure::OtherPeer => {
+                wanted.peer = None;
+                wanted.next = now;
+                return false;
+            }
+            // The peer is connected or being dialled in another way. Nothing is wrong, so the pause does not grow.
+            Failure::Unneeded => {
+                wanted.next = now + jittered(random, wanted.pause);
+                return false;
+            }
             // The address is tried rarely, but not given up: in another network, it may be that of a peer again.
-            wanted.pause = MAX_PAUSE;
+            Failure::Myself => {
+                wanted.pause = MAX_PAUSE;
+                wanted.back_off(now, random);
+            }
+            Failure::Unreachable => wanted.back_off(now, random),
         }
-        wanted.next = now + jittered(random, wanted.pause);
-        if failure == Failure::Unneeded {
-            return false;
-        }
-        let is_given = wanted.reason.is_given();
-        wanted.pause = (wanted.pause * 2).min(if is_given { MAX_PAUSE } else { MAX_REMEMBERED_PAUSE });
-        if !is_given || wanted.warned {
+        if !wanted.reason.is_given() || wanted.warned {
             return false;
         }
         wanted.warned = true;
@@ -167,6 +176,13 @@ impl WantedPeers {
 }
 
 impl WantedAddress {
+    /// Schedules the next dial, and doubles the pause for the one after it.
+    fn back_off(&mut self, now: Instant, random: &mut StdRng) {
+        self.next = now + jittered(random, self.pause);
+        let max_pause = if self.reason.is_given() { MAX_PAUSE } else { MAX_REMEMBERED_PAUSE };
+        self.pause = (self.pause * 2).min(max_pause);
+    }
+
     fn is_idle(&self, connected: &BTreeSet<PeerId>) -> bool {
         let is_connected = self.peer.is_some_and(|peer| connected.contains(&peer));
         !self.dialing && !is_connected

@@ -151,7 +151,7 @@ impl AnnouncementCache {
     }
 
     /// Forgets hosts that are silent.
-    pub(super) fn forget(&mut self, now: Instant) {
+    pub(super) fn forget_expired(&mut self, now: Instant) {
         self.hosts.retain(|_, host| host.has_news() || now.saturating_duration_since(host.last_seen) < FORGET_AFTER);
     }
 
@@ -256,7 +256,7 @@ mod tests {
             later += Duration::from_secs(1);
             assert!(!all(&mut cache, later).is_empty(), "everybody has his turn");
         }
-        cache.forget(later + FORGET_AFTER);
+        cache.forget_expired(later + FORGET_AFTER);
         assert_eq!(cache.hosts.len(), 0);
     }
 

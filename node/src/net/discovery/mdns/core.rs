@@ -161,7 +161,7 @@ impl Core {
             return;
         }
 
-        // A peer that is announced at the sender's own address runs there. Its other addresses are not reflected ones.
+        // A peer that is announced at the sender's own address runs there, so the sender is not its reflector.
         let peers_on_sender: BTreeSet<PeerId> =
             announced.iter().filter(|(_, address)| ip(address) == Some(from)).map(|(peer, _)| *peer).collect();
         let may_reflect = from.is_ipv4() && link.holds(from);
@@ -184,7 +184,7 @@ impl Core {
         for (link, state) in &mut self.links {
             while let Some(outgoing) = state.schedule.next(now, self.connected.len(), &mut state.delays) {
                 // Packets are due regularly, so the cache needs no timer of its own.
-                self.cache.forget(now);
+                self.cache.forget_expired(now);
                 let packet = match outgoing {
                     DuePacket::Question => {
                         state.question_id = self.random.random();

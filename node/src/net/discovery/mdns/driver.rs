@@ -141,6 +141,7 @@ impl Driver {
                     change.set(self.next_change(renewal));
                 }
                 changed = self.context.listeners.changed() => match changed {
+                    // A new address to listen on may mean a new interface.
                     Ok(()) => self.refresh_links(SocketRepair::Nothing).await,
                     Err(_) => return,
                 },
@@ -167,14 +168,14 @@ impl Driver {
     fn next_change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, SocketRepair)> + use<> {
         let MdnsContext { poller, peers, subnets, .. } = self.context.clone();
         let has_failed_links = self.has_failed_links.clone();
-        let mut is_skipped = false;
+        let mut lists_interfaces = true;
         let check = move || {
             let is_alone = peers.borrow().is_empty();
             let has_failed_links = has_failed_links.load(Ordering::Relaxed);
             let repair = renewal.due(Instant::now(), SystemTime::now(), is_alone, has_failed_links);
             // Listing the interfaces is costly where there are many, so only every other check does it.
-            is_skipped = !is_skipped;
-            let has_changed = !is_skipped && current_links().is_ok_and(|links| links != subnets.borrow().0);
+            lists_interfaces = !lists_interfaces;
+            let has_changed = lists_interfaces && current_links().is_ok_and(|links| links != subnets.borrow().0);
             if has_changed || repair != SocketRepair::Nothing { Some((renewal, repair)) } else { None }
         };
         async move { poller.until(check).await }
@@ -300,7 +301,7 @@ impl Driver {
         let interface = &link.interface;
         let Err(error) = socket::send(&endpoint.socket, link, packet) else {
             if link.essential {
-                self.send_failures.succeeded(interface);
+                self.send_failures.on_success(interface);
             }
             return;
         };
@@ -309,7 +310,7 @@ impl Driver {
         if !link.essential {
             return;
         }
-        let should_warn = self.send_failures.failed(interface);
+        let should_warn = self.send_failures.on_failure(interface);
         if should_warn {
             let message = format!(
                 "computers on the network {interface} may not find this one (mDNS cannot send: {error}): run \

@@ -15,14 +15,14 @@ impl SendFailures {
         self.0 = interfaces.map(|name| (name.clone(), self.0.get(name).copied().unwrap_or(0))).collect();
     }
 
-    pub(super) fn succeeded(&mut self, interface: &str) {
+    pub(super) fn on_success(&mut self, interface: &str) {
         if let Some(count) = self.0.get_mut(interface) {
             *count = 0;
         }
     }
 
     /// Counts a failure. Returns whether to warn, which is once for each outage.
-    pub(super) fn failed(&mut self, interface: &str) -> bool {
+    pub(super) fn on_failure(&mut self, interface: &str) -> bool {
         let Some(count) = self.0.get_mut(interface) else { return false };
         *count = count.saturating_add(1);
         *count == FAILURES_TO_WARN
@@ -42,13 +42,13 @@ mod tests {
             let mut warnings = 0;
             for _ in 0..length {
                 failures.watch(["eth0".to_owned()].iter());
-                if failures.failed("eth0") {
+                if failures.on_failure("eth0") {
                     warnings += 1;
                 }
-                assert!(!failures.failed("wg0"));
+                assert!(!failures.on_failure("wg0"));
             }
             assert_eq!(warnings, expected);
-            failures.succeeded("eth0");
+            failures.on_success("eth0");
         }
     }
 }

@@ -56,7 +56,7 @@ impl Link {
         is_ipv4_multicast && (is_point_to_point || self.prefix == SINGLE_HOST_PREFIX)
     }
 
-    /// Whether an address seems to be of the same VPN as this one. Where each host has a single address, the VPN's
+    /// Whether an address seems to be of the same VPN as this one. If the interface shows no subnet, the VPN's
     /// range is a guess: the shared range of RFC 6598, or else the /16 of a private address.
     fn shares_vpn(&self, other: Ipv4Addr) -> bool {
         let IpAddr::V4(own) = self.address else { return false };
@@ -100,8 +100,11 @@ pub(super) fn links(mut interfaces: Vec<Interface>) -> Vec<Link> {
     interfaces.retain(|interface| interface.is_oper_up() && !interface.is_loopback());
     // The order is IPv4, link-local IPv6, other IPv6. An interface gets one IPv6 link, from its first such address, and that
     // should be the link-local one, from which multicasts are sent.
-    interfaces
-        .sort_by_key(|interface| (interface.ip().is_ipv6(), interface.ip().is_ipv6() && !interface.is_link_local()));
+    interfaces.sort_by_key(|interface| match interface.ip() {
+        IpAddr::V4(_) => 0,
+        IpAddr::V6(_) if interface.is_link_local() => 1,
+        IpAddr::V6(_) => 2,
+    });
     let mut links: Vec<Link> = Vec::new();
     for interface in &interfaces {
         let interface_ips: Vec<IpAddr> =

@@ -6,11 +6,11 @@
 //! * A new node announces itself a few times (RFC 6762, section 8.3), so everybody learns of it. After that, the pause
 //!   between its announcements grows with the number of its peers.
 //! * It asks at once, and with growing pauses while it has no peers (section 5.2). Later it asks only if nobody else has
-//!   asked for half a minute, or longer in a crowd (section 7.3).
+//!   asked for half a minute, or longer if it has many peers (section 7.3).
 //! * It answers after a random delay, at most once a second (section 6), and not at all once several of its peers have
 //!   answered. An asker needs only a few nodes: the others dial it, or are introduced by these.
-//! * The more answers it hears, the longer it pauses between its own. This limits a crowd that starts together, in which
-//!   nobody has peers yet.
+//! * The more answers it hears, the longer it pauses between its own. This limits many nodes that start together, of
+//!   which none has peers yet.
 
 use std::time::{Duration, Instant};
 
@@ -30,8 +30,8 @@ const SPREAD_PER_PEER: Duration = Duration::from_millis(5);
 /// The least time between two answers.
 const MIN_ANSWER_PAUSE: Duration = Duration::from_secs(1);
 /// How much longer that is for each answer beyond [`ENOUGH_ANSWERS`] that was heard meanwhile, and at most.
-const CROWD_PAUSE_PER_ANSWER: Duration = Duration::from_millis(200);
-const MAX_CROWD_PAUSE: Duration = Duration::from_secs(20);
+const EXTRA_PAUSE_PER_ANSWER: Duration = Duration::from_millis(200);
+const MAX_EXTRA_PAUSE: Duration = Duration::from_secs(20);
 /// How many answers of its peers make a node's own answer unnecessary.
 const ENOUGH_ANSWERS: usize = 8;
 /// How often a new node announces itself, however many peers it has by then.
@@ -108,7 +108,7 @@ impl SendSchedule {
         }
     }
 
-    /// Handles the answer of another node.
+    /// Handles the answer of another node. Answers can be forged, so only those of connected peers replace this node's.
     pub(super) fn on_answer(&mut self, is_peer: bool) {
         self.answers_seen = self.answers_seen.saturating_add(1);
         if is_peer && let Some(pending) = &mut self.answer {
@@ -164,8 +164,8 @@ impl SendSchedule {
         };
         let Some(answered) = self.answered else { return due };
         let surplus_answers = self.answers_seen.saturating_sub(ENOUGH_ANSWERS as u32);
-        let crowd_pause = CROWD_PAUSE_PER_ANSWER.saturating_mul(surplus_answers).min(MAX_CROWD_PAUSE);
-        due.max(answered + MIN_ANSWER_PAUSE + crowd_pause)
+        let extra_pause = EXTRA_PAUSE_PER_ANSWER.saturating_mul(surplus_answers).min(MAX_EXTRA_PAUSE);
+        due.max(answered + MIN_ANSWER_PAUSE + extra_pause)
     }
 }
 
@@ -246,7 +246,7 @@ mod tests {
         }
         assert_eq!(
             schedule.answer_at(),
-            now + MIN_ANSWER_PAUSE + MAX_CROWD_PAUSE,
+            now + MIN_ANSWER_PAUSE + MAX_EXTRA_PAUSE,
             "strangers delay it, but cannot suppress it"
         );
     }

@@ -93,6 +93,7 @@ struct Neighbour {
     sent: Vec<Arc<Record>>,
     /// The value of `watched` that the neighbour was last told.
     sent_watch: bool,
+    /// How many updates in a row it has refused.
     refusals: u32,
 }
 
@@ -130,8 +131,9 @@ impl RoomRecords {
     /// The peers whose last update is out of date now that a member has come, changed or gone.
     pub(super) fn concerned(&self, audience: Audience) -> impl Iterator<Item = PeerId> {
         let concerned = move |other: &&Neighbour| {
-            // One of the sent records is this node's own.
-            let gets_relayed = other.is_watcher || other.sent.len() > 1;
+            // One of the sent records is this node's own. Any further one was relayed.
+            let has_relayed_records = other.sent.len() > 1;
+            let gets_relayed = other.is_watcher || has_relayed_records;
             audience == Audience::Everybody || gets_relayed || other.is_untold()
         };
         self.peers.iter().filter(concerned).map(|other| other.peer)
@@ -163,7 +165,7 @@ impl RoomRecords {
     }
 
     /// Notes the outcome of an update. Returns whether to send another one.
-    pub(super) fn acknowledged(&mut self, peer: &PeerId, accepted: bool) -> bool {
+    pub(super) fn on_response(&mut self, peer: &PeerId, accepted: bool) -> bool {
         let Some(neighbour) = self.neighbour_mut(peer) else { return false };
         neighbour.refusals = if accepted { 0 } else { neighbour.refusals + 1 };
         if !accepted {
@@ -200,8 +202,8 @@ impl RoomRecords {
         let staying: BTreeSet<&PeerId> = due.iter().map(|record| &record.peer).collect();
         let gone: Vec<_> = neighbour.sent.extract_if(.., |sent| !staying.contains(&sent.peer)).take(space).collect();
         // A record never changes, so comparing pointers finds those that were sent.
-        let sent: BTreeSet<*const Record> = neighbour.sent.iter().map(Arc::as_ptr).collect();
-        let new = due.iter().filter(|record| !sent.contains(&Arc::as_ptr(record))).take(space - gone.len());
+        let already_sent: BTreeSet<*const Record> = neighbour.sent.iter().map(Arc::as_ptr).collect();
+        let new = due.iter().filter(|record| !already_sent.contains(&Arc::as_ptr(record))).take(space - gone.len());
         let new: Vec<Arc<Record>> = new.cloned().collect();
         if new.is_empty() && gone.is_empty() && !neighbour.is_untold() {
             return None;
@@ -238,7 +240,8 @@ impl RoomRecords {
             }
         }
 
-        // The caller has checked that the peer has entered, but this list may not have heard of that.
+        // The caller has checked that the peer has entered. It is missing here if it has unsubscribed since, or if its
+        // update has overtaken the room's call of `enter`.
         if self.neighbour_mut(&peer).is_none() {
             self.enter(peer);
         }
@@ -249,7 +252,7 @@ impl RoomRecords {
         if update.resend {
             neighbour.sent.clear();
         }
-        let gone: BTreeSet<PeerId> = update.gone.iter().filter_map(|peer| PeerId::from_bytes(peer).ok()).collect();
+        let gone: BTreeSet<PeerId> = update.gone.iter().filter_map(|bytes| PeerId::from_bytes(bytes).ok()).collect();
         if update.reset {
             neighbour.relayed.clear();
         }
@@ -334,14 +337,14 @@ impl RoomRecords {
         // Peer ids form a ring, which begins after this node's id.
         let distance = |other: &Neighbour| (other.peer < me, other.peer);
         let known = self.peers.iter().enumerate().filter(|(_, other)| other.has_sent_update());
-        let Some((new, next)) = known.clone().min_by_key(|(_, other)| distance(other)) else { return };
+        let Some((next_at, next)) = known.clone().min_by_key(|(_, other)| distance(other)) else { return };
         if next.watched {
             return;
         }
         let replaceable = known.filter(|(_, other)| other.watched && other.network == next.network);
-        if let Some((old, _)) = replaceable.max_by_key(|(_, other)| distance(other)) {
-            self.peers[old].watched = false;
-            self.peers[new].watched = true;
+        if let Some((replaced_at, _)) = replaceable.max_by_key(|(_, other)| distance(other)) {
+            self.peers[replaced_at].watched = false;
+            self.peers[next_at].watched = true;
         }
     }
 

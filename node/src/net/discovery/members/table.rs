@@ -18,11 +18,12 @@ use super::{
 };
 use crate::net::address::is_routable;
 
-/// How long a peer waits for its next update, for each connected peer. In a crowd, changes then travel in batches.
+/// How long a peer waits for its next update, for each connected peer. With many peers, changes then travel in batches.
 const PAUSE_PER_PEER: Duration = Duration::from_millis(25);
 /// How long it waits after an update has failed.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// How many records of a peer are checked between two calls of [`MemberTable::tick`]. Nodes send fewer than half as many.
+/// How many records of a peer have their signatures checked between two calls of [`MemberTable::tick`]. A correct node
+/// sends fewer than half as many.
 const MAX_CHECKS_PER_TICK: usize = 512;
 /// How many relayed records are kept in all rooms together.
 const MAX_RELAYED: usize = 32 * 1024;
@@ -189,13 +190,13 @@ impl MemberTable {
         self.rooms.values().flat_map(RoomRecords::relayed)
     }
 
-    /// Whether [`MemberTable::due`] has to be called.
+    /// Whether [`MemberTable::take_due`] has to be called.
     pub(crate) fn is_busy(&self) -> bool {
         self.busy
     }
 
-    /// Returns the requests to send now. The outcome of each must be reported to [`MemberTable::acknowledged`].
-    pub(crate) fn due(&mut self, now: Instant, now_ms: u64) -> Vec<(PeerId, Updates)> {
+    /// Returns the requests to send now. The outcome of each must be reported to [`MemberTable::on_response`].
+    pub(crate) fn take_due(&mut self, now: Instant, now_ms: u64) -> Vec<(PeerId, Updates)> {
         let own = LocalNode { peer: self.me, addresses: &self.addresses, introduced: &self.introduced, now_ms };
         let pause = PAUSE_PER_PEER * self.channels.len() as u32;
         let mut due = Vec::new();
@@ -228,7 +229,7 @@ impl MemberTable {
     }
 
     /// Notes which updates of the request in flight a peer has accepted. Those without an answer count as refused.
-    pub(crate) fn acknowledged(&mut self, now: Instant, peer: &PeerId, accepted: &[bool]) {
+    pub(crate) fn on_response(&mut self, now: Instant, peer: &PeerId, accepted: &[bool]) {
         let Some(channel) = self.channels.get_mut(peer) else { return };
         for (n, handle) in std::mem::take(&mut channel.in_flight).into_iter().enumerate() {
             let is_accepted = accepted.get(n) == Some(&true);
@@ -237,7 +238,7 @@ impl MemberTable {
             }
             let Some(room) = self.rooms.get_mut(&handle) else { continue };
             // Even an accepted update may need another one, for the records that did not fit.
-            let may_send_more = room.acknowledged(peer, is_accepted);
+            let may_send_more = room.on_response(peer, is_accepted);
             if may_send_more {
                 channel.pending.insert(handle);
                 self.busy = true;

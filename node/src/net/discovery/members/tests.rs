@@ -49,7 +49,7 @@ impl Group {
             self.now += Duration::from_secs(1);
             for n in 0..self.nodes.len() {
                 let from = self.nodes[n].peer;
-                for (to, updates) in self.nodes[n].table.due(self.now, NOW_MS) {
+                for (to, updates) in self.nodes[n].table.take_due(self.now, NOW_MS) {
                     let frame = encode(&updates).unwrap();
                     assert!(frame.len() <= MAX_FRAME);
                     let updates: Updates = decode(&frame[4..]).unwrap();
@@ -58,7 +58,7 @@ impl Group {
                     for update in updates.into_inner() {
                         accepted.push(receiver.table.apply(1, from, update).is_some());
                     }
-                    self.nodes[n].table.acknowledged(self.now, &to, &accepted);
+                    self.nodes[n].table.on_response(self.now, &to, &accepted);
                     self.requests += 1;
                 }
             }

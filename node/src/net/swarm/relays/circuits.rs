@@ -62,7 +62,7 @@ fn dial_delay(listed: &Listed, is_nearby: bool, peers: usize) -> Duration {
     let spread = SPREAD_PER_PEER * u32::try_from(peers.saturating_sub(1)).unwrap_or(u32::MAX);
     let mut delay = spread.mul_f64(rand::random());
     if !listed.earlier {
-        // The peer came to the relay after this node, so it dials first.
+        // The peer came to the relay after this node, so it dials first, after its own random wait.
         delay += YIELD_DELAY + 2 * spread;
     }
     if is_nearby {
@@ -126,8 +126,8 @@ impl Circuits {
         self.dialling.insert(id, (peer, relay));
     }
 
-    /// Returns the peer and the relay, if a dial that has ended was that of a circuit.
-    pub(super) fn dial_ended(&mut self, id: ConnectionId) -> Option<(PeerId, PeerId)> {
+    /// Forgets a dial that has ended. Returns the peer and the relay, if it was that of a circuit.
+    pub(super) fn take_dial(&mut self, id: ConnectionId) -> Option<(PeerId, PeerId)> {
         self.dialling.remove(&id)
     }
 
@@ -149,8 +149,8 @@ impl Circuits {
         }
     }
 
-    /// Notes that the last connection has ended. A peer that never identified itself may have too many connections,
-    /// and is left alone for longer.
+    /// Notes that the last connection has ended. `was_ready` says that the peer had identified itself. If not, it may
+    /// have too many connections, so its pauses keep growing.
     pub(super) fn lost(&mut self, now: Instant, peer: &PeerId, was_ready: bool, is_nearby: bool) {
         let peers = self.peers.len();
         if let Some(schedule) = self.peers.get_mut(peer) {
@@ -206,7 +206,7 @@ mod tests {
             circuits.dialled(ConnectionId::new_unchecked(id), peer, relay);
         }
         assert_eq!(circuits.deadline(), None);
-        circuits.dial_ended(ConnectionId::new_unchecked(0));
+        circuits.take_dial(ConnectionId::new_unchecked(0));
         assert!(circuits.next(now).is_some());
     }
 

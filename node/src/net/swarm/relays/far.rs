@@ -32,7 +32,8 @@ const REMEMBER_FAR_FOR: Duration = Duration::from_secs(120);
 pub(in crate::net::swarm) type NearCodec = ShortFrames<(), (), 1>;
 
 impl NetworkTask {
-    /// Whether a relay lists this peer, or has connected it lately. Such a peer is dialled even while it is connected.
+    /// Whether a relay lists this peer, or has connected it lately. Such a peer is dialled at its own addresses even while
+    /// it is connected, so that it can become near.
     pub(in crate::net::swarm) fn may_be_far(&self, peer: &PeerId) -> bool {
         self.relays.was_far.contains_key(peer) || self.relays.circuits.is_listed(peer)
     }
@@ -42,28 +43,37 @@ impl NetworkTask {
         !self.relays.was_far.is_empty()
     }
 
-    /// Returns the path of a new connection. `is_ordinary_dial` says that this node has dialled a found peer or a wanted
-    /// address.
-    pub(in crate::net::swarm) fn note_path(
-        &mut self,
-        peer: PeerId,
+    /// Returns the path of a new connection.
+    pub(in crate::net::swarm) fn path_of(
+        &self,
+        now: Instant,
+        peer: &PeerId,
         id: ConnectionId,
         endpoint: &ConnectedPoint,
-        is_ordinary_dial: bool,
     ) -> Path {
-        let now = Instant::now();
         if endpoint.is_relayed() {
-            if let Some((_, relay)) = self.relays.circuits.dial_ended(id) {
-                self.with_link(&relay, |link, _| link.note_circuit_accepted());
-            }
-            self.relays.circuits.opened(now, &peer, endpoint.is_listener());
-            self.relays.was_far.insert(peer, now);
-            self.relays.reschedule();
             return Path::Circuit;
         }
+        // `dials` has only the dials to found peers and wanted addresses.
+        let is_ordinary_dial = self.dials.has(id);
         let was_far =
-            self.peers.is_far(&peer) || self.relays.was_far.get(&peer).is_some_and(|at| now - *at < LATE_PUNCH_WINDOW);
+            self.peers.is_far(peer) || self.relays.was_far.get(peer).is_some_and(|at| now - *at < LATE_PUNCH_WINDOW);
         if was_far && !is_ordinary_dial { Path::Punched } else { Path::Ordinary }
+    }
+
+    pub(in crate::net::swarm) fn on_circuit_opened(
+        &mut self,
+        now: Instant,
+        peer: PeerId,
+        id: ConnectionId,
+        is_inbound: bool,
+    ) {
+        if let Some((_, relay)) = self.relays.circuits.take_dial(id) {
+            self.with_link(&relay, |link, _| link.note_circuit_accepted());
+        }
+        self.relays.circuits.opened(now, &peer, is_inbound);
+        self.relays.was_far.insert(peer, now);
+        self.relays.reschedule();
     }
 
     /// Schedules a new circuit to a peer that has disconnected. `was_ready` says that the peer had identified itself.
@@ -96,6 +106,7 @@ impl NetworkTask {
         let _ = self.swarm.behaviour_mut().chat.near.send_response(channel, ());
         let was_far = self.peers.is_far(&peer);
         if let Some(address) = self.peers.make_ordinary(&peer) {
+            // Only the side that has dialled sends the notice.
             let is_inbound = true;
             self.connected_ordinarily(peer, address, is_inbound, was_far);
         }

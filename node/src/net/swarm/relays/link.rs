@@ -3,8 +3,9 @@
 //! A link is a TCP connection, which most networks allow. Beside it, a QUIC connection carries nothing: it shows the relay
 //! which UDP port the router has chosen, and keeps that mapping alive. Both come from the ports on which the node listens.
 //!
-//! The node sends a *hello* with its token, which the relay answers with a *welcome*. The node then makes a *reservation*, so
-//! that others can open circuits to it, and keeps one *wait* open: a request that the relay answers when it has *news*.
+//! The node sends a *hello* with the *token*, the secret in the relay's address. The relay answers with a *welcome*. The
+//! node then makes a *reservation*, so that others can open circuits to it, and keeps one *wait* open: a request that the
+//! relay answers when it has *news*.
 
 use std::{
     collections::BTreeSet,
@@ -122,6 +123,7 @@ enum LinkStage {
     Dialled(Box<RelaySession>),
 }
 
+/// The connections to one address of the relay, from the dial until the end of the TCP connection.
 struct RelaySession {
     address: Multiaddr,
     /// The addresses to try if this one fails.
@@ -278,7 +280,7 @@ impl RelayLink {
     }
 
     /// Does what is due at the deadline. If that is a new attempt to connect, returns the lookup of the relay's hosts, whose
-    /// result goes to [`Self::resolved`].
+    /// result goes to [`Self::on_resolved`].
     pub(super) fn wake(&mut self, io: &mut LinkIo<'_>) -> Option<BoxFuture<'static, Resolved>> {
         if let LinkStage::Dialled(session) = &mut self.stage {
             let now = Instant::now();
@@ -301,13 +303,13 @@ impl RelayLink {
         Some(resolve_all(hosts).map(move |found| (relay, found)).boxed())
     }
 
-    pub(super) fn resolved(&mut self, io: &mut LinkIo<'_>, found: io::Result<Vec<Multiaddr>>) {
+    pub(super) fn on_resolved(&mut self, io: &mut LinkIo<'_>, found: io::Result<Vec<Multiaddr>>) {
         if !matches!(self.stage, LinkStage::Resolving) {
             return;
         }
         match found {
             Ok(addresses) => self.dial_next(io, addresses, None),
-            Err(error) => self.unreachable(io, &error.to_string()),
+            Err(error) => self.on_unreachable(io, &error.to_string()),
         }
     }
 
@@ -318,8 +320,8 @@ impl RelayLink {
                 "has another key, so it was set up anew: get its new address, and give that to `via` or `team via`";
             return match failure {
                 Some(DialFailure::WrongKey) => self.fail(io, RelayState::WrongKey, why),
-                Some(DialFailure::Other(cause)) => self.unreachable(io, &cause),
-                None => self.unreachable(io, &dial_cause(&DialError::NoAddresses)),
+                Some(DialFailure::Other(cause)) => self.on_unreachable(io, &cause),
+                None => self.on_unreachable(io, &dial_cause(&DialError::NoAddresses)),
             };
         }
         // The attempt at the previous address may have left a QUIC connection.
@@ -348,7 +350,7 @@ impl RelayLink {
     }
 
     /// Returns whether the link wants this connection.
-    pub(super) fn opened(&mut self, io: &mut LinkIo<'_>, id: ConnectionId) -> bool {
+    pub(super) fn on_connected(&mut self, io: &mut LinkIo<'_>, id: ConnectionId) -> bool {
         let LinkStage::Dialled(session) = &mut self.stage else { return false };
         if session.quic == Attempt::Begun(id) {
             session.quic_pause = FIRST_QUIC_PAUSE;
@@ -360,8 +362,8 @@ impl RelayLink {
         true
     }
 
-    /// Handles the end of a connection, or of the attempt to make it.
-    pub(super) fn ended(&mut self, io: &mut LinkIo<'_>, id: ConnectionId, error: Option<&DialError>) {
+    /// Handles the end of a connection, or with an `error`, that of the attempt to make it.
+    pub(super) fn on_ended(&mut self, io: &mut LinkIo<'_>, id: ConnectionId, error: Option<&DialError>) {
         let LinkStage::Dialled(session) = &mut self.stage else { return };
         if session.quic == Attempt::Begun(id) {
             session.quic = Attempt::DueAt(Instant::now() + session.quic_pause);
@@ -371,7 +373,7 @@ impl RelayLink {
             let failure = session.failure.take();
             match error {
                 Some(error) => self.dial_next(io, untried, Some(DialFailure::after(failure, error))),
-                None => self.unreachable(io, "the connection has ended"),
+                None => self.on_unreachable(io, "the connection has ended"),
             }
         }
     }
@@ -397,7 +399,7 @@ impl RelayLink {
         let tags = List::cut(self.wanted.tags.iter().copied().collect());
         let has_too_many_tags = tags.len() < self.wanted.tags.len();
         if has_too_many_tags {
-            return self.refused(io, Refusal::Tags);
+            return self.on_refusal(io, Refusal::Tags);
         }
         let hello = Request::Hello { token, tags, port: io.quic_port };
         let id = io.swarm.behaviour_mut().link.requests.send_request(&self.relay, hello);
@@ -405,7 +407,7 @@ impl RelayLink {
     }
 
     /// Handles a response, or the lack of one. Returns the relay's news, if the response has any.
-    pub(super) fn answered(
+    pub(super) fn on_response(
         &mut self,
         io: &mut LinkIo<'_>,
         id: OutboundRequestId,
@@ -424,12 +426,13 @@ impl RelayLink {
                 self.status.welcome = session.tokens.first().map(|token| (*token, mailbox));
                 self.on_welcome(io, &hello.wanted);
             }
+            // Another room may know the relay by a token that is still valid.
             (Some(_), Some(Response::Refused(Refusal::Token))) if session.tokens.len() > 1 => {
                 session.tokens.pop_first();
                 self.send_hello(io);
             }
-            (Some(_), Some(Response::Refused(refusal))) => self.refused(io, refusal),
-            _ => self.unreachable(io, "it does not answer"),
+            (Some(_), Some(Response::Refused(refusal))) => self.on_refusal(io, refusal),
+            _ => self.on_unreachable(io, "it does not answer"),
         }
         None
     }
@@ -455,7 +458,7 @@ impl RelayLink {
 
     fn on_news(&mut self, io: &mut LinkIo<'_>, news: News) -> Option<LinkNews> {
         let LinkStage::Dialled(session) = &mut self.stage else { return None };
-        // A process that was suspended reads old news, whose time says nothing about the clocks.
+        // A wait takes this long only if the process was suspended. The news is then too old to compare clocks by.
         let is_fresh = session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT);
         session.send_wait(io.swarm, self.relay);
         let observed = news.observed.iter().filter_map(|bytes| Multiaddr::try_from(bytes.to_vec()).ok());
@@ -517,12 +520,12 @@ impl RelayLink {
         }
     }
 
-    fn refused(&mut self, io: &mut LinkIo<'_>, refusal: Refusal) {
+    fn on_refusal(&mut self, io: &mut LinkIo<'_>, refusal: Refusal) {
         let state = if refusal == Refusal::Token { RelayState::WrongToken } else { RelayState::Full };
         self.fail(io, state, &format!("refuses: {refusal}"));
     }
 
-    fn unreachable(&mut self, io: &mut LinkIo<'_>, cause: &str) {
+    fn on_unreachable(&mut self, io: &mut LinkIo<'_>, cause: &str) {
         // The user is not told of a lost connection until the next attempt has failed, too.
         if self.status.state == RelayState::Connected {
             self.status.state = RelayState::Connecting;

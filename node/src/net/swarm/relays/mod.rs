@@ -128,7 +128,7 @@ impl NetworkTask {
         match due {
             RelayWork::Wanted => self.follow_wanted(),
             RelayWork::Resolved((relay, found)) => {
-                self.with_link(&relay, |link, io| link.resolved(io, found));
+                self.with_link(&relay, |link, io| link.on_resolved(io, found));
             }
             RelayWork::Deadline => {}
         }
@@ -160,10 +160,10 @@ impl NetworkTask {
             self.with_link(&relay, |link, io| link.close(io, NO_PAUSE));
             self.relays.links.remove(&relay);
         }
-        for (relay, wanted) in wanted {
+        for (relay, wanted_link) in wanted {
             self.relays.ids.add(relay);
             self.relays.links.entry(relay).or_insert_with(|| RelayLink::new(relay));
-            self.with_link(&relay, |link, io| link.want(io, wanted));
+            self.with_link(&relay, |link, io| link.want(io, wanted_link));
         }
     }
 
@@ -196,7 +196,8 @@ impl NetworkTask {
     pub(super) fn intercept_for_relays(&mut self, event: &SwarmEvent<BehaviourEvent>) -> bool {
         match event {
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, .. } if self.relays.ids.has(peer_id) => {
-                let is_wanted = self.with_link(peer_id, |link, io| link.opened(io, *connection_id)).unwrap_or(false);
+                let is_wanted =
+                    self.with_link(peer_id, |link, io| link.on_connected(io, *connection_id)).unwrap_or(false);
                 if !is_wanted {
                     self.swarm.close_connection(*connection_id);
                     // If the user has given the relay's address to `--connect`, the dialler waits for this connection's
@@ -205,13 +206,14 @@ impl NetworkTask {
                 }
                 return true;
             }
-            // `with_link` does nothing for a peer, and the rest of the task ignores a connection that it has not seen open.
+            // No need to tell relays from peers here: a peer has no link, and the rest of the task ignores the end of a
+            // connection that it has not seen open.
             SwarmEvent::ConnectionClosed { peer_id, connection_id, .. } => {
-                self.with_link(peer_id, |link, io| link.ended(io, *connection_id, None));
+                self.with_link(peer_id, |link, io| link.on_ended(io, *connection_id, None));
             }
-            SwarmEvent::OutgoingConnectionError { peer_id: Some(peer), connection_id, error } => {
-                self.with_link(peer, |link, io| link.ended(io, *connection_id, Some(error)));
-                if let Some((peer, relay)) = self.relays.circuits.dial_ended(*connection_id) {
+            SwarmEvent::OutgoingConnectionError { peer_id: Some(peer_id), connection_id, error } => {
+                self.with_link(peer_id, |link, io| link.on_ended(io, *connection_id, Some(error)));
+                if let Some((peer, relay)) = self.relays.circuits.take_dial(*connection_id) {
                     debug!(%peer, %error, "no circuit");
                     self.relays.circuits.failed(Instant::now(), &peer);
                     self.relays.reschedule();
@@ -221,6 +223,7 @@ impl NetworkTask {
                     }
                 }
             }
+            // libp2p reports a reservation at a relay as a listener. It must not count among this node's addresses.
             SwarmEvent::NewListenAddr { listener_id, address } => {
                 let is_new_network = is_routable(address) && !is_circuit(address);
                 if is_new_network {
@@ -259,7 +262,7 @@ impl NetworkTask {
             }
             return;
         }
-        let heard = self.with_link(&relay, |link, io| link.answered(io, id, response));
+        let heard = self.with_link(&relay, |link, io| link.on_response(io, id, response));
         let Some(LinkNews { news, has_moved }) = heard.flatten() else { return };
         if has_moved {
             // Punched connections lead through the router of the previous network. QUIC would take 9 s to notice.

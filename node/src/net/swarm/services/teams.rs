@@ -26,7 +26,7 @@ pub(super) struct TeamRequests {
 
 impl NetworkTask {
     pub(in crate::net::swarm) fn greet(&mut self, peer: PeerId, frame: Box<Frame>, reply: GreetingReply) {
-        // libp2p would dial a peer that is not connected.
+        // libp2p would dial a peer that is not connected. The connections of an expelled one are closing.
         if self.peers.is_ready(&peer) && !self.bans.is_expelled(&peer) {
             let id = self.swarm.behaviour_mut().chat.teams.send_request(&peer, frame);
             self.services.teams.outbound.insert(id, reply);
