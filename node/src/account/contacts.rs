@@ -35,7 +35,7 @@ pub(crate) enum ContactInput {
     Notes,
     /// The user addresses somebody. A nick is bound to the key from then on.
     Address(FoundPerson, People),
-    /// Somebody has something to say. A new conversation begins as a request.
+    /// Somebody writes to the user. A new conversation begins as a request, unless the two share a team.
     Request(AuthorId, People),
     /// The history has a conversation that the account lacks.
     Restore(AuthorId, People),
@@ -120,7 +120,7 @@ fn check_unblocked(rooms: &Rooms, author: AuthorId) -> Result<(), PrivateError> 
     }
 }
 
-/// Returns an author as a contact, and makes their conversation the step's room. Only a new contact gets `standing`.
+/// Returns an author as a contact, and sets `step.room` to their conversation. Only a new contact gets `standing`.
 fn get_or_add<'a>(
     step: &'a mut Step<'_>,
     author: AuthorId,
@@ -128,7 +128,7 @@ fn get_or_add<'a>(
     people: &People,
 ) -> Result<&'a mut Partner, PrivateError> {
     let account = &mut step.account;
-    // The own room must not pass for a contact. `new_conversation` refuses the user's own key.
+    // The user is no contact, even if their own room exists. So they take this branch, where `new_conversation` fails.
     if author == account.me || account.rooms.conversation_with(author).is_none() {
         let name = new_conversation(step.context.keys, author, standing, people)?;
         let is_stranger = people.rooms_of(author).is_empty();
@@ -193,8 +193,9 @@ pub(crate) fn others_called(account: &Account, author: AuthorId, who: &str, peop
 
 /// Returns everybody whom a nick may mean in an invitation.
 ///
-/// A nick may have been bound years ago, so a colleague who has it now counts, too. A stranger does not, or anybody
-/// could block a name by taking it. `dm/NICK` means only the bound key.
+/// An unbound nick means all who go by it. A bound one means its key, and also the members of the user's teams who go
+/// by it now, since it may have been bound years ago. Strangers do not count then, or anybody could make a name
+/// ambiguous by taking it. `dm/NICK` means only the bound key.
 pub(crate) fn people_called(account: &Account, who: &str, people: &People) -> Vec<AuthorId> {
     let Some(nick) = Alias::of_nick(without_prefix(who)) else { return Vec::new() };
     let mut called = people.called_in_rooms(&nick);
@@ -221,12 +222,12 @@ pub(crate) struct FoundPerson {
     is_nick_unproven: bool,
 }
 
-/// Finds a person by alias, key or nick. `keys` are further authors that digits may stand for.
+/// Finds a person by alias, key or nick. Digits of a key may also stand for one of `further_authors`.
 pub(crate) fn look_up(
     account: &Account,
     who: &str,
     people: &People,
-    keys: &[AuthorId],
+    further_authors: &[AuthorId],
 ) -> Result<FoundPerson, PrivateError> {
     let found = |author| FoundPerson { author, is_notes: false, nick: None, is_nick_unproven: false };
     let who = without_prefix(who);
@@ -243,7 +244,8 @@ pub(crate) fn look_up(
 
     if is_key(who) {
         let contacts = account.rooms.iter().filter_map(|entry| Some(entry.partner.as_ref()?.author));
-        let known = people.authors().chain(contacts).chain(keys.iter().copied()).chain(AuthorId::from_hex(who));
+        let known =
+            people.authors().chain(contacts).chain(further_authors.iter().copied()).chain(AuthorId::from_hex(who));
         let digits = who.to_ascii_lowercase();
         let matching = known.filter(|author| author.to_string().starts_with(&digits)).collect();
         return only_match(who, matching).map(found);
@@ -311,6 +313,7 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     if !may_have_name {
         return Err(PrivateError::NoNamesake { nick: name.label().to_owned(), author });
     }
+    // The keys that lose the nick no longer count as the author's namesakes.
     let former = bound.map(|bound| bound.author).into_iter().chain(called);
     let former = former.filter(|other| *other != author).take(MAX_FORMER_KEYS).collect::<BTreeSet<_>>();
     add_invitee(step, author, seen)?;
@@ -322,7 +325,7 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     let room = step.room.ok_or(PrivateError::Key(author))?;
     let mut entry = rooms.remove(room).ok_or(PrivateError::Key(author))?;
     if let Some(partner) = &mut entry.partner {
-        // Scripts may know the conversation by its alias so far.
+        // Scripts may use the conversation's old alias, so it stays as a second one.
         if partner.called.is_none() && entry.alias != name {
             partner.called = Some(entry.alias.clone());
         }
@@ -333,16 +336,15 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     Ok(())
 }
 
-/// Frees the alias of a conversation, by appending the digits of the partner's key to it. Returns `None` if no
-/// conversation has the alias.
-pub(super) fn displace(rooms: &mut Rooms, alias: &Alias) -> Option<()> {
-    let room = rooms.find(alias).filter(|entry| entry.partner.is_some())?.topic();
-    let mut entry = rooms.remove(room)?;
-    let partner = entry.partner.as_mut()?;
+/// If a conversation has this alias, frees it by appending the digits of the partner's key.
+pub(super) fn displace(rooms: &mut Rooms, alias: &Alias) {
+    let Some(mut entry) = rooms.find(alias).cloned() else { return };
+    let Some(partner) = &mut entry.partner else { return };
     let wanted = format!("{alias}-{}", partner.author.short());
+    // The conversation's own second alias must not make `wanted` count as taken.
     partner.called.take_if(|called| called.as_str() == wanted);
+    rooms.remove(entry.topic());
     rooms.add(&wanted, entry);
-    Some(())
 }
 
 /// Returns a name without what users put before it.

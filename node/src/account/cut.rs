@@ -3,6 +3,8 @@
 //! The invariant: the answer depends only on messages, and not on when they arrived. So all members see the same.
 //!
 //! A cut lists *tips*: the last messages of each author that the mover had at the time of the move.
+//! A [`Mark`] is the hash by which a cut names its room or period. A *farewell* is a text in the old room that tells
+//! those who stay behind of the move.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -108,8 +110,8 @@ impl Cut {
         self.has(author, key, seq) || self.followed.get(&author).is_some_and(|followed| key.time < *followed)
     }
 
-    /// Like [`Self::counts`], but hides a farewell that came after the cut. It is recognised by its text, because a
-    /// slow clock in the old room may date it before the move.
+    /// Like [`Self::counts`], but hides a farewell that came after the cut. Its date may lie before the move, as the old
+    /// room's clock may be slow, so it is recognised by its text.
     pub(crate) fn shows(&self, author: AuthorId, key: Key, seq: u64, body: &[u8]) -> bool {
         self.has(author, key, seq) || (self.counts(author, key, seq) && !is_farewell(body))
     }

@@ -1,4 +1,7 @@
 //! The user's devices, and the clones of their profile.
+//!
+//! A *copy* is a profile that was restored or copied by hand, and its *original* the profile it came from. They have the
+//! same device id, and each takes the other for a clone.
 
 use std::collections::BTreeMap;
 
@@ -55,11 +58,12 @@ impl OtherDevice {
     }
 
     fn is_listed(&self) -> bool {
-        self.unlisted_ms.is_none() || self.seen_ms > self.unlisted_ms
+        let Some(unlisted_ms) = self.unlisted_ms else { return true };
+        self.seen_ms.is_some_and(|seen_ms| seen_ms > unlisted_ms)
     }
 
     fn is_recent(&self, now_ms: u64) -> bool {
-        self.seen_ms.is_some_and(|seen| now_ms.saturating_sub(seen) < CLONE_REPORTED_MS)
+        self.seen_ms.is_some_and(|seen_ms| now_ms.saturating_sub(seen_ms) < CLONE_REPORTED_MS)
     }
 }
 
@@ -109,7 +113,9 @@ pub(super) fn handle(step: &mut Step<'_>, input: DeviceInput) {
         DeviceInput::Unlist(id) => {
             let was_clone = devices.clones.remove(&id).is_some();
             if !was_clone && let Some(other) = devices.others.get_mut(&id) {
-                other.unlisted_ms = other.seen_ms.max(Some(now_ms));
+                // The clock may have been set back, and a device that was seen after its unlisting counts as listed.
+                let seen_ms = other.seen_ms.unwrap_or(now_ms);
+                other.unlisted_ms = Some(now_ms.max(seen_ms));
             }
         }
     }
@@ -142,7 +148,7 @@ impl Devices {
 
     /// Whether a listed device has not been seen since a time.
     pub(super) fn has_absent_since(&self, ms: u64) -> bool {
-        self.others.values().any(|other| other.is_listed() && other.seen_ms < Some(ms))
+        self.others.values().any(|other| other.is_listed() && other.seen_ms.is_none_or(|seen_ms| seen_ms < ms))
     }
 
     pub(crate) fn is_device(&self, id: DeviceId) -> bool {

@@ -19,7 +19,7 @@ pub(crate) enum Effect {
     Standing(Alias, Standing),
     /// A room has left this relay, or its host. What was deposited there does not count any more.
     LeftRelay(SecretName, RelayAddress),
-    /// Another device has got a request.
+    /// Another device has got a contact request.
     Request(Contact),
     Warning(&'static str, String),
 }
@@ -79,12 +79,13 @@ pub(super) fn between(before: &Account, after: &Account, opens_rooms: bool, now_
     effects
 }
 
-/// The rooms that have changed, and all earlier rooms, which depend on their successors.
+/// The rooms that have changed, and all earlier rooms, because whether those are open depends on their successors.
 fn affected_rooms<'a>(before: &Account, after: &'a Account) -> Vec<&'a RoomEntry> {
     let has_changed = |room: &RoomEntry| before.rooms.get(room.topic()) != Some(room);
     let mut rooms: Vec<&RoomEntry> =
         after.rooms.iter().filter(|room| has_changed(room) || room.departure().is_some()).collect();
-    // A newcomer to a team sees its first room first.
+    // Rooms outside of teams have no position, and come first. A team's rooms follow in the roster's order, so that a
+    // newcomer sees its first room first.
     let order: Vec<_> = after.teams.iter().flat_map(|record| &record.team().rooms).map(|room| room.topic).collect();
     rooms.sort_by_cached_key(|room| order.iter().position(|topic| *topic == room.topic()));
     rooms

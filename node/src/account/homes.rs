@@ -26,7 +26,7 @@ const MAX_SUBNETS: usize = 16;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct PublicRooms {
-    /// Whether the home guard is on, so that strangers are held back. `None` while the user has not chosen.
+    /// The user's setting `--guard`: whether strangers are held back outside of homes. `None` while they have not chosen.
     #[serde(rename = "holds")]
     pub(crate) is_guard_on: Option<bool>,
     pub(crate) rooms: BTreeMap<Topic, PublicRoom>,
@@ -89,7 +89,7 @@ impl PublicRoom {
 
     /// Whether a network is known not to be a home. While the room has no home, that is known only of those in `away`.
     pub(crate) fn is_away(&self, network: &NetworkId) -> bool {
-        !self.is_home(network) && (!self.homes.is_empty() || self.away.iter().any(|away| away.matches(network)))
+        if self.homes.is_empty() { self.away.iter().any(|away| away.matches(network)) } else { !self.is_home(network) }
     }
 
     pub(crate) fn add_away(&mut self, network: NetworkId) {
@@ -202,7 +202,7 @@ impl Follower for PublicRooms {
                 entry.homes.retain(|home| !home.subnets.is_empty());
                 continue;
             }
-            // The subnets behind one router are one home.
+            // The subnets behind one router are one home. Given its known subnets too, `add_home` recognises that home.
             let mut subnets = match behind_gateway.next() {
                 Some(home) if gateway.is_some() => home.subnets.clone(),
                 _ => Default::default(),

@@ -55,7 +55,7 @@ pub(crate) enum IntentKind {
     InviteToTeam { room: SecretName, invitation: distchat_crdt::team::Invitation },
     /// Say in a room that a team has taken it over.
     Farewell { room: SecretName, text: String },
-    /// Post the room's relay.
+    /// Propose the room's relay to its members.
     Propose(SecretName),
     /// Delete a room, or only the messages of `author` in it.
     Erase { room: SecretName, author: Option<AuthorId> },
@@ -104,7 +104,7 @@ impl Intent {
         match (&self.task, entry) {
             (IntentKind::Announce { room, successor, left_out }, _) => {
                 post(room, kind::MOVED, Moved { successor: *successor, left_out: left_out.clone() }.body());
-                // Older releases show no move, so a text follows. They cannot be in a room that forgets.
+                // Older releases show no move, so a text follows. A room that forgets needs none: they cannot join one.
                 if room.expose().lifetime().is_none() {
                     post(room, kind::TEXT, farewell(room, left_out, &seen.people).into_bytes());
                 }
@@ -115,8 +115,8 @@ impl Intent {
                     replaces: replaces.unwrap_or_default(),
                     invited: invited.clone(),
                 };
-                let reachable = to.iter().filter(|to| members::is_reachable(account, seen, **to));
-                for conversation in reachable.filter_map(|to| account.rooms.conversation_with(*to)) {
+                let invitees = to.iter().filter(|to| members::may_be_invited(account, seen, **to));
+                for conversation in invitees.filter_map(|to| account.rooms.conversation_with(*to)) {
                     // The relay goes in a message of its own, so that older releases still read the invitation. A room
                     // without a relay needs that message only to take back an earlier one.
                     let needs_via = entry.via.relay.is_some() || !seen.vias(room, conversation.topic()).is_empty();
@@ -139,7 +139,7 @@ impl Intent {
                 );
                 post(room, kind::TEXT, hint.into());
             }
-            // A removed member must not learn a relay's address. That there is no relay is no secret.
+            // A removed member must not learn a relay's address. A proposal to use no relay has none, so it is always posted.
             (IntentKind::Propose(room), Some(entry))
                 if entry.via.relay.is_none() || !has_removed_reader(account, seen, entry) =>
             {
@@ -165,9 +165,13 @@ pub(super) fn has_removed_reader(account: &Account, seen: &Observed, room: &Room
 pub(super) fn withdraw_invitations(before: &Account, after: &mut Account) {
     let is_current =
         |account: &Account, room: &SecretName| account.rooms.get(room.topic).is_some_and(RoomEntry::is_current);
-    let is_outdated = |room: &SecretName| is_current(before, room) && !is_current(after, room);
-    let is_kept = |intent: &&Intent| !matches!(&intent.task, IntentKind::Invite { room, .. } if is_outdated(room));
-    after.intents = after.intents.iter().filter(is_kept).cloned().collect();
+    let mut intents = std::mem::take(&mut after.intents);
+    intents.retain(|intent| {
+        let IntentKind::Invite { room, .. } = &intent.task else { return true };
+        let has_got_successor = is_current(before, room) && !is_current(after, room);
+        !has_got_successor
+    });
+    after.intents = intents;
 }
 
 fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String {
@@ -188,7 +192,7 @@ fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String
     format!("{}{}, who can still read this one.", cut::MOVED_ON_WITHOUT, names.join(", "))
 }
 
-/// Returns a text to send with the invitation to a room that forgets, because older releases drop that silently.
+/// Returns a text to send with the invitation to a room that forgets, because older releases ignore such invitations.
 fn update_hint(room: &SecretName) -> Option<String> {
     let label = room.expose().label();
     let lifetime = room.expose().lifetime()?;

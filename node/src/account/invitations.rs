@@ -76,7 +76,7 @@ impl Relation {
     }
 }
 
-/// Returns when the user has abandoned this successor for a rival.
+/// Returns the time at which the user has abandoned this successor for a rival, if they have.
 pub(super) fn abandoned_ms(rooms: &Rooms, room: &SecretName) -> Option<u64> {
     let at_ms = rooms.get(room.topic)?.departure()?.at_ms;
     matches!(Relation::of(rooms, room, None), Some(Relation::Rival(_))).then_some(at_ms)
@@ -88,7 +88,7 @@ pub(crate) struct Pending<'a> {
     pub(crate) from: AuthorId,
     conversation: &'a RoomEntry,
     pub(crate) content: &'a Invite,
-    /// The room that it replaces, or the one before those that the user has skipped.
+    /// The room that it replaces. If the user has missed several moves in a row, this is the last room that they have.
     pub(super) replaces: Option<Mark>,
     pub(super) relation: Option<Relation>,
     pub(crate) relay: Option<RelayAddress>,
@@ -127,6 +127,7 @@ impl<'a> Pending<'a> {
         }
 
         let replaces = content.replaces.map(|mark| trace_back(rooms, seen, mark));
+        // A room that the user has left still has its own alias, so it replaces no other.
         let relation = if is_invited_after_leaving { None } else { Relation::of(rooms, &content.room, replaces) };
         let is_outdated = match relation {
             Some(Relation::Predecessor(_)) => true,

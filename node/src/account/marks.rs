@@ -52,7 +52,7 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
         let nick = check_nick(nick)?;
         // A new name overrules the one with which the node was started.
         stored.configured_nick.take_if(|configured| configured != nick);
-        // The same name again still replaces the names of single rooms.
+        // Even the same name counts as a change: its new time overrules the names that were set in single rooms.
         state.nick = Some(nick.to_owned());
         stored.named_ms = now_ms;
         return Ok(true);
@@ -130,8 +130,9 @@ fn has_read_past_unread_mark(field: &Field, ledger: &Ledger) -> bool {
     let Some(Value::Key(read)) = ledger.get(&Field::Read(room.clone())) else { return false };
     let mark = Field::Unread(room.clone());
     let is_marked = ledger.get(&mark).is_some();
+    // This is the key of the decision. Keys sort by time, so those of different rooms can be compared.
     let marked_at = ledger.place(&mark);
-    is_marked && Some(*read) > marked_at
+    is_marked && marked_at.is_none_or(|marked_at| *read > marked_at)
 }
 
 /// Whether a room is both joined and closed, that is, taken off the user's list. Joining should have cleared the mark,
@@ -141,7 +142,7 @@ fn has_joined_closed_room(field: &Field, ledger: &Ledger) -> bool {
     ledger.get(&Field::Joined(room.clone())).is_some()
 }
 
-/// The state, while it follows the ledger.
+/// The state as a [`Follower`]: it takes over what the user has decided on their other devices.
 pub(crate) struct Following<'a> {
     pub(crate) stored: &'a mut StoredState,
     pub(crate) rooms: &'a Rooms,
@@ -249,8 +250,8 @@ impl Follower for Following<'_> {
             let value = if is_mark_outdated && !field.is_position() { None } else { *value };
             let Some(change) = self.change(field, value) else { continue };
 
-            // Applying a position may clear the unread mark. But positions are posted late, so the mark may be newer,
-            // and is put back. A device on which the user reads on changes the mark by a decision of its own.
+            // Applying a reading position may clear the unread mark. But devices post positions with a delay, so the mark
+            // may be newer, and is put back. If the user has really read on, a separate decision clears it.
             let keeps_mark = field.is_position() && !is_mark_outdated;
             let mark = if keeps_mark { self.restoring_mark(&change) } else { None };
             (self.apply)(self.stored, change);

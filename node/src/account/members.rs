@@ -1,10 +1,18 @@
 //! Who belongs to a room, and who is invited to its successor.
+//!
+//! The *mover* is the author of a move. A [`Mark`] is the hash by which a move names its successor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{AuthorId, Topic};
 
-use super::{Account, invitations, moves, names::Mark, observed::Observed, planted::Bug, rooms::RoomEntry};
+use super::{
+    Account, invitations, moves,
+    names::Mark,
+    observed::Observed,
+    planted::Bug,
+    rooms::{Earlier, RoomEntry},
+};
 use crate::model::{
     guest::GuestId,
     private::{Exclusion, Move, Standing},
@@ -34,19 +42,20 @@ pub(super) fn all(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<A
 }
 
 /// The authors of an earlier room whom the mover has neither invited nor left out, having not heard of them yet.
-/// Returns `None` without the mover's invitation, which tells who was invited.
-pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &RoomEntry) -> Option<BTreeSet<AuthorId>> {
-    let successor = earlier.successor()?;
-    let invitation = seen.invitations.iter().find(|invitation| invitation.content.room == *successor)?;
+/// Only the mover's invitation tells who was invited, so without it nobody is returned.
+pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &RoomEntry) -> BTreeSet<AuthorId> {
+    let Some(successor) = earlier.successor() else { return BTreeSet::new() };
+    let invitation = seen.invitations.iter().find(|invitation| invitation.content.room == *successor);
+    let Some(invitation) = invitation else { return BTreeSet::new() };
     let mut moves = seen.moves_in(earlier.topic());
     let is_from_mover =
         moves.any(|moved| moved.content.successor == successor.mark && moved.author == invitation.author);
     if !is_from_mover {
-        return None;
+        return BTreeSet::new();
     }
     let mut rest = &seen.people.in_room(earlier.topic()) - &all(account, seen, successor.topic);
-    rest.retain(|author| is_reachable(account, seen, *author) && !is_removed(account, seen, earlier, *author));
-    Some(rest)
+    rest.retain(|author| may_be_invited(account, seen, *author) && !is_removed(account, seen, earlier, *author));
+    rest
 }
 
 /// Whether a move that has led to this room, or on from it, has left an author out, and they were not let in again.
@@ -59,39 +68,54 @@ pub(super) fn is_removed(account: &Account, seen: &Observed, room: &RoomEntry, a
     was_left_out && !all(account, seen, current.topic()).contains(&author)
 }
 
+/// The members that a room has beyond those whom its own messages and invitations show.
+pub(super) enum Presumed {
+    Members(BTreeSet<AuthorId>),
+    /// A move has not arrived, so any of the earlier members may have been left out.
+    MoveMissing,
+}
+
 /// Infers the members of a successor that this device knows only from another device. No invitation lists them yet, so
 /// they are taken to be those of the earlier rooms, without those whom the moves have left out.
 ///
-/// Returns `None` if one of these moves has not arrived. For any other room, the set is empty.
-pub(super) fn presumed(account: &Account, seen: &Observed, room: Topic) -> Option<BTreeSet<AuthorId>> {
+/// If the room is no such successor, nobody is presumed.
+pub(super) fn presumed(account: &Account, seen: &Observed, room: Topic) -> Presumed {
+    let Some(entry) = account.rooms.get(room) else { return Presumed::Members(BTreeSet::new()) };
     let mut members = BTreeSet::new();
     let mut left_out = BTreeSet::new();
-    for earlier in account.rooms.get(room).map(|room| account.rooms.earlier(room)).unwrap_or_default() {
-        let is_from_other_device =
-            account.rooms.get(earlier.full_name.topic).is_some_and(|entry| entry.followed_ms.is_some());
-        let has_invitation = || seen.invitations.iter().any(|invitation| invitation.content.room == earlier.successor);
+    let earlier_newest_first = account.rooms.earlier(entry);
+    for Earlier { full_name: old, successor, .. } in earlier_newest_first {
+        let is_from_other_device = account.rooms.get(old.topic).is_some_and(|entry| entry.followed_ms.is_some());
+        let has_invitation = || seen.invitations.iter().any(|invitation| invitation.content.room == successor);
         if !is_from_other_device || has_invitation() {
+            // The members of `successor` are known, so the rooms before it add nothing.
             break;
         }
-        let moved =
-            seen.moves_in(earlier.full_name.topic).find(|moved| moved.content.successor == earlier.successor.mark)?;
+        let moved = seen.moves_in(old.topic).find(|moved| moved.content.successor == successor.mark);
+        let Some(moved) = moved else { return Presumed::MoveMissing };
         left_out.extend(&moved.content.left_out);
-        members.extend(all(account, seen, earlier.full_name.topic));
+        members.extend(all(account, seen, old.topic));
     }
-    Some(&members - &left_out)
+    Presumed::Members(&members - &left_out)
 }
 
 /// Whether an invitation may be sent to an author.
-pub(crate) fn is_reachable(account: &Account, seen: &Observed, author: AuthorId) -> bool {
+pub(crate) fn may_be_invited(account: &Account, seen: &Observed, author: AuthorId) -> bool {
     account.rooms.standing_of(author) != Some(Standing::Blocked) && !seen.is_retired(author)
 }
 
-/// Whom these moves have left out. A move does not count if it leaves out the user, or if its author is removed: now,
-/// as one of `removed`, or by the move that the user has followed.
+/// Whether the author of a move was left out of the user's room, and has made another successor of the room before it.
+/// `kept` lists those who are out of the user's room, but in that other one.
+fn is_by_former_member(moved: &Move) -> bool {
+    moved.kept.contains(&moved.by)
+}
+
+/// Whom these moves have left out. A move does not count if it leaves out the user, or if its author was removed before,
+/// or is among those who are `removed` now.
 pub(super) fn removed_by(moves: &[(Mark, Move)], me: AuthorId, removed: &[AuthorId]) -> BTreeSet<AuthorId> {
     let mut all = BTreeSet::new();
     for (_, moved) in moves {
-        let is_by_removed = removed.contains(&moved.by.author) || moved.kept.contains(&moved.by);
+        let is_by_removed = removed.contains(&moved.by.author) || is_by_former_member(moved);
         let removes_user = moved.left_out.iter().any(|person| person.author == me);
         if !is_by_removed && !removes_user {
             all.extend(moved.left_out.iter().map(|person| person.author));
@@ -114,8 +138,11 @@ pub(crate) fn candidates(
         None => Vec::new(),
     };
     let removed_before = removed_by(&moves, account.me, removed);
-    // Until a move has arrived, nobody is presumed: it may have left out any of the earlier members.
-    let presumed = presumed(account, seen, room).unwrap_or_default();
+    let presumed = match presumed(account, seen, room) {
+        Presumed::Members(members) => members,
+        // Inviting too few is safe: a member can be invited later, but a secret cannot be taken back.
+        Presumed::MoveMissing => BTreeSet::new(),
+    };
     let members = all(account, seen, room).into_iter().chain(presumed).chain(others.iter().copied());
     let remaining = members.filter(|author| *author != account.me && !removed.contains(author));
     remaining.map(|author| (author, exclusion(account, seen, &removed_before, author))).collect()

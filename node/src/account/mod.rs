@@ -3,7 +3,7 @@
 //! This is a pure core, without a runtime, a store, a clock or a random source. [`Account::handle`] takes an
 //! [`AccountInput`], and returns a refusal or the next account. What must follow from a change is an [intent](intents)
 //! inside that account. So one write commits both, and a kill leaves nothing half done. What the history says comes in
-//! as [`Observed`], which the code calls `seen`.
+//! as [`Observed`].
 //!
 //! Three queries decide, and the drivers in `node/` obey: [`members::candidates`] says who is invited to a successor, the
 //! [`plan`] says which rooms, periods and relay tags are open, and [`plan::AccessPlan::admits`] says whether a peer may enter.
@@ -73,7 +73,7 @@ pub(crate) struct Account {
     pub(crate) intents: Vec<Intent>,
     /// The values on which this device has last agreed with the user's other devices.
     agreed: Agreed,
-    /// Set while this profile is a restored or copied one that has not got the decisions of its original yet.
+    /// Set while this is a *copy*, a restored or copied profile, that has not got the decisions of its original yet.
     baseline: Option<Baseline>,
 }
 
@@ -148,7 +148,8 @@ pub(crate) enum AccountInput {
     Copied,
     /// A copy has got the decisions of the original.
     CaughtUp(Arc<Ledger>),
-    /// The [news](sharing::news) among these values has been posted. The account now follows the rest of the ledger.
+    /// The account had these values when its [news](sharing::news) was posted. It now takes over the other devices'
+    /// decisions from the ledger.
     Agree(Values, Arc<Ledger>),
     /// Takes over from the account whose key this one's replaces.
     Inherit(Arc<Account>),
@@ -196,7 +197,7 @@ impl Account {
     }
 
     pub(crate) fn handle(&self, input: AccountInput, context: Context<'_>) -> Result<AccountChange, PrivateError> {
-        // For the other inputs, the caller opens the room itself, so that it can return the room or the error.
+        // After these inputs, effects open the rooms. After any other, the caller does, to return the room or the error.
         let opens_rooms = matches!(
             input,
             AccountInput::Join(_)
@@ -215,7 +216,7 @@ impl Account {
     }
 
     /// Whether this is a copy that must get the original's decisions before it posts its own.
-    pub(crate) fn is_behind(&self) -> bool {
+    pub(crate) fn awaits_original(&self) -> bool {
         self.baseline.is_some()
     }
 }

@@ -90,7 +90,7 @@ fn open_claims(
     for invitation in pending {
         if claims.iter().all(|claim| claim.moved.successor != invitation.content.room.mark) {
             let mut claim = implied_claim(account, seen, invitation);
-            // A removed member who moves twice gets a room whose name passes for a successor of this one.
+            // A removed member's room can only be a rival. But after two moves, its name passes for that of a successor.
             claim.is_rival |= members::is_removed(account, seen, room, claim.author);
             claims.push(claim);
         }
@@ -163,13 +163,14 @@ fn is_open(
 ) -> bool {
     let successor = account.rooms.marked(&moved.content.successor);
     if moved.author != account.me {
-        // Whoever has switched to a rival may have come back.
+        // A move in this room is open. One in a predecessor is open unless the user has its successor. Neither is,
+        // if its author has gone to a rival and has come back.
         let has_come_back = is_rival && seen.has_joined_since(moved, room.topic());
         let is_posted_here = moved.room == room.topic();
         let is_unfollowed = successor.is_none();
         return (is_posted_here || is_unfollowed) && !has_come_back;
     }
-    // Another device has made the move, or this one before it was restored.
+    // The user has made the move: on another device, or after the backup from which this one was restored.
     match successor {
         Some(successor) => leads_elsewhere(account, successor, room),
         // An own rival matters only if it has removed somebody who is a member here.
@@ -191,18 +192,23 @@ fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &RoomEntry
     let rooms = &account.rooms;
     let earlier: Vec<&RoomEntry> =
         rooms.earlier(room).iter().filter_map(|earlier| rooms.get(earlier.full_name.topic)).collect();
-    let is_unsettled = |moved: &&ObservedMessage<Moved>| {
+    let mut removals = Vec::new();
+    for moved in earlier.iter().flat_map(|entry| seen.moves_in(entry.topic())) {
         let mark = &moved.content.successor;
-        let is_settled =
-            |entry: &RoomEntry| entry.dismissed.contains(mark) || seen.has_joined_since(moved, entry.topic());
         let is_bypassed = rooms.marked(mark).is_none_or(|successor| leads_elsewhere(account, successor, room));
-        is_bypassed && !earlier.iter().copied().chain([room]).any(is_settled)
-    };
-    let removes_member = |moved: &&ObservedMessage<Moved>| {
+        // The user has dismissed the move, or its author has given it up.
+        let is_settled_in =
+            |entry: &RoomEntry| entry.dismissed.contains(mark) || seen.has_joined_since(moved, entry.topic());
+        if !is_bypassed || earlier.iter().copied().chain([room]).any(is_settled_in) {
+            continue;
+        }
         let members = members::all(account, seen, room.topic());
-        members.contains(&moved.author) && moved.content.left_out.iter().any(|who| members.contains(who))
-    };
-    earlier.iter().flat_map(|entry| seen.moves_in(entry.topic())).filter(is_unsettled).filter(removes_member).collect()
+        let removes_member = moved.content.left_out.iter().any(|who| members.contains(who));
+        if removes_member && members.contains(&moved.author) {
+            removals.push(moved);
+        }
+    }
+    removals
 }
 
 /// Derives a move from an invitation: whoever is in the replaced room and not invited is left out.

@@ -70,7 +70,7 @@ pub(super) fn is_key(text: &str) -> bool {
     text.len() >= MIN_KEY_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// The full name of a room, which is its key, with the hashes that stand for it.
+/// The full name of a room, which gives access to it, with the hashes that stand for it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "RoomName", into = "RoomName")]
 pub(crate) struct SecretName {

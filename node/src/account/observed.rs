@@ -1,4 +1,4 @@
-//! What the history says about people and private rooms. The driver reads it, so it is never stored twice.
+//! What the history says about people and private rooms. The node reads it anew, so the account keeps no copy.
 //!
 //! A *via* is a message that says which relay a room uses.
 
@@ -186,7 +186,8 @@ impl Observed {
         self.vias(room, room.topic).first().copied()
     }
 
-    /// Whether the author of a rival move has joined this room afterwards, and so has given theirs up.
+    /// Whether somebody who has moved or invited to a *rival*, another successor of the same room, has joined this room
+    /// afterwards, and so has given the rival up.
     pub(super) fn has_joined_since<T>(&self, rival: &ObservedMessage<T>, room: Topic) -> bool {
         self.named.get(&(room, rival.author)).is_some_and(|named| *named > rival.key.time)
     }

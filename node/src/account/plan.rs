@@ -44,7 +44,7 @@ pub(crate) fn has_periods(room: &RoomEntry, now_ms: u64) -> bool {
     room.departure().is_none_or(|departure| now_ms <= departure.at_ms + lifetime.millis())
 }
 
-/// What follows from an account and the messages that it has seen.
+/// What follows from an account and its history.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct AccessPlan {
     pub(crate) earlier: BTreeMap<Topic, EarlierPlan>,
@@ -91,9 +91,10 @@ impl EarlierPlan {
                 }
             }
             admitted.insert(account.me);
-            admitted.extend(members::overlooked(account, seen, room).unwrap_or_default());
+            admitted.extend(members::overlooked(account, seen, room));
         }
 
+        // The move is no longer spread once it is old, or too many have been told.
         let notice =
             departure.notice.as_ref().filter(|notice| is_recent(departure, now_ms) && notice.told.len() < MAX_TOLD);
         let awaits_device = is_waiting && room.team.is_none() && account.devices.has_absent_since(departure.at_ms);
@@ -125,7 +126,7 @@ fn yet_to_follow(
         }
     }
     let mut awaited = invitees - &followed;
-    awaited.retain(|author| members::is_reachable(account, seen, *author));
+    awaited.retain(|author| members::may_be_invited(account, seen, *author));
     if awaited.is_empty() {
         return awaited;
     }
@@ -145,6 +146,7 @@ fn common_rooms(account: &Account, people: &People, to: AuthorId) -> BTreeSet<To
     common.retain(|room| account.rooms.get(*room).is_none_or(|room| room.team.is_none()));
     for record in account.teams.shared_with(account.me, to) {
         let rooms = &record.team().rooms;
+        // A room that forgets carries no envelope: see `AccessPlan::carriers`.
         let lasting = rooms.iter().filter(|room| room.name.lifetime().is_none() && !account.rooms.is_left(room.topic));
         common.extend(lasting.map(|room| room.topic).take(CARRIERS_PER_TEAM));
     }
@@ -188,7 +190,7 @@ impl AccessPlan {
         for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
             let members = members::all(account, seen, room.topic());
             let removes_member = moved.left_out.iter().any(|person| members.contains(&person.author));
-            // A rival that removes no member of this room is no reason to stop writing here.
+            // A *rival* is another successor of this room's predecessor. It freezes this room only by removing a member.
             if !moved.is_rival || removes_member {
                 let other = account.rooms.marked(mark).and_then(|successor| account.rooms.current_after(successor));
                 self.frozen.insert(room.topic(), other.map(|entry| entry.alias.name()));
@@ -200,9 +202,9 @@ impl AccessPlan {
         }
     }
 
-    /// The relay under which a room's tag is used now.
+    /// The relay that a room uses now. A thinned room uses none, or the deleted messages would come back.
     pub(crate) fn relay<'a>(&self, account: &Account, room: &'a RoomEntry) -> Option<&'a RelayAddress> {
-        // A room that has just become an earlier one keeps its tag until the next plan.
+        // A room that has just become an earlier one is not in `earlier` yet, and keeps its relay until the next plan.
         let is_used = room.is_current() || self.earlier.get(&room.topic()).is_none_or(EarlierPlan::uses_relay);
         if is_used && !account.thinned.contains(&room.topic()) { room.via.relay.as_ref() } else { None }
     }

@@ -1,7 +1,7 @@
 //! Which relay a private room uses.
 //!
-//! The invariant: only the user's own act makes a node dial a relay: creating a room, accepting an invitation, or `via`. What
-//! another member posts is a proposal.
+//! The invariant: only the user's own act makes a node dial a relay: creating a room, accepting an invitation, or the
+//! command `via`. A message that names a relay, also called a *via*, is only a *proposal* to the other members.
 //!
 //! A relay's address has three parts: its *key* identifies the relay, its *place* is the host and port, and its *token*
 //! permits the use.
@@ -42,7 +42,7 @@ pub(crate) enum RelayInput {
 #[derive(Clone, Debug)]
 pub(crate) struct Offer {
     pub(crate) relay: RelayAddress,
-    /// Whether the room already uses this relay with another token or key, and that still works.
+    /// Whether the room has an address of this relay with another token or key, which works, so that this one cannot.
     pub(crate) is_outdated: bool,
 }
 
@@ -89,6 +89,7 @@ pub(crate) fn would_leak(account: &Account, room: &RoomEntry, relay: &Option<Rel
 fn propose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, seen: &Observed) {
     // Even if nothing can be proposed, the choice holds on this device.
     if room.is_current() && is_news(room, &relay, seen) && !would_leak(&step.account, room, &relay, seen) {
+        // Absent members still look at the present relay, so the proposal must be left there, too.
         let former = room.via.relay.clone().map(|former| (former, step.context.now_ms));
         step.edit(room.topic(), |entry| entry.via.former.extend(former));
         step.intend(IntentKind::Propose(room.name.clone()));
@@ -128,8 +129,8 @@ fn follow_host(step: &mut Step<'_>, before: &RoomEntry, seen: &Observed) {
     let Some(old) = &before.via.relay else { return };
     let Some(after) = step.account.rooms.get(before.topic()) else { return };
     let Some(new) = after.via.relay.clone() else { return };
-    let has_moved = old.key() == new.key() && old.place() != new.place();
-    if !has_moved {
+    let has_new_place = old.key() == new.key() && old.place() != new.place();
+    if !has_new_place {
         return;
     }
 

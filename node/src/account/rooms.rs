@@ -2,6 +2,8 @@
 //!
 //! The invariant: full names stay below the node's interface, except where a caller asks for one. Everything above sees
 //! aliases, and so cannot leak a secret.
+//!
+//! A [`Mark`] is a hash that names a room without giving away its secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,6 +34,7 @@ pub(crate) struct RoomEntry {
     pub(crate) name: SecretName,
     pub(crate) alias: Alias,
     pub(crate) membership: Membership,
+    /// `None` for a private room.
     pub(crate) partner: Option<Partner>,
     /// The successors that the user does not want to be told of. An earlier room lists its own mark here once it no
     /// longer waits for its invitees.
@@ -45,7 +48,7 @@ pub(crate) struct RoomEntry {
     /// When this device learned from another one that the user has moved from this room, or to it from a public one.
     pub(super) followed_ms: Option<u64>,
     pub(crate) via: Via,
-    /// The team whose room this is, or which has brought it along.
+    /// The team that it belongs to: as one of its rooms, or as an earlier room of one.
     #[serde(default)]
     pub(crate) team: Option<TeamId>,
 }
@@ -373,16 +376,16 @@ impl Rooms {
         let last_number = self.entries.len() * 2 + 2;
         let numbered = (2..=last_number).map(|number| format!("{wanted}-{number}"));
         let mut aliases = [wanted.to_owned()].into_iter().chain(numbered).filter_map(|alias| Alias::parse(&alias));
-        // Conversations are compared exactly. `is_taken` ignores the digits of a key, which tell two of them apart.
+        // To `is_taken`, `dm/bob-KEY` looks like `dm/bob`. So the aliases of conversations are compared exactly.
         aliases.find(|alias| if alias.is_conversation() { self.called(alias).is_none() } else { !self.is_taken(alias) })
     }
 
-    /// Returns the alias that the own room has, or would get. That is `dm/me`, unless a release has given that to a contact.
+    /// Returns the alias that the own room has, or would get. That is `dm/me`, unless an old release gave that to a contact.
     pub(crate) fn notes_alias(&self, me: AuthorId) -> Option<Alias> {
         self.conversation_with(me).map(|entry| entry.alias.clone()).or_else(|| self.free_alias(NOTES))
     }
 
-    /// Adds an entry under the alias `wanted`, with a number behind it if that is taken.
+    /// Adds an entry under the alias `wanted`, with a number after it if that is taken.
     pub(super) fn add(&mut self, wanted: &str, entry: RoomEntry) {
         // If `wanted` makes no valid alias, digits of the topic stand in.
         let prefix = if entry.partner.is_some() { "dm" } else { "p" };
@@ -422,8 +425,14 @@ impl Rooms {
         let chain = std::iter::successors(Some(earlier), |entry| self.get(entry.successor()?.topic));
         // The limit ends the walk if successors form a cycle.
         let last = chain.take(self.entries.len()).last()?;
-        let is_later = |entry: &&RoomEntry| private::moves_between(last.name.expose(), entry.name.expose()) >= Some(0);
-        if last.departure().is_none() { Some(last) } else { self.current().find(is_later) }
+        if last.departure().is_none() {
+            return Some(last);
+        }
+        self.current().find(|entry| {
+            // A distance of 0 means another successor of the same room.
+            let distance = private::moves_between(last.name.expose(), entry.name.expose());
+            distance.is_some_and(|moves| moves >= 0)
+        })
     }
 
     /// Returns the rooms that have led to this one. Each is listed after its successor, so the nearest comes first.
@@ -467,7 +476,8 @@ impl Rooms {
         private.chain(public)
     }
 
-    /// Returns a room's last successor, or else the room itself.
+    /// Returns a room's last successor, or else the room itself. Unlike [`Self::current_after`], this also finds the
+    /// successor of a public room.
     pub(crate) fn last_of(&self, room: Topic) -> Option<&RoomEntry> {
         let itself = self.get(room);
         if itself.is_some_and(|entry| entry.departure().is_none()) {

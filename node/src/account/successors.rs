@@ -15,7 +15,7 @@ use super::{
     Account, Step, contacts,
     intents::IntentKind,
     invitations::{self, Relation},
-    members,
+    members::{self, Presumed},
     names::{Alias, Label, Mark, SecretName},
     observed::Observed,
     rooms::{Membership, RoomEntry, Rooms},
@@ -97,6 +97,7 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
     match Relation::of(rooms, room, replaces) {
         None => add_unrelated(step, room, replaces.and_then(|mark| seen.people.public_marked(&mark))),
         Some(Relation::Predecessor(later)) => {
+            // The user has a later room already, so this one begins as an earlier room.
             let mut entry = RoomEntry::new(room.clone(), Membership::Joined, None);
             entry.depart(now_ms, None);
             let alias = format!("{}-old", rooms.get(later).unwrap_or(&entry).alias);
@@ -105,7 +106,7 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         Some(Relation::Successor(old)) => succeed(rooms, old, room, now_ms),
         Some(Relation::Rival(old)) => {
             succeed(rooms, old, room, now_ms);
-            // Others may have chosen the room that the user now abandons.
+            // Others may have chosen the room that the user now abandons, so a move there tells them.
             if let Some(old) = rooms.get(old).filter(|old| old.is_joined()).map(|old| old.name.clone()) {
                 announce(step, old, room, Vec::new());
             }
@@ -230,10 +231,13 @@ pub(super) fn move_on(
     }
 
     let mut known = members::all(&step.account, seen, old.topic);
-    if let Some(presumed) = members::presumed(&step.account, seen, old.topic) {
-        known.extend(presumed);
-    } else if known.is_empty() && members.is_empty() {
-        return Err(RoomError::Paused { room: room.clone(), why: MEMBERS_UNKNOWN.to_owned() }.into());
+    match members::presumed(&step.account, seen, old.topic) {
+        Presumed::Members(presumed) => known.extend(presumed),
+        // The user would move on alone without meaning to.
+        Presumed::MoveMissing if known.is_empty() && members.is_empty() => {
+            return Err(RoomError::Paused { room: room.clone(), why: MEMBERS_UNKNOWN.to_owned() }.into());
+        }
+        Presumed::MoveMissing => {}
     }
     let invited: Vec<AuthorId> = members.iter().copied().filter(|author| *author != step.account.me).collect();
     for author in &invited {

@@ -88,11 +88,12 @@ impl Room {
     pub async fn revisions(&self, of: &[Key]) -> Result<Vec<Revision>, RoomError> {
         let mut found = BTreeMap::<Key, Revision>::new();
         for slot in self.message_slots()? {
-            let kept = of.iter().copied().filter(|key| *key > slot.access.expired_through()).collect();
-            found.extend(slot.store.revisions(slot.number, kept, self.info().horizon).await?);
+            let unexpired = of.iter().copied().filter(|key| *key > slot.access.expired_through()).collect();
+            found.extend(slot.store.revisions(slot.number, unexpired, self.info().horizon).await?);
         }
         let revised = found.keys().copied().collect();
         let hidden = self.hidden_among(&revised).await?;
+        // An edit would give away the text of a line that a team's admin has hidden. A deletion has no text.
         found.retain(|line, revision| revision.deleted || !hidden.contains(*line));
         Ok(found.into_values().collect())
     }

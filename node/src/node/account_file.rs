@@ -162,6 +162,7 @@ impl AccountFile {
     }
 
     /// Takes an input, all or nothing. Once the file is being written, this completes even if the caller is gone.
+    /// Returns the room that the input has added or entered, and how the open rooms must follow.
     pub(super) async fn apply(&self, input: AccountInput) -> Result<(Option<RoomEntry>, Vec<Effect>), AccountError> {
         let storage = self.storage.clone().lock_owned().await;
         let is_from_team_member = matches!(
@@ -217,15 +218,16 @@ fn handle(
 }
 
 /// Returns when the file `key` was created, if the file system knows that.
-fn origin(directory: &Path) -> Option<SystemTime> {
+fn key_created_at(directory: &Path) -> Option<SystemTime> {
     let metadata = directory.join("key").metadata().ok()?;
     let created = metadata.created().ok()?;
+    // A time before 1970 cannot be serialized.
     if created >= SystemTime::UNIX_EPOCH { Some(created) } else { None }
 }
 
 /// Saves the account in a profile's directory. Blocks.
 pub(super) fn write(directory: &Path, account: &Account) -> io::Result<()> {
-    saved::write(&directory.join(FILE), &Stored { version: VERSION, origin: origin(directory), account })
+    saved::write(&directory.join(FILE), &Stored { version: VERSION, origin: key_created_at(directory), account })
 }
 
 /// Reads the account of a profile without changing anything. Blocks.
@@ -252,7 +254,7 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
     let mut has_other_origin = false;
     let mut account = match read::<Option<Stored<Account>>>(&path, rooms_lost, warnings)? {
         Some(stored) => {
-            has_other_origin = stored.origin.is_some() && stored.origin != origin(directory);
+            has_other_origin = stored.origin.is_some() && stored.origin != key_created_at(directory);
             stored.account.for_key(me)
         }
         None => import_old_files(directory, me, rooms_lost, warnings)?,
@@ -309,7 +311,7 @@ fn read<T: DeserializeOwned + Default>(path: &Path, lost: &str, warnings: &mut V
             warnings.push(saved::set_aside(path, &error, lost));
             Ok(T::default())
         }
-        // The file may be readable again later, and nobody must be unblocked meanwhile.
+        // The file may be readable again later. So the start fails, because an empty account would unblock everybody.
         Err(error) => Err(ProfileError::Io { path: path.to_owned(), error }),
     }
 }

@@ -43,7 +43,7 @@ pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
         let Some(error) = failing else { return };
         // A disk may work and fail by turns. If it has failed recently, warn again only if a test write fails as well.
         let mut has_warned = false;
-        if !backoff.is_spell(Instant::now()) {
+        if !backoff.has_failed_recently(Instant::now()) {
             warn_of_failure(&shared, &error);
             has_warned = true;
         }

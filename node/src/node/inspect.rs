@@ -58,7 +58,7 @@ pub enum History {
 /// Checks a history, even if a node has it open. Blocks, but not much longer than `patience`.
 pub fn history(path: &Path, patience: Duration) -> History {
     match store::check(path, patience) {
-        // This is tested only after the check: if the file is gone, its log may still hold everything.
+        // This is tested only after the check: if the file is gone, its `-wal` file may still hold everything.
         Ok(_) if !path.exists() => History::Absent,
         Ok(true) => History::Sound,
         Ok(false) => History::Unfinished,

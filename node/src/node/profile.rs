@@ -180,7 +180,7 @@ impl Config {
     /// As for [`Config::directory`].
     pub async fn private_directory(&self) -> Result<Option<PathBuf>, StartError> {
         let Some(dir) = self.directory()? else { return Ok(None) };
-        let checked = tokio::task::spawn_blocking(move || private::is_closed(&dir).then_some(dir)).await;
+        let checked = tokio::task::spawn_blocking(move || private::is_tamper_proof(&dir).then_some(dir)).await;
         Ok(checked.map_err(|_| StartErrorKind::Thread)?)
     }
 }
@@ -292,7 +292,7 @@ fn parse_seed(text: &[u8]) -> Option<[u8; 32]> {
 /// created any of them and then failed. A parent that is forbidden or read-only is skipped.
 fn sync_ancestors(dir: &Path, sync: impl Fn(&Path) -> io::Result<()>) -> Result<(), ProfileError> {
     let io = |path: &Path, error| ProfileError::Io { path: path.to_owned(), error };
-    // The directories that were created are behind any symbolic links on the path.
+    // Directories are created where symbolic links lead, so the real path is the one to sync.
     let dir = dir.canonicalize().map_err(|error| io(dir, error))?;
     for ancestor in dir.ancestors().skip(1) {
         match sync(ancestor) {

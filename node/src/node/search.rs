@@ -71,7 +71,8 @@ impl Node {
         let mut search =
             Search { query, limit, shared, account_rooms, named, earlier, hits: Vec::new(), indexing: None };
 
-        // The index has hidden lines, too. If they use up the limit, the search is repeated with a greater one.
+        // The index also has the lines that a team's admins have hidden. If too few hits remain without those, the search
+        // is repeated with a greater limit.
         loop {
             search.search_history().await?;
             let periods = self.inner.stored.periods(|room| search.covers(room)).await;
@@ -99,6 +100,7 @@ struct Search<'a> {
     account_rooms: &'a Rooms,
     /// The aliases of the rooms that the query names. If there are none, all rooms are searched.
     named: Vec<RoomName>,
+    /// The parts of the rooms that came before the named ones.
     earlier: Vec<RoomPart>,
     hits: Vec<StoredHit>,
     indexing: Option<Indexing>,
@@ -126,15 +128,15 @@ impl Search<'_> {
 
         // The anchor of a room that forgets shows no lines, even if somebody has posted one there.
         hits.retain(|hit| hit.room.lifetime().is_none());
-        hits.retain(|hit| self.is_vouched(&hit.room, None, hit));
+        hits.retain(|hit| self.was_written_as_member(&hit.room, None, hit));
         self.hits = hits;
         Ok(())
     }
 
     async fn search_period(&mut self, stored: StoredPeriod) -> Result<(), SearchError> {
         let StoredPeriod { room, id, period, store, .. } = stored;
-        // A period's store needs no filter by room. But that may have been the only filter, and an empty query is
-        // refused. So the query gets an end that excludes nothing.
+        // A period's store has one room, so the filter by room is dropped. A query without words and filters is refused,
+        // so it gets an end that excludes nothing.
         let store_query = self.store_query_until(&[], Timestamp::MAX.millis())?;
         let found = match store.find(store_query, self.limit).await {
             Ok(found) => found,
@@ -147,7 +149,7 @@ impl Search<'_> {
         let part = self.earlier.iter().find(|part| part.topic == id.topic);
         for hit in found.hits {
             let is_shown = hit.message.key > expired
-                && self.is_vouched(&room, Some(id.topic), &hit)
+                && self.was_written_as_member(&room, Some(id.topic), &hit)
                 && part.is_none_or(|part| is_within_cut(part, &hit));
             if is_shown {
                 self.hits.push(StoredHit { room: room.clone(), ..hit });
@@ -223,7 +225,7 @@ impl Search<'_> {
 
     /// False for a message that was written after its author's removal from the team. The transcript marks such a line,
     /// but a hit has no field for the mark.
-    fn is_vouched(&self, room: &RoomName, period: Option<Topic>, hit: &StoredHit) -> bool {
+    fn was_written_as_member(&self, room: &RoomName, period: Option<Topic>, hit: &StoredHit) -> bool {
         let Some(entry) = self.account_rooms.find(room) else { return true };
         // In an earlier room, the cut decides instead of the roster.
         if entry.departure().is_some() {

@@ -83,9 +83,9 @@ impl Node {
         }
         // From here on, rooms can reach the node's parts.
         shared.overlay.get_or_init(|| Arc::<NodeParts>::downgrade(inner));
-        // Even the shortest command erases what has expired. The task tells users if that fails.
+        // Even the shortest command erases what has expired. If that fails, `Periods::run` tries again and tells users.
         inner.periods.follow_clock().await.ok();
-        // The tasks go on if the caller drops its handle, so the profile must stay locked.
+        // The tasks go on if the caller drops its `Node`. This clone keeps the profile locked for them.
         services.hold(self.clone());
         services.supervise("eraser of rooms that forget", &inner.periods, Periods::run);
         inner.homes.start(services);

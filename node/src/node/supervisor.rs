@@ -70,7 +70,7 @@ impl Supervisor {
             return;
         }
         match self.record_crash(&slot, &crash) {
-            Decision::Restart(pause) => self.restart(slot, &crash, pause),
+            Decision::Restart(backoff) => self.restart(slot, &crash, backoff),
             Decision::GiveUp => self.give_up(slot, &crash).await,
         }
     }
@@ -90,18 +90,18 @@ impl Supervisor {
         slot.count_crash(Instant::now())
     }
 
-    fn restart(&mut self, slot: Arc<Slot>, crash: &Crash, pause: Duration) {
+    fn restart(&mut self, slot: Arc<Slot>, crash: &Crash, backoff: Duration) {
         // Only the first of several restarts is immediate.
-        let has_crashed_before = !pause.is_zero();
+        let has_crashed_before = !backoff.is_zero();
         if crash.cause == CrashCause::Panic && has_crashed_before {
             // A stored message may cause the panics, so the next task examines all messages.
             slot.request_message_check();
         }
         let failure = &crash.description;
-        tracing::warn!(room = %slot.name, failure, ?pause, "the room crashed and is being restarted");
+        tracing::warn!(room = %slot.name, failure, pause = ?backoff, "the room crashed and is being restarted");
         slot.set_state(RoomState::Restarted);
         self.shared.events.emit(slot.event());
-        self.children.start(slot, StartDelay::Pause(pause));
+        self.children.start(slot, StartDelay::Backoff(backoff));
     }
 
     /// Marks a room as failed, and takes it off the network.
@@ -148,8 +148,8 @@ impl Supervisor {
         let delay = if failure.may_load_at_once {
             StartDelay::None
         } else {
-            let pause = slot.failed_by_disk(Instant::now());
-            StartDelay::RefuseCommands { error: failure.error, pause }
+            let backoff = slot.failed_by_disk(Instant::now());
+            StartDelay::RefuseCommands { error: failure.error, backoff }
         };
         self.children.start(slot, delay);
     }
@@ -174,8 +174,7 @@ enum ExitReason {
 struct DiskFailure {
     error: StoreError,
     description: String,
-    /// Whether the disk may only be full, so that the room can still be read. Otherwise a task that started at once
-    /// would fail in the same way.
+    /// Whether the history is probably still readable. If not, a task that started at once would fail in the same way.
     may_load_at_once: bool,
 }
 
@@ -203,11 +202,11 @@ impl From<JoinError> for Crash {
 enum StartDelay {
     None,
     /// It waits, and commands stay in the mailbox meanwhile.
-    Pause(Duration),
+    Backoff(Duration),
     /// It waits, and answers every command with this error meanwhile.
     RefuseCommands {
         error: StoreError,
-        pause: Duration,
+        backoff: Duration,
     },
 }
 
@@ -248,8 +247,14 @@ impl Children {
         let description = failure.to_string();
         // While the disk fails, it is blamed for any error: the data that it returns may look damaged when it is not.
         if failure.is_of_disk() || self.is_disk_failing() {
-            let has_loaded = !matches!(failure, RoomFailure::WhileLoading(_));
-            let may_load_at_once = has_loaded && failure.is_of_disk();
+            let may_load_at_once = match &failure {
+                // The history has loaded, and the disk has failed later. It may only be full, which does not hinder reading.
+                RoomFailure::WhileRunning(error) if error.is_of_disk() => true,
+                // The failing disk has returned something that looks damaged.
+                RoomFailure::WhileRunning(_) => false,
+                // Loading is what has failed.
+                RoomFailure::WhileLoading(_) => false,
+            };
             let (RoomFailure::WhileRunning(error) | RoomFailure::WhileLoading(error)) = failure;
             return ExitReason::DiskFailure(DiskFailure { error, description, may_load_at_once });
         }
@@ -274,8 +279,10 @@ impl Children {
 async fn run_room(slot: Arc<Slot>, shared: Arc<RoomContext>, delay: StartDelay) -> Result<(), RoomFailure> {
     match delay {
         StartDelay::None => {}
-        StartDelay::Pause(pause) => tokio::time::sleep(pause).await,
-        StartDelay::RefuseCommands { error, pause } => room::refuse_commands_for(&slot, &shared, &error, pause).await,
+        StartDelay::Backoff(backoff) => tokio::time::sleep(backoff).await,
+        StartDelay::RefuseCommands { error, backoff } => {
+            room::refuse_commands_for(&slot, &shared, &error, backoff).await
+        }
     }
     room::run(slot, shared).await
 }

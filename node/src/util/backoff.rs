@@ -7,8 +7,8 @@ use tokio::time::Instant;
 /// The pause before a failing disk is tested. It doubles with each failure, up to [`MAX_PAUSE`].
 const PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(15);
-/// A failure within this time after a pause belongs to the same *spell* of trouble.
-const SPELL: Duration = Duration::from_secs(60);
+/// A failure within this time after a pause makes the next pause longer.
+const RECENT: Duration = Duration::from_secs(60);
 
 /// How long to leave a failing disk alone. The pauses get longer until the disk has worked for a while.
 #[derive(Debug, Default)]
@@ -21,14 +21,14 @@ pub(crate) struct Backoff {
 impl Backoff {
     /// Records a failure. Returns how long to wait before the next test.
     pub(crate) fn failed(&mut self, now: Instant) -> Duration {
-        self.pause = if self.is_spell(now) { (self.pause * 2).clamp(PAUSE, MAX_PAUSE) } else { PAUSE };
+        self.pause = if self.has_failed_recently(now) { (self.pause * 2).clamp(PAUSE, MAX_PAUSE) } else { PAUSE };
         self.pause_end = Some(now + self.pause);
         self.pause
     }
 
-    /// Whether the disk has failed just before, so that this is still the same spell.
-    pub(crate) fn is_spell(&self, now: Instant) -> bool {
-        self.pause_end.is_some_and(|end| now < end + SPELL)
+    /// Whether the latest pause has ended less than [`RECENT`] ago, or not at all.
+    pub(crate) fn has_failed_recently(&self, now: Instant) -> bool {
+        self.pause_end.is_some_and(|end| now < end + RECENT)
     }
 }
 

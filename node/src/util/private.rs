@@ -60,8 +60,8 @@ pub(crate) fn directory(dir: &Path) -> Result<Vec<String>, Refused> {
 /// Blocks.
 ///
 /// The directory may belong to another user if this user is root, who can use the nodes of others.
-pub(crate) fn is_closed(dir: &Path) -> bool {
-    system::is_closed(dir)
+pub(crate) fn is_tamper_proof(dir: &Path) -> bool {
+    system::is_tamper_proof(dir)
 }
 
 /// Opens a file in a private directory. A new file is accessible to its owner only.

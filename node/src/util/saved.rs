@@ -51,7 +51,7 @@ pub(crate) fn set_aside(path: &Path, error: &io::Error, consequence: &str) -> St
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Saved<T> {
     value: watch::Sender<T>,
-    /// When the file must be written, if it is behind.
+    /// When the file must be written, if there are unsaved changes.
     due: watch::Sender<Option<Instant>>,
     /// `None` if the profile is kept only in memory.
     path: Option<PathBuf>,
@@ -82,12 +82,12 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
         self.value.subscribe()
     }
 
-    /// Changes the value. Both this and `edit` return whether it has changed.
+    /// Changes the value. The closure must return whether it has changed anything, and this returns the same.
     pub(crate) fn edit(&self, edit: impl FnOnce(&mut T) -> bool) -> bool {
         self.edit_within(Duration::ZERO, edit)
     }
 
-    /// Like [`Self::edit`], but the file may be behind for `delay`, so that many changes cost one write.
+    /// Like [`Self::edit`], but the write may wait for `delay`, so that many changes cost one write.
     pub(crate) fn edit_within(&self, delay: Duration, edit: impl FnOnce(&mut T) -> bool) -> bool {
         let has_changed = self.value.send_if_modified(edit);
         if has_changed {

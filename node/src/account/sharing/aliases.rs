@@ -39,7 +39,7 @@ pub(super) fn decided(entry: &RoomEntry, ledger: &Ledger) -> Vec<Alias> {
     match &entry.partner {
         // Digits of the key come last: a device uses them only if it does not know the person's name.
         Some(partner) => all.sort_by_key(|alias| alias.label() == partner.author.short()),
-        // For a private room, the newest decision comes first.
+        // The ledger lists the oldest decision first. For a private room, the newest is the best.
         None => all.reverse(),
     }
     all
@@ -56,8 +56,7 @@ fn new_alias(entry: &RoomEntry, wanted: &FieldChanges<'_>, ledger: &Ledger) -> O
         return None;
     }
     if is_wanted(Field::Contact(author)) {
-        // Prefer the alias of the device that has accepted the request to the one here, but any name to digits of the
-        // key.
+        // Another device has accepted the request, so its alias goes before the one here. Digits of the key stay last.
         all.sort_by_key(|alias| (alias.label() == author.short(), *alias == entry.alias));
     }
     all.into_iter().next().filter(|alias| *alias != entry.alias)

@@ -73,7 +73,8 @@ fn next_move(rooms: &Rooms, wanted: &FieldChanges<'_>) -> Option<(Topic, SecretN
 /// Gives the room `old` its successor.
 fn replace(rooms: &mut Rooms, old: Topic, successor: SecretName, ledger: &Ledger, now_ms: u64) {
     let at_ms = if let Some(Value::Number(at_ms)) = ledger.get(&Field::MovedAt(old)) { *at_ms } else { now_ms };
-    // The user has come back to a rival that they had abandoned.
+    // Of two *rivals*, successors of the same room, the user has come back to the one that they had abandoned: it has a
+    // successor here, but no longer in the ledger.
     let is_back =
         |rival: &RoomEntry| rival.successor().is_some() && ledger.get(&Field::Replaced(rival.topic())).is_none();
     match rooms.get(successor.topic).cloned() {
@@ -140,7 +141,7 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
         (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)
             if rooms.get(*room)?.team.is_some() => {}
         (Field::Member(room), _) => rooms.set_joined(*room, value.is_some()),
-        // Both devices have moved on by themselves. The later time holds.
+        // The times differ if both devices have followed the move by themselves. That of the ledger holds.
         (Field::MovedAt(room), Some(Value::Number(at_ms))) => rooms.get_mut(*room)?.departure_mut()?.at_ms = *at_ms,
         (Field::Continues(room, public), Some(Value::Number(at_ms))) if public.is_public() => {
             let entry = rooms.get_mut(*room)?;

@@ -11,13 +11,14 @@
 mod aliases;
 mod follow;
 
-use distchat_crdt::{AuthorId, Topic, team::Role};
+use distchat_crdt::{AuthorId, Topic};
 use serde::{Deserialize, Serialize};
 
 use super::{
     Account, DAY_MS, Keys, Step,
     planted::Bug,
     rooms::{Membership, Partner, RoomEntry},
+    teams::has_admin_rights,
 };
 use crate::model::{
     devices::{
@@ -59,7 +60,7 @@ fn values(account: &Account) -> Values {
 
 fn add_values(entry: &RoomEntry, values: &mut Values) {
     let topic = entry.topic();
-    // Each device gets these rooms from the roster.
+    // Each device gets a team's rooms from the roster, so it only needs to learn that one was left.
     if entry.team.is_some() {
         if !entry.is_joined() {
             values.push((Field::Left(topic), Value::Set));
@@ -90,11 +91,13 @@ fn add_values(entry: &RoomEntry, values: &mut Values) {
         values.push((Field::Answered(topic), Value::Key(key)));
     }
     values.extend(entry.declined.iter().map(|key| (Field::Declined(topic, *key), Value::Set)));
+    // A decision carries the hash of a dismissed successor as a `Topic`, which has the same size.
     values.extend(entry.dismissed.iter().map(|mark| (Field::Dismissed(topic, Topic(*mark)), Value::Set)));
 }
 
 fn add_partner_values(partner: &Partner, values: &mut Values) {
     let author = partner.author;
+    // Being accepted because of a common team is no answer of the user.
     let is_unanswered = partner.standing == Standing::Request || partner.is_by_team;
     let answer = if is_unanswered { UNANSWERED } else { ACCEPTED };
     values.push((Field::Contact(author), Value::Number(answer)));
@@ -158,7 +161,7 @@ pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
     if !is_first_day {
         return false;
     }
-    let is_admin = account.teams.iter().any(|record| record.role(account.me) >= Some(Role::Admin));
+    let is_admin = account.teams.iter().any(|record| has_admin_rights(record.role(account.me)));
     is_admin || account.rooms.current().any(RoomEntry::is_joined)
 }
 
@@ -212,6 +215,7 @@ fn is_settled_by(ledger: &Ledger, field: &Field) -> bool {
     }
 }
 
+/// Takes over the rooms, contacts and teams of the key that the user has retired.
 pub(super) fn inherit(Step { account, context, .. }: &mut Step<'_>, old: &Account) {
     for old_entry in old.rooms.iter() {
         let Some(entry) = inherited_entry(old_entry, old.me, context.keys) else { continue };

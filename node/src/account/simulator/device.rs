@@ -150,7 +150,7 @@ impl SimDevice {
     }
 
     /// Counts a write to the disk, or crashes before it.
-    fn write(&mut self) -> Result<(), Stop> {
+    fn count_write(&mut self) -> Result<(), Stop> {
         if let Some(left) = &mut self.writes_until_crash {
             *left = left.checked_sub(1).ok_or(Stop::Crash)?;
         }
@@ -165,7 +165,7 @@ impl SimDevice {
             Context { now_ms: self.now_ms, entropy: &mut || self.rng.random(), keys: Some(&keys), signer: None };
         let change = self.disk.account.handle(input, context).map_err(|error| Stop::Violation(error.to_string()))?;
         if change.account != self.disk.account {
-            self.write()?;
+            self.count_write()?;
             self.disk.account = change.account;
         }
         Ok(change.room)
@@ -180,7 +180,7 @@ impl SimDevice {
     }
 
     fn post_once(&mut self, room: &SecretName, kind: u32, body: Vec<u8>, token: [u8; 16]) -> Result<(), Stop> {
-        self.write()?;
+        self.count_write()?;
         if self.disk.tokens.insert((room.topic, token)) {
             let message = self.post(room, SimBody::Plain(kind, body));
             match self.disk.account.rooms.get(room.topic).and_then(|entry| entry.partner.as_ref()) {
@@ -194,8 +194,8 @@ impl SimDevice {
         Ok(())
     }
 
-    /// Somebody has something to say. Returns whether their conversation is open.
-    pub(super) fn answer_call(&mut self, from: AuthorId) -> Result<bool, Stop> {
+    /// Opens the conversation with somebody who writes to the user. Returns false if they are blocked.
+    pub(super) fn admit_conversation(&mut self, from: AuthorId) -> Result<bool, Stop> {
         match self.disk.account.rooms.conversation_with(from) {
             Some(entry) if entry.standing() == Some(Standing::Blocked) => return Ok(false),
             Some(entry) if entry.is_joined() => {}
@@ -213,12 +213,12 @@ impl SimDevice {
         if let SimBody::Envelope(to, content) = &message.body
             && *to == self.me()
         {
-            let is_open = self.answer_call(message.author)?;
+            let is_open = self.admit_conversation(message.author)?;
             if is_open {
                 self.receive(content)?;
             }
         }
-        self.write()?;
+        self.count_write()?;
         self.disk.store(message);
         Ok(())
     }
@@ -284,13 +284,13 @@ impl SimDevice {
             .agreed
             .as_ref()
             .is_some_and(|(rooms, decisions)| *decisions == self.decisions() && *rooms == account.rooms);
-        if is_idle || !account.devices.has_others() || account.is_behind() {
+        if is_idle || !account.devices.has_others() || account.awaits_original() {
             return Ok(());
         }
         let mut ledger = self.ledger();
         let (posted, news) = sharing::news(&self.disk.account, &ledger);
         if !news.is_empty() {
-            self.write()?;
+            self.count_write()?;
         }
         for decision in news {
             let key = self.post(&self.notes.clone(), SimBody::Decision(decision.clone())).key;

@@ -55,10 +55,10 @@ fn send(from: &mut SimDevice, to: &mut SimDevice, is_far: bool, oracle: &Oracle)
     let conversation =
         from.disk.account.rooms.conversation_with(to.me()).filter(|entry| entry.is_joined() && from.me() != to.me());
     if conversation.is_some_and(|entry| from.disk.messages(entry.topic()).next().is_some()) {
-        to.answer_call(from.me())?;
+        to.admit_conversation(from.me())?;
     }
     // The plan has a verdict only on earlier rooms. Any other admits whoever knows its name.
-    let admits = |host: &SimDevice, room, guest: &SimDevice| host.plan.admits(room, guest.me(), is_far) != Some(false);
+    let admits = |host: &SimDevice, room, peer: &SimDevice| host.plan.admits(room, peer.me(), is_far) != Some(false);
     let theirs: Vec<Topic> = open_rooms(to).map(RoomEntry::topic).filter(|room| admits(to, *room, from)).collect();
     let common: Vec<Topic> = open_rooms(from)
         .map(RoomEntry::topic)
@@ -73,7 +73,7 @@ fn send(from: &mut SimDevice, to: &mut SimDevice, is_far: bool, oracle: &Oracle)
             from.commit(AccountInput::Told(room, vec![to.me()]))?;
         }
     }
-    if from.me() == to.me() && to.disk.account.is_behind() && !from.disk.account.is_behind() {
+    if from.me() == to.me() && to.disk.account.awaits_original() && !from.disk.account.awaits_original() {
         to.commit(AccountInput::CaughtUp(to.ledger()))?;
     }
     to.upkeep()

@@ -19,7 +19,7 @@ pub(super) const MEMBERS: [AuthorId; 3] = [AuthorId([b'a'; 32]), AuthorId([b'b';
 pub(super) const OUTCAST: AuthorId = AuthorId([b'x'; 32]);
 
 /// Positive if `to` is a later room, 0 for the same room or a rival (another successor of the same room), and negative
-/// for an earlier one. `None`, for unrelated rooms, compares as less than any number.
+/// for an earlier one. `None` for unrelated rooms.
 fn moves_between(from: &SecretName, to: &SecretName) -> Option<i8> {
     private::moves_between(from.expose(), to.expose())
 }
@@ -29,7 +29,7 @@ pub(super) fn knows_of_removal(device: &SimDevice, room: &SecretName) -> bool {
     let mut removals = device.disk.seen.moves.iter().filter(|moved| moved.content.left_out.contains(&OUTCAST));
     removals.any(|moved| {
         let Some(old) = device.disk.account.rooms.get(moved.room) else { return false };
-        moves_between(&old.name, room) > Some(0)
+        moves_between(&old.name, room).is_some_and(|moves| moves > 0)
     })
 }
 
@@ -76,12 +76,12 @@ impl Oracle {
         &self,
         host: &SimDevice,
         room: Topic,
-        guest: AuthorId,
+        peer: AuthorId,
         is_far: bool,
     ) -> Result<(), Stop> {
         let rooms = &host.disk.account.rooms;
         let Some(earlier) = rooms.get(room) else { return Ok(()) };
-        if earlier.departure().is_none() || guest != OUTCAST || !is_far {
+        if earlier.departure().is_none() || peer != OUTCAST || !is_far {
             return Ok(());
         }
         let is_current = |moved: &&Move| rooms.get(moved.successor.topic).is_some_and(RoomEntry::is_current);
@@ -108,7 +108,7 @@ impl Oracle {
             let has_secret = |device: &SimDevice| {
                 let invited = device.disk.seen.invitations.iter().map(|invitation| &invitation.content.room);
                 let mut rooms = device.disk.account.rooms.iter().map(|entry| &entry.name).chain(invited);
-                rooms.any(|room| moves_between(successor, room) >= Some(0))
+                rooms.any(|room| moves_between(successor, room).is_some_and(|moves| moves >= 0))
             };
             for member in MEMBERS {
                 require(devices.iter().filter(|device| device.me() == member).any(has_secret), || {

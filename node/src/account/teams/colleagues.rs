@@ -13,7 +13,7 @@ use crate::{
     model::private::Acquaintance,
 };
 
-/// The roster of any other team is out of date, because only members get new entries.
+/// The teams that the user is still in. The rosters of the others are out of date, as only members get new entries.
 fn own_teams(account: &Account) -> impl Iterator<Item = &TeamRecord> {
     account.teams.iter().filter(|record| record.role(account.me).is_some())
 }
@@ -39,6 +39,7 @@ pub(crate) fn describe(account: &Account, seen: &Observed, author: AuthorId) -> 
         let team = record.team();
         if team.members.contains_key(&author) {
             known.teams.push(record.alias.clone());
+            // Of several teams, the earliest time counts.
             known.joined_ms = known.joined_ms.into_iter().chain(joined_ms(record, author)).min();
         } else if team.former.contains_key(&author) {
             known.former_teams.push(record.alias.clone());

@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Beyond this many entries, a roster takes only what a removal needs.
+/// Beyond this many entries, a roster takes only revocations and mailbox keys, so that a removal always has space.
 const MAX_CHANGES: usize = team::MAX_ENTRIES - 2000;
 
 #[derive(Clone, Debug)]
@@ -128,16 +128,17 @@ fn retire(step: &mut Step<'_>, id: TeamId, heir: AuthorId, nick: String, tips: V
 /// Fails if the user may not make a change to the members. Front ends check this before they ask the user to confirm.
 pub(crate) fn check(record: &TeamRecord, me: AuthorId, change: &TeamChange) -> Result<(), TeamError> {
     let own_role = record.check_member(me)?;
-    let role = |who: &AuthorId| record.team().role(*who).ok_or_else(|| TeamError::NoMember(who.short()));
+    let role_of_member = |who: &AuthorId| record.team().role(*who).ok_or_else(|| TeamError::NoMember(who.short()));
     match change {
         TeamChange::Leave if own_role == Role::Owner && record.team().members.len() > 1 => Err(TeamError::IsOwner),
         TeamChange::Leave => Ok(()),
         TeamChange::Role(..) if own_role < Role::Owner => Err(TeamError::NeedsOwner),
         _ if own_role < Role::Admin => Err(TeamError::NeedsAdmin),
-        // `role` fails for somebody who is no member.
-        TeamChange::Role(who, new) if role(who)? == Role::Owner && *new != Role::Owner => Err(TeamError::IsOwner),
-        TeamChange::Remove(who) if role(who)? == Role::Owner => Err(TeamError::IsOwner),
-        TeamChange::Remove(who) if role(who)? >= own_role => Err(TeamError::NeedsOwner),
+        TeamChange::Role(who, new) if role_of_member(who)? == Role::Owner && *new != Role::Owner => {
+            Err(TeamError::IsOwner)
+        }
+        TeamChange::Remove(who) if role_of_member(who)? == Role::Owner => Err(TeamError::IsOwner),
+        TeamChange::Remove(who) if role_of_member(who)? >= own_role => Err(TeamError::NeedsOwner),
         _ => Ok(()),
     }
 }
@@ -211,6 +212,7 @@ pub(super) fn append(step: &mut Step<'_>, id: TeamId, action: &Action) -> Result
         return Err(TeamError::TooManyChanges.into());
     }
     let entry = roster.append(signer, step.context.now_ms, action).map_err(|_| TeamError::TooManyChanges)?;
+    // The role was checked for the kind of action. The roster also checks its target: only the owner removes an admin.
     if roster.team().void.contains(&entry) {
         return Err(TeamError::NeedsOwner.into());
     }

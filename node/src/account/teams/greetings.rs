@@ -11,10 +11,10 @@ use std::collections::BTreeSet;
 use distchat_crdt::{
     AuthorId,
     sync::Blob,
-    team::{Action, Claim, Entry, MAX_ENTRY, Role, TeamId},
+    team::{Action, Claim, Entry, MAX_ENTRY, TeamId},
 };
 
-use super::{RemovalNotice, TeamRecord, commands, invitations};
+use super::{RemovalNotice, TeamRecord, commands, has_admin_rights, invitations};
 use crate::{
     account::{Step, planted::Bug},
     model::team::{
@@ -28,7 +28,7 @@ pub(crate) fn opening(record: &TeamRecord) -> Greeting {
     Greeting { heads: record.roster.heads().clone(), epoch: Some(record.epoch()), ..Greeting::default() }
 }
 
-/// The next greeting for a peer, after `theirs` has been taken.
+/// The next greeting for a peer. `theirs` is the peer's last one, if any, which the record must have taken in.
 pub(crate) fn compose(
     record: &TeamRecord,
     me: AuthorId,
@@ -48,7 +48,8 @@ pub(crate) fn compose(
 
     let after_their_heads = record.roster.since(&theirs.heads);
     let lacks_their_heads = after_their_heads.is_none();
-    // An outsider gets no entries, so it cannot tell from this node's heads what this node lacks.
+    // Where heads cannot tell the peer what this node lacks, `have` lists all entries here. That includes an outsider,
+    // which never gets the entries that these heads name.
     let is_diverged_outsider = !is_member && theirs.heads != greeting.heads && !theirs.heads.is_empty();
     if lacks_their_heads || is_diverged_outsider {
         let id_prefixes = record.roster.entries().flat_map(|entry| entry.id().0.into_iter().take(PREFIX));
@@ -58,7 +59,7 @@ pub(crate) fn compose(
     // This is `None` while it is not known what the peer lacks.
     let to_send = if gets_entries { after_their_heads.or_else(|| unlisted(record, theirs)) } else { Some(Vec::new()) };
 
-    // The claim comes last: the entries may show that the user has joined already.
+    // The user's claim waits until the peer has all entries, which may show that the user has joined already.
     let has_sent_all = to_send.as_ref().is_some_and(Vec::is_empty);
     let peer_has_roster = !theirs.heads.is_empty();
     if has_sent_all && peer_has_roster && !is_between_members(theirs) {
@@ -77,7 +78,7 @@ pub(crate) fn compose(
     greeting
 }
 
-/// Returns the entries that a peer's list lacks, or `None` if it has sent no list.
+/// Returns the entries that a peer's list `have` lacks, or `None` if it has sent no list.
 fn unlisted<'a>(record: &'a TeamRecord, theirs: &Greeting) -> Option<Vec<&'a Entry>> {
     let their_prefixes: BTreeSet<&[u8]> = theirs.have.as_ref()?.chunks(PREFIX).collect();
     let unlisted = record.roster.entries().filter(|entry| !their_prefixes.contains(&entry.id().0[..PREFIX]));
@@ -140,7 +141,7 @@ pub(super) fn receive(step: &mut Step<'_>, id: TeamId, from: AuthorId, mut greet
     let Some(claim) = claim else { return };
     let is_newcomer = claim.member == from && record.team().role(from).is_none();
     if is_newcomer && invitations::judge(record, &claim, step.context.now_ms) == Some(Ok(())) {
-        // This fails on a node that is out or behind. The newcomer then waits for another member.
+        // This fails if the user is out, or the roster is incomplete. The newcomer then waits for another member.
         commands::append(step, id, &Action::Join(claim)).ok();
     }
 }
@@ -170,7 +171,7 @@ fn take_news(record: &mut TeamRecord, me: AuthorId, from: AuthorId, greeting: Gr
     } else if is_refused && team.role(me).is_some() {
         // The roster here has the user's join, but the sender knows that it does not count.
         record.notice.get_or_insert(RemovalNotice { from, removal: None });
-    } else if treats_user_as_member && from != me && team.role(from) >= Some(Role::Admin) {
+    } else if treats_user_as_member && from != me && has_admin_rights(team.role(from)) {
         // An admin treats the user as a member, which overrules an unproven notice.
         record.notice.take_if(|notice| !notice.is_proven(team, me));
     }

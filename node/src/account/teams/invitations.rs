@@ -94,7 +94,9 @@ pub(in crate::account) fn accept(step: &mut Step<'_>, invitation: &Invitation, n
     teams.check_space(invitation.team)?;
     let record = teams.add(invitation.team, &invitation.label);
     match record.team().invitations.get(&invitation.key()) {
+        // The roster here is as new as the invitation, and still has the user.
         Some(_) if record.role(*me).is_some() => return Ok(()),
+        // The user has joined with it before, and is out since.
         Some(known) if known.used_by.contains(me) => return Err(TeamError::Refused(JoinRefusal::Outdated)),
         _ => {}
     }

@@ -121,6 +121,7 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Resul
 
 fn take_parcel(step: &mut Step<'_>, id: TeamId, from: AuthorId, parcel: Greeting) {
     let Greeting { heads, entries, removal, unaware, time_ms, .. } = parcel;
+    // Nobody joins or is refused by mail, and an old `unaware` must not pass for an admin's word that the user is a member.
     greetings::receive(step, id, from, Greeting { entries, removal, ..Greeting::default() });
 
     let record = step.account.teams.get_or_add(id);
@@ -139,7 +140,7 @@ pub(crate) fn relay(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> 
     let relay = record.mail.relay.as_ref()?;
     let is_needed = match record.standing(me) {
         TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind => true,
-        // If only a notice says that the user has left, the roster here does not, so there is nothing to deposit.
+        // With a `notice`, the leave is not in the roster here, so depositing that would tell nobody.
         TeamStanding::Left => record.notice.is_none() && !is_deposited(record),
         TeamStanding::Removed | TeamStanding::Refused(_) => false,
     };

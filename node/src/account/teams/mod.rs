@@ -1,7 +1,7 @@
 //! The user's teams.
 //!
 //! The user's [`commands`] and the [`greetings`] of other nodes change only a team's [`TeamRecord`]. Who may enter follows from that at
-//! once, by [`TeamRecord::policy`]. The [`rooms`] follow in the next review. [`mail`] says what a relay should get.
+//! once, by [`TeamRecord::policy`]. The [`rooms`] follow with the next `Review` input. [`mail`] says what a relay should get.
 //!
 //! A *roster* is a team's set of signed entries, and its *heads* are the entries that no other entry follows yet. An
 //! entry is *void* if it does not count, for example because its author was being removed. A *claim* is a newcomer's
@@ -39,6 +39,11 @@ use crate::model::{
 /// The highest number that tells apart teams with the same label, as in `acme-2`.
 const MAX_ALIAS_NUMBER: u32 = 999;
 
+/// Whether a role is that of an admin or of the owner. `None` stands for somebody who is no member.
+pub(crate) fn has_admin_rights(role: Option<Role>) -> bool {
+    role.is_some_and(|role| role >= Role::Admin)
+}
+
 /// What the account has of one team.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename = "Record", expecting = "struct Record")]
@@ -65,6 +70,7 @@ pub(crate) struct TeamRecord {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct RemovalNotice {
     from: AuthorId,
+    /// `None` if the user's join has turned out to be void, or they have left as the last member.
     removal: Option<Entry>,
 }
 
@@ -77,7 +83,7 @@ impl RemovalNotice {
     /// Whether the notice has an entry that an admin, or the user, has signed.
     fn is_proven(&self, team: &team::Team, me: AuthorId) -> bool {
         let Some(removal) = &self.removal else { return false };
-        removal.author() == me || team.role(removal.author()) >= Some(Role::Admin)
+        removal.author() == me || has_admin_rights(team.role(removal.author()))
     }
 
     /// Whether a roster that has grown replaces or refutes this notice. `has_joined`: it has a new join of the user.
@@ -140,7 +146,7 @@ impl TeamRecord {
         self.team().former.get(&author)?.revocations.last()
     }
 
-    /// Whether the roster is missing, or lacks revocations that imported messages were written after.
+    /// Whether the team is *behind*: the roster is missing, or lacks revocations that imported messages were written after.
     fn is_behind(&self) -> bool {
         let awaits_revocations = !self.awaited.is_empty() && !Bug::ServesImport.is_planted();
         !self.has_roster() || awaits_revocations

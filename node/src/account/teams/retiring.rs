@@ -28,6 +28,7 @@ pub(crate) enum Verdict {
     /// One of several members has answered. That is enough, but a second is worth a short wait: the first may have been
     /// removed without knowing it.
     Probable,
+    /// The key may leave.
     Current,
 }
 
@@ -37,7 +38,8 @@ pub(crate) fn is_witness(record: &TeamRecord, from: AuthorId, greeting: &Greetin
     is_member && greeting.heads == *record.roster.heads()
 }
 
-/// The user's role and the team's size make no exception, because an old roster may be wrong about both.
+/// Judges whether the roster here is new enough to leave the team. Even a plain member or a sole owner needs evidence,
+/// because an old roster may be wrong about the user's role and the team's size.
 pub(crate) fn judge(account: &Account, record: &TeamRecord, evidence: &Evidence) -> Verdict {
     let has_nothing_to_sign = record.role(account.me).is_none();
     if has_nothing_to_sign || Bug::RetiresUnheard.is_planted() {
@@ -46,7 +48,7 @@ pub(crate) fn judge(account: &Account, record: &TeamRecord, evidence: &Evidence)
     if record.is_behind() {
         return Verdict::Outdated;
     }
-    let may_have_acted_elsewhere = account.is_behind() || account.devices.was_key_elsewhere();
+    let may_have_acted_elsewhere = account.awaits_original() || account.devices.was_key_elsewhere();
     if !may_have_acted_elsewhere || evidence.is_mailbox_fetched {
         return Verdict::Current;
     }
@@ -55,6 +57,7 @@ pub(crate) fn judge(account: &Account, record: &TeamRecord, evidence: &Evidence)
     let counts = |witness: &&AuthorId| **witness != account.me && members.contains_key(*witness);
     match evidence.witnesses.iter().filter(counts).count() {
         0 => Verdict::Outdated,
+        // There is a member besides the user and this witness.
         1 if members.len() > 2 => Verdict::Probable,
         _ => Verdict::Current,
     }

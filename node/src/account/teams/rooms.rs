@@ -8,7 +8,7 @@ use distchat_crdt::{
     team::{Action, EarlierRoom, Role, TeamId, TeamRoom},
 };
 
-use super::{TeamRecord, commands};
+use super::{TeamRecord, commands, has_admin_rights};
 use crate::{
     account::{
         Account, Step,
@@ -54,6 +54,7 @@ pub(super) fn create(
     let Some(source) = source else { return Ok(()) };
     step.intend(IntentKind::Cut { room: source.clone(), successor: room.clone(), at_ms });
     step.intend(IntentKind::Topic { room: source.clone(), successor: room });
+    // Another team's room is archived, and a private one gets a farewell. A public room stays in use.
     if let Some(other) = source.expose().team_id() {
         let is_archived = true;
         // This fails if the user has left that team.
@@ -151,7 +152,7 @@ pub(in crate::account) fn follow(step: &mut Step<'_>) {
                 && step.account.rooms.find(name).is_some()
                 && team.rooms.iter().all(|room| room.name != *name)
             {
-                // This fails on a node that is out or behind. Another member then does it.
+                // This fails if the user is out of the team, or the roster is incomplete. Another member then does it.
                 commands::append(step, id, entry.action()).ok();
             }
         }
@@ -173,7 +174,7 @@ fn follow_relays(Account { me, rooms, teams, .. }: &mut Account) {
     }
 }
 
-/// A request counts as accepted for as long as its author shares a team with the user.
+/// A contact request counts as accepted for as long as its author shares a team with the user.
 fn accept_teammates(Account { me, rooms, teams, .. }: &mut Account) {
     for partner in rooms.iter_mut().filter_map(|entry| entry.partner.as_mut()) {
         let is_accepted_by_team = partner.standing == Standing::Accepted && partner.is_by_team;
@@ -202,7 +203,7 @@ fn name_team(Account { teams, rooms, .. }: &mut Account, id: TeamId, label: &str
 /// that the user is in, only the user and that team's admins may.
 fn may_end_room(account: &Account, author: AuthorId, room: &RoomEntry) -> bool {
     let Some(record) = room.team.and_then(|team| account.teams.get(team)) else { return true };
-    author == account.me || record.role(account.me).is_none() || record.team().role(author) >= Some(Role::Admin)
+    author == account.me || record.role(account.me).is_none() || has_admin_rights(record.team().role(author))
 }
 
 /// Gives the account the earlier rooms whose lines a room of a team shows.

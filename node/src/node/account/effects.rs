@@ -167,6 +167,7 @@ impl Committer {
         self.courier_work.notify_one();
         let Some(room) = self.rooms.get(alias) else { return Ok(()) };
         room.slot().access.set_standing(standing);
+        // Once a request is accepted, its files may be fetched.
         self.files.watch(room.slot());
         room.greet(GreetPartner::IfNotEmpty).await
     }

@@ -65,8 +65,8 @@ impl Poster {
         }
     }
 
-    /// Carries out the intents that are due. One that fails is tried again later, unless [`Self::give_up`] drops it.
-    /// With a retired key, all count as done. The caller holds the upkeep's lock.
+    /// Carries out the intents that are due. One that fails is tried again later, unless [`Self::give_up_if_refused`]
+    /// drops it. With a retired key, all count as done. The caller holds the upkeep's lock.
     pub(super) async fn post(&self, is_due: impl Fn(&Intent) -> bool) -> Result<(), RoomError> {
         let account = self.account.read();
         let mut due: Vec<&Intent> = account.intents.iter().collect();
@@ -81,7 +81,7 @@ impl Poster {
         for intent in due {
             let is_retired = self.retirements.has(&self.account.me());
             let posted = if is_retired { Ok(()) } else { Box::pin(batch.post(intent)).await };
-            match posted.or_else(|error| self.give_up(&intent.task, error)) {
+            match posted.or_else(|error| self.give_up_if_refused(&intent.task, error)) {
                 Ok(()) => done.push(intent.token),
                 Err(error) => result = result.and(Err(error)),
             }
@@ -95,11 +95,11 @@ impl Poster {
     }
 
     /// Gives up a task that its room refuses, with a warning. Returns the error if the task is to be tried again.
-    fn give_up(&self, task: &IntentKind, error: RoomError) -> Result<(), RoomError> {
+    fn give_up_if_refused(&self, task: &IntentKind, error: RoomError) -> Result<(), RoomError> {
         let is_refused = matches!(error, RoomError::Paused { .. } | RoomError::TooLong { .. });
         // A failing disk pauses rooms, too, but that passes.
         let disk_works = self.store.disk_error().borrow().is_none();
-        match consequence(task) {
+        match warning_for(task) {
             Some((code, consequence)) if is_refused && disk_works => {
                 self.events.warn(code, format!("{consequence}: {error}"));
                 Ok(())
@@ -109,8 +109,8 @@ impl Poster {
     }
 }
 
-/// Returns the warning for a task that is given up because its room refuses it. An invitation is never given up.
-fn consequence(task: &IntentKind) -> Option<(&'static str, &'static str)> {
+/// Returns the code and text of the warning for a task that is given up. `None` if it never is, like an invitation.
+fn warning_for(task: &IntentKind) -> Option<(&'static str, &'static str)> {
     Some(match task {
         IntentKind::Introduce(_) => ("name-unsent", "the members do not see that you have joined"),
         IntentKind::Cut { .. } => ("cut-unsent", "members may see different messages of the old room"),
@@ -148,6 +148,7 @@ impl IntentBatch<'_> {
         match &intent.task {
             IntentKind::Introduce(room) => self.introduce(room, token).await,
             IntentKind::Cut { room, successor, at_ms } => {
+                // This is the horizon at the time of the move, so a late attempt includes nothing that is dated after it.
                 let until = Timestamp::end_of_millis(at_ms + FUTURE_LIMIT_MS);
                 let bodies = self.cut(room, until).await?;
                 let successor = self.open(successor).await?;

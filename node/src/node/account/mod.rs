@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// How long a shutdown waits for each of its last steps.
-pub(super) const LAST_STEP: Duration = Duration::from_secs(2);
+pub(super) const SHUTDOWN_STEP_WAIT: Duration = Duration::from_secs(2);
 /// See [`crate::Builder::defer_rooms`].
 const DEFERRED_OPENING_DELAY: Duration = Duration::from_secs(1);
 
@@ -143,7 +143,7 @@ impl AccountDriver {
 
     /// Tries once more to post what is left, before a shutdown.
     pub(super) async fn finish_intents(&self) {
-        let resumed = timeout(LAST_STEP, self.upkeep.resume()).await;
+        let resumed = timeout(SHUTDOWN_STEP_WAIT, self.upkeep.resume()).await;
         let has_finished = matches!(resumed, Ok(Ok(())));
         if !has_finished && !self.account.read().intents.is_empty() {
             tracing::warn!("a removal or an invitation is finished at the next start");

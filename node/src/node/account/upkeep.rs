@@ -30,7 +30,7 @@ use crate::{
 /// The pause between two rounds. While work waits and nothing happens, it doubles up to the longest.
 const PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
-/// How often time alone can change a plan that has earlier rooms.
+/// How often a plan with earlier rooms is made anew, because it changes as their moves grow old.
 const REPLAN_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// Something that users are told of once.
@@ -82,7 +82,7 @@ pub(in crate::node) struct Upkeep {
     network: Network,
     events: Arc<EventHub>,
     /// Wakes this task when the history has something new for the account.
-    observed: Arc<Notify>,
+    history_news: Arc<Notify>,
     courier_work: Arc<Notify>,
     relay_work: Arc<Notify>,
     team_news: Arc<Notify>,
@@ -100,7 +100,7 @@ impl Upkeep {
             rooms: wiring.rooms.clone(),
             network: wiring.shared.network.clone(),
             events: wiring.shared.events.clone(),
-            observed: wiring.shared.observed.clone(),
+            history_news: wiring.shared.observed.clone(),
             courier_work: wiring.shared.mail.clone(),
             relay_work: wiring.shared.relay_work.clone(),
             team_news: wiring.team_news.clone(),
@@ -113,8 +113,11 @@ impl Upkeep {
         let mut last_error = None;
         loop {
             let posted = self.resume().await;
-            let report_result = self.report(&mut reported).await;
-            let result = posted.and(report_result);
+            let in_transit = match self.report(&mut reported).await {
+                Ok(()) => self.note_told().await,
+                Err(error) => Err(error),
+            };
+            let result = posted.and(in_transit);
             let is_move_in_transit = result == Ok(true);
             let work_waits = result.is_err() || is_move_in_transit;
             let error = result.err();
@@ -126,7 +129,7 @@ impl Upkeep {
             last_error = error;
             let has_earlier_rooms = !self.plan.borrow().earlier.is_empty();
             tokio::select! {
-                () = self.observed.notified() => pause = PAUSE,
+                () = self.history_news.notified() => pause = PAUSE,
                 _ = changes.changed() => pause = PAUSE,
                 () = sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
                 () = sleep(REPLAN_INTERVAL), if has_earlier_rooms => self.relay_work.notify_one(),
@@ -136,8 +139,8 @@ impl Upkeep {
         }
     }
 
-    /// Tells the user what is new. Returns whether anybody is still getting a move.
-    async fn report(self: &Arc<Self>, reported: &mut BTreeSet<Reported>) -> Result<bool, RoomError> {
+    /// Makes the plan anew, and tells the user what is new.
+    async fn report(self: &Arc<Self>, reported: &mut BTreeSet<Reported>) -> Result<(), RoomError> {
         let seen = self.refresh().await?;
         if !seen.retirements.is_empty() {
             self.team_news.notify_one();
@@ -149,7 +152,7 @@ impl Upkeep {
             }
             reported.insert(subject);
         }
-        self.note_told().await
+        Ok(())
     }
 
     /// Commits a change, and carries out its intents. Once it has begun, it completes even if the caller stops waiting.
@@ -219,6 +222,7 @@ impl Upkeep {
             let mut to_tell: Vec<AuthorId> = room.slot().status.borrow().peers.iter().map(|peer| peer.author).collect();
             to_tell.retain(|author| {
                 let is_member = earlier.admitted.contains(author);
+                // Asked about a near peer, the plan also admits whoever has not been told yet.
                 let is_far = false;
                 !is_member && plan.admits(topic, *author, is_far) == Some(true)
             });

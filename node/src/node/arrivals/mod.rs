@@ -178,6 +178,7 @@ impl Arrivals {
                     }
                 }
             };
+            // Pending lines are polled for quickly only while the cursor's last line is recent.
             let has_pending = after.parts.values().any(|part| !part.pending.is_empty());
             let is_recent = u128::from(now_ms().abs_diff(after.read_ms)) < IDLE_POLL.as_millis();
             // A cursor gets its parts once the user has accepted the conversation.
@@ -203,7 +204,7 @@ impl Arrivals {
             if !matches!(result, Err(CursorError::Room(RoomError::Left(_) | RoomError::Closed))) {
                 break;
             }
-            self.reader.turns.await_earlier().await;
+            self.reader.turns.await_queued().await;
         }
         result
     }

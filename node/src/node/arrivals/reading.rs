@@ -59,8 +59,8 @@ struct Log<'a> {
 }
 
 impl Log<'_> {
-    /// Whether a line was written before this device joined. A line that arrives afterwards may be a new one from a
-    /// slow clock, so its date gets a tolerance.
+    /// Whether a line was written before this device joined. A line that did not come right after the join may be a new
+    /// one from a slow clock, so its date gets a tolerance.
     fn is_history(&self, line: &Line, arrived_ms: u64) -> bool {
         let came_with_join = arrived_ms < self.joined_ms.saturating_add(JOINING_MS) && line.delay.is_none();
         let tolerance_ms = if came_with_join { 0 } else { FUTURE_LIMIT_MS };
@@ -123,7 +123,8 @@ struct PageBuilder<'a> {
 
 impl PageBuilder<'_> {
     async fn fill(&mut self) -> Result<(), RoomError> {
-        // The account and the parts are read before the lines, so `may_count_later` errs towards keeping a line.
+        // The account and the parts are read before the lines. If they change in between, `may_count_later` goes by the
+        // older state, and at worst keeps a line pending for too long.
         let account = self.reader.account.read();
         let parts = self.room.parts().await?;
         let team = account.teams.state(self.room.slot().access.team());
@@ -242,7 +243,7 @@ impl PageBuilder<'_> {
     }
 }
 
-/// Whether a reader has presumably had a line before its position went stale at `stale_ms`.
+/// Whether a reader has presumably had a line before its position went stale at `stale_ms`, which is 0 if it never has.
 fn was_read_before_gap(line: &Line, arrived_ms: u64, stale_ms: u64) -> bool {
     let is_old = arrived_ms.min(line.key.time.millis()) <= stale_ms;
     let has_arrived_late_since = line.delay.is_some() && arrived_ms > stale_ms;
@@ -266,8 +267,11 @@ fn choose_entries(logs: &mut [Log<'_>], at_most: usize) -> Vec<ChosenEntry> {
 
 /// Takes the new entry that arrived first. Returns `None` if there is none, or a log must be read further to tell.
 fn take_earliest(logs: &mut [Log<'_>]) -> Option<ChosenEntry> {
-    let unread = logs.iter_mut().enumerate().filter(|(_, log)| log.has_unread());
-    // A log that must be read further has no front, and `None` sorts first. Its `pop_front` then ends the search.
+    let must_read_further = logs.iter().any(|log| log.new.is_empty() && log.has_more);
+    if must_read_further {
+        return None;
+    }
+    let unread = logs.iter_mut().enumerate().filter(|(_, log)| !log.new.is_empty());
     let (log_index, log) =
         unread.min_by_key(|(_, log)| log.new.front().map(|(_, entry)| (entry.arrived_ms, entry.key)))?;
     let (position, entry) = log.new.pop_front()?;

@@ -233,7 +233,8 @@ fn become_device(directory: &Path, grant: &Grant) -> io::Result<AuthorId> {
     Ok(author)
 }
 
-/// Removes what belongs to the unused key. The history goes last: its absence beside other files would pass for a loss.
+/// Removes what belongs to the unused key. The history goes last: after a kill, a start that finds the other files
+/// without it would report it as lost.
 fn remove_files_of_key(directory: &Path) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let name = entry?.file_name();

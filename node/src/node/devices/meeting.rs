@@ -129,6 +129,7 @@ impl Meeting {
         self.list.note(DeviceInput::Met(identity.clone())).await?;
         let is_device = self.account.read().devices.is_device(identity.id);
         let is_new = self.own_peers.note(peer, OwnPeer { id: identity.id, is_device });
+        // A pin, the record of a peer's author, ends with the connection. That may have ended while the account was saved.
         let has_left = self.pins.get(&peer).is_none();
         if has_left {
             self.own_peers.gone(&peer);
@@ -138,7 +139,7 @@ impl Meeting {
             self.events.warn("clone", format!("{}; {}", clone.clone_warning(), clone.clone_remedy()));
         }
         if is_device {
-            self.decisions.release_positions().await;
+            self.decisions.unthrottle_positions().await;
             self.own_peers.decided.notify_one();
             self.greet_in_conversations().await;
         }

@@ -223,7 +223,7 @@ impl Offers {
             offer.state = LinkState::Asking { name: short_name(&name), host: self.host_of(peer).unwrap_or_default() };
         }
         let has_other_asker = offer.asker.is_some_and(|asker| asker != peer);
-        // `state` lets only an unanswered offer expire. An allowed one must not give out the key for ever either.
+        // `Offer::state` lets only an unanswered offer expire. For peers, an allowed one expires as well.
         let is_spent = has_other_asker || offer.is_over();
         let own_proof = offer.code.proof(Side::Old, &new, &old)?;
         let state_for_peer = if is_spent { LinkState::Expired } else { offer.state() };

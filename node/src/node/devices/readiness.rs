@@ -74,7 +74,8 @@ impl StartWait {
     /// Makes posts wait, if there is anybody to wait for.
     pub(super) fn start(self: &Arc<Self>, services: &Services) {
         let is_retired = self.retirements.has(&self.account.me());
-        if self.own_peers.may_have_moved() && self.is_online && !is_retired {
+        let may_have_acted_elsewhere = self.own_peers.may_have_moved();
+        if may_have_acted_elsewhere && self.is_online && !is_retired {
             self.own_peers.readiness.send_replace(Readiness::Waiting);
             services.supervise("wait for other devices", self, Self::run);
         }
@@ -122,7 +123,7 @@ impl StartWait {
         self.decisions.sync_if_several().await;
         // A round does nothing if further decisions have begun to arrive.
         let is_still_in_sync = own_room.info().sync == SyncState::InSync;
-        is_still_in_sync && !self.account.read().is_behind()
+        is_still_in_sync && !self.account.read().awaits_original()
     }
 
     /// Whether each team and private room has heard from its members or its relay, who would know of a removal.

@@ -15,7 +15,7 @@ use crate::{
     room::{MAX_CARRY_PAGE, Room},
 };
 
-// A retirement concerns nearly every part of two nodes.
+// These are methods of `Node`, and not of one of its parts, because a retirement uses nearly every part of two nodes.
 impl Node {
     /// See [`Node::retire`].
     pub(super) async fn retire_key(&self, new: &Self, until: Timestamp) -> Result<Vec<RoomName>, DeviceError> {
@@ -31,8 +31,8 @@ impl Node {
         // envelopes, too.
         self.hand_over().await?;
         for room in rooms {
-            let heir = new.open_room(room.full_name()).await?;
-            copy_with_periods(&room, &heir).await?;
+            let copy = new.open_room(room.full_name()).await?;
+            copy_with_periods(&room, &copy).await?;
         }
         let account = new.inner.account.read();
         let joined = account.rooms.current().filter(|room| room.is_joined());
@@ -52,8 +52,8 @@ impl Node {
         Ok(())
     }
 
-    /// Returns the rooms and accepted conversations that have a message, and the joined rooms of the account. Those
-    /// may be empty only here, because this profile is an early backup.
+    /// Returns the rooms and accepted conversations that have a message, and all joined private and team rooms. The
+    /// latter count even if they are empty, since this profile may be an early backup.
     async fn rooms_to_tell(&self) -> Result<BTreeSet<RoomName>, RoomError> {
         let contacts = self.contacts();
         let mut names = BTreeSet::new();
@@ -74,11 +74,11 @@ impl Node {
     }
 
     /// Posts the retirement. Returns the rooms that have got it, without the conversations.
-    async fn announce_retirement(&self, successor: &dyn Signer, until: Timestamp) -> Result<Vec<Room>, RoomError> {
+    async fn announce_retirement(&self, new_key: &dyn Signer, until: Timestamp) -> Result<Vec<Room>, RoomError> {
         let mut rooms = Vec::new();
         for name in self.rooms_to_tell().await? {
             let room = self.open_room(&name).await?;
-            match self.post_retirement(&room, successor, until).await {
+            match self.post_retirement(&room, new_key, until).await {
                 // A full room takes nothing, and must not keep the others from hearing of it.
                 Err(error @ RoomError::Paused { .. }) => self.hub().warn("retirement-unsent", error.to_string()),
                 posted => posted?,
@@ -90,41 +90,41 @@ impl Node {
         Ok(rooms)
     }
 
-    async fn post_retirement(&self, room: &Room, successor: &dyn Signer, until: Timestamp) -> Result<(), RoomError> {
+    async fn post_retirement(&self, room: &Room, new_key: &dyn Signer, until: Timestamp) -> Result<(), RoomError> {
         let store = &self.inner.shared.store;
         let number = room.slot().number;
         let id = RoomId::of(room.full_name());
-        let offers_successor = |message: &Message| {
+        let offers_new_key = |message: &Message| {
             let claim = Retired::read(&id, self.author(), message.body(), &*self.inner.shared.verifier);
-            claim.is_some_and(|claim| claim.successor == successor.author())
+            claim.is_some_and(|claim| claim.successor == new_key.author())
         };
         let posted = store.retirements(Some(number)).await?;
-        if posted.iter().any(offers_successor) {
+        if posted.iter().any(offers_new_key) {
             return Ok(());
         }
         let mut tips = store.own_tips(number, Key::last_of(until)).await?;
         // Older releases show no retirement, so a text comes first.
         let text = format!(
             "I no longer use this key. My new one is {}: check that with me in person.",
-            successor.author().short()
+            new_key.author().short()
         );
         let notice = room.post_body(kind::TEXT, text.into_bytes(), None).await?;
         // Listed as a tip, the notice marks itself and all own messages before it as genuine.
         if until >= notice.time() {
             tips.insert(0, notice.key());
         }
-        let body = Retired::body(&id, self.author(), successor, &tips);
+        let body = Retired::body(&id, self.author(), new_key, &tips);
         room.post_body(kind::RETIRED, body, None).await?;
         room.catch_up().await
     }
 }
 
-async fn copy_with_periods(room: &Room, heir: &Room) -> Result<(), RoomError> {
-    copy_messages(room, heir).await?;
+async fn copy_with_periods(room: &Room, copy: &Room) -> Result<(), RoomError> {
+    copy_messages(room, copy).await?;
     for from in room.slot().periods() {
-        let same_period = heir.slot().periods().into_iter().find(|to| to.id == from.id);
+        let same_period = copy.slot().periods().into_iter().find(|to| to.id == from.id);
         if let Some(to) = same_period {
-            copy_messages(&room.part(from), &heir.part(to)).await?;
+            copy_messages(&room.part(from), &copy.part(to)).await?;
         }
     }
     Ok(())

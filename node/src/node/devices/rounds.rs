@@ -3,8 +3,8 @@
 //! A round reads the new decisions, and has each part of the profile post its news and follow the rest: see
 //! [`crate::model::devices::ledger`]. With one device there are no rounds.
 //!
-//! The parts are the account, the homes and the state. A *copy* is a profile that was restored or copied by hand. It is
-//! *behind* until it has the decisions of its *original*, and posts none until then.
+//! The parts are the account, the homes and the state. A *copy* is a profile that was restored or copied by hand. It posts
+//! no decisions until it has those of its *original*.
 
 use std::{sync::Arc, time::Duration};
 
@@ -180,20 +180,20 @@ impl Decisions {
     }
 
     /// Lets reading positions go out with the next round.
-    pub(super) async fn release_positions(&self) {
+    pub(super) async fn unthrottle_positions(&self) {
         self.rounds.lock().await.last_positions = None;
     }
 
     /// Posts the last decisions. Call this after the tasks have ended.
     pub(super) async fn stop(self: &Arc<Self>) {
-        self.release_positions().await;
+        self.unthrottle_positions().await;
         self.sync_if_several().await;
         let last_posted = self.rounds.lock().await.last_posted;
         if let Some(last_posted) = last_posted
             && self.is_device_connected()
             && let Some(room) = self.own_room_if_open()
         {
-            // Either way they are on disk, and are sent when this profile runs again.
+            // After a timeout, the decisions are sent when this profile runs again.
             let _ = timeout(SHUTDOWN_WAIT, room.on_disks(last_posted, 1)).await;
         }
         if let Err(error) = self.note_connected().await {
@@ -222,12 +222,12 @@ impl Decisions {
         if matches!(room.info().sync, SyncState::CatchingUp { .. }) {
             return Ok(RoundOutcome::Postponed);
         }
-        // What a thief decides must not reach this device.
+        // A retired key may be stolen, and what a thief decides must not reach this device.
         if self.retirements.has(&self.account.me()) {
             return Ok(RoundOutcome::Done);
         }
         rounds.refresh(&room).await?;
-        if self.account.read().is_behind() {
+        if self.account.read().awaits_original() {
             rounds.note_sync(room.info().sync);
             if !rounds.has_settled() {
                 // A copy can catch up only while its original is connected.
@@ -323,6 +323,7 @@ impl Rounds {
     fn pace_positions(&mut self, news: &mut Vec<Decision>, is_device_connected: bool) {
         self.has_waiting_positions = news.iter().any(|decision| decision.field.is_position());
         if self.has_waiting_positions && is_device_connected && self.next_positions_at() <= Instant::now() {
+            // If the last positions were posted only a short while ago, the user is still reading.
             let wait = match self.last_positions {
                 Some(last) if last.at.elapsed() < 2 * last.wait => (2 * last.wait).min(LONGEST_POSITIONS_PAUSE),
                 _ => POSITIONS_PAUSE,

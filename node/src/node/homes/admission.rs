@@ -39,6 +39,7 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
             }
             match judge(homes, &plan, &slot, visit).await? {
                 Admission::Admit if visit.is_waiting => {
+                    // Home networks play no part here, so the peer is not told that this network is no home.
                     let is_away = false;
                     homes.network.admit(visit.peer, topic, is_away).await;
                 }
@@ -52,6 +53,7 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
 
 async fn judge(homes: &HomeNetworks, plan: &AccessPlan, slot: &Slot, visit: &Visit) -> Result<Admission, RoomError> {
     if slot.access.is_replaced {
+        // An earlier room. There is no verdict while the peer's author is unknown, or the plan lacks the room.
         let room = slot.access.lineage.topic;
         return Ok(match visit.author.and_then(|author| plan.admits(room, author, visit.is_far)) {
             Some(true) => Admission::Admit,

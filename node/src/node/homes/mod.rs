@@ -1,4 +1,4 @@
-//! Home networks: `general` is the same room on every LAN, so a laptop that visits two would join their histories.
+//! Home networks: `general` is the same room on every LAN, so a laptop that is used on two would join their histories.
 //!
 //! The network's gate holds every peer back from every public room, and the [`review`] admits all but strangers outside
 //! of the room's homes. Its [`rules`] go by the [homes](crate::account::homes) of the profile, and by a [`survey`] of the interfaces. This guards

@@ -5,6 +5,8 @@
 //!
 //! A *candidate* is a peer that waits at the gate. An *arrival* is a peer that has entered a room, or an import into
 //! it: either may give the room its first home. A *survey* lists the networks that this host is on.
+//!
+//! The *guard* is the user's setting `--guard`. It is *undecided* while they have chosen neither `on` nor `off`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,7 +32,8 @@ use crate::{
     room::Slot,
 };
 
-/// How long a peer is held before the user is asked. A member may vouch for it meanwhile.
+/// How long a peer is held before the user is asked. Meanwhile, a member may pass on the peer's member record, which
+/// gets it admitted.
 const GRACE: Duration = Duration::from_secs(2);
 /// The shortest and the longest pause before a network that cannot be identified is surveyed again.
 const SHORTEST_RETRY: Duration = Duration::from_millis(10);
@@ -38,7 +41,7 @@ const LONGEST_RETRY: Duration = Duration::from_millis(500);
 /// How often held peers are reviewed: nothing reports that a gateway has changed.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 /// How long the transport may take to end a connection from a network that this host has left.
-const MAX_LINGER: Duration = Duration::from_secs(15);
+const MAX_DISCONNECT_DELAY: Duration = Duration::from_secs(15);
 
 /// What the task keeps from one review to the next.
 #[derive(Debug, Default)]
@@ -141,6 +144,7 @@ impl Review {
             return Ok(false);
         }
         let mut candidates = gate.candidates();
+        // `admission::review` has dealt with the far ones.
         candidates.retain(|candidate| !candidate.route.is_far);
         self.place_arrivals(homes, gate.take_arrivals(), &candidates).await;
         let has_unresolved_candidates = self.judge_all(homes, &candidates).await?;
@@ -158,7 +162,7 @@ impl Review {
         let listeners = homes.network.listeners();
         let has_newer_candidate = candidates
             .iter()
-            .any(|candidate| !candidate.waits_for.is_empty() && Some(candidate.route.since) > self.survey.taken);
+            .any(|candidate| !candidate.waits_for.is_empty() && self.survey.is_older_than(candidate.route.since));
         let has_import = arrivals.iter().any(|arrival| matches!(arrival, ArrivalRoute::Import(_)));
         let is_stale = self.listeners != listeners || has_newer_candidate || has_import;
         self.unplaced.extend(arrivals);
@@ -167,7 +171,7 @@ impl Review {
             self.refresh(homes).await;
         }
         for arrival in std::mem::take(&mut self.unplaced) {
-            let is_noted = self.rules.note_arrival(homes, &arrival, &self.survey);
+            let is_noted = self.rules.try_note_arrival(homes, &arrival, &self.survey);
             if !is_noted {
                 self.unplaced.push(arrival);
             }
@@ -180,20 +184,21 @@ impl Review {
         if !candidates.is_empty() {
             slots.extend(homes.open_rooms.slots().into_iter().map(|slot| (slot.id.topic(), slot)));
         }
-        let ready: BTreeSet<PeerId> = homes.network.peers().into_iter().map(|(peer, _)| peer).collect();
-        self.locations.retain(|peer, _| ready.contains(peer));
+        let connected: BTreeSet<PeerId> = homes.network.peers().into_iter().map(|(peer, _)| peer).collect();
+        self.locations.retain(|peer, _| connected.contains(peer));
         let mut is_unresolved = false;
         let mut all_held = BTreeMap::new();
         for candidate in candidates {
             let peer = candidate.peer;
-            if !ready.contains(&peer) {
+            if !connected.contains(&peer) {
                 continue;
             }
-            let is_at_given_address = note_given_address(homes, candidate);
-            let place = self.place(candidate);
+            note_given_address(homes, candidate);
+            let is_chosen_by_user = was_first_at_given_address(homes, candidate);
+            let place = self.locate(candidate);
             for &topic in &candidate.waits_for {
                 let Some(slot) = slots.get(&topic) else { continue };
-                let verdict = if is_at_given_address {
+                let verdict = if is_chosen_by_user {
                     GateDecision::Admit
                 } else {
                     self.rules.judge(homes, slot, candidate, &place).await?
@@ -209,14 +214,16 @@ impl Review {
                         let held = Held { slot: Arc::downgrade(slot), author, address, place: place.clone(), since };
                         all_held.insert((topic, peer), held);
                     }
-                    // The guard is undecided, so the stranger enters, and the user is warned.
+                    // With the guard off, the rules admit everybody. So it is undecided: the stranger enters, with a warning.
                     GateDecision::Hold(author) => {
                         homes.edit_room(topic, |entry| entry.add_stranger(author));
                         self.warn_unguarded(&homes.events, slot, &place);
+                        // Unlike a member below, a stranger is not kept from making this network a home.
                         let is_away = false;
                         homes.network.admit(peer, topic, is_away).await;
                     }
                     GateDecision::Admit => {
+                        // A peer that is told that this node is away from home does not make this network a home.
                         let is_away =
                             matches!(&place, PeerLocation::On(network) if homes.room(&topic).is_away(network));
                         let is_guarded = homes.guard() != HomeGuard::Off;
@@ -246,9 +253,9 @@ impl Review {
         Ok(())
     }
 
-    /// Returns where a peer is. After this host has moved, a connection from the old network lingers, and must not pass
-    /// for one on the new network.
-    fn place(&mut self, candidate: &UnadmittedPeer) -> PeerLocation {
+    /// Returns where a peer is. After this host has changed networks, a connection from the old network stays open
+    /// for a while, and must not pass for one on the new network.
+    fn locate(&mut self, candidate: &UnadmittedPeer) -> PeerLocation {
         let place = self.survey.place(&candidate.route);
         let connected = candidate.route.since;
         if let Some(before) = self.locations.get_mut(&candidate.peer)
@@ -257,7 +264,7 @@ impl Review {
             && !place.network().is_some_and(|new| new.matches(old))
         {
             let doubted_since = before.doubted.get_or_insert_with(Instant::now);
-            if doubted_since.elapsed() < MAX_LINGER {
+            if doubted_since.elapsed() < MAX_DISCONNECT_DELAY {
                 return before.place.clone();
             }
         }
@@ -279,10 +286,18 @@ impl Review {
     }
 }
 
-/// Notes who has answered at an address that the user has given. Returns whether that is the author who was there first.
-fn note_given_address(homes: &HomeNetworks, candidate: &UnadmittedPeer) -> bool {
+/// Notes who has answered at an address that the user has given.
+fn note_given_address(homes: &HomeNetworks, candidate: &UnadmittedPeer) {
+    if let Some(address) = &candidate.given
+        && let Some(author) = candidate.author
+    {
+        homes.rooms.edit(|rooms| rooms.note_answer(address, author));
+    }
+}
+
+/// By giving an address, the user means whoever answers there first, and nobody who gets the address later.
+fn was_first_at_given_address(homes: &HomeNetworks, candidate: &UnadmittedPeer) -> bool {
     let Some(address) = &candidate.given else { return false };
     let Some(author) = candidate.author else { return false };
-    homes.rooms.edit(|rooms| rooms.note_answer(address, author));
     homes.rooms.read().first_at(address) == Some(author)
 }

@@ -2,7 +2,7 @@
 //!
 //! A *home* is a network on which the room admits strangers. A peer is *beyond the router* if this node has dialled it
 //! on another subnet. A room's stage goes from `Alone` over `Shared` to `Settled`, after which only the user adds
-//! homes.
+//! homes. The *guard* is the user's setting `--guard`, which is *undecided* until they choose.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -67,24 +67,24 @@ impl Rules {
     }
 
     /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
-    pub(super) fn note_arrival(&mut self, homes: &HomeNetworks, arrival: &ArrivalRoute, survey: &Survey) -> bool {
+    pub(super) fn try_note_arrival(&mut self, homes: &HomeNetworks, arrival: &ArrivalRoute, survey: &Survey) -> bool {
         match arrival {
             ArrivalRoute::Import(topic) => {
                 let possible_homes = survey.networks().map_or(PossibleHomes::Unresolved, PossibleHomes::These);
-                self.note_shared(homes, *topic, possible_homes)
+                self.try_note_shared(homes, *topic, possible_homes)
             }
             // Meeting an own device says nothing about the network: the user takes their devices anywhere.
             ArrivalRoute::Peer { author, .. } if *author == homes.account.me() => true,
             ArrivalRoute::Peer { topic, author, route, is_away } => {
                 homes.edit_room(*topic, |entry| entry.add_author(*author));
-                self.note_peer(homes, *topic, *author, survey.place(route), *is_away)
+                self.try_note_peer(homes, *topic, *author, survey.place(route), *is_away)
             }
         }
     }
 
     /// `is_away`: the peer has said that this network is not a home of the room. Returns false if the call must be
     /// repeated.
-    fn note_peer(
+    fn try_note_peer(
         &mut self,
         homes: &HomeNetworks,
         topic: Topic,
@@ -111,12 +111,12 @@ impl Rules {
                 return true;
             }
         };
-        self.note_shared(homes, topic, possible_homes)
+        self.try_note_shared(homes, topic, possible_homes)
     }
 
     /// Notes that a room was shared with another host. Returns false if the call must be repeated once the networks can
     /// be identified.
-    fn note_shared(&mut self, homes: &HomeNetworks, topic: Topic, possible_homes: PossibleHomes) -> bool {
+    fn try_note_shared(&mut self, homes: &HomeNetworks, topic: Topic, possible_homes: PossibleHomes) -> bool {
         let may_get_home = homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
         // One of several devices cannot know whether the room has a home on another.
         let takes_first_home = may_get_home && !homes.account.has_devices();
@@ -156,11 +156,13 @@ impl Rules {
         }
         let Some(author) = candidate.author else { return Ok(GateDecision::Wait) };
         // A room that was never shared also admits those who are known from other rooms, even from beyond the router.
-        let is_colleague = || homes.rooms.read().rooms.values().any(|other| other.authors.contains(&author));
+        let is_known_from_other_room =
+            || homes.rooms.read().rooms.values().any(|other| other.authors.contains(&author));
+        let is_named_by_member = || homes.network.gate().is_some_and(|gate| gate.is_vouched(topic, author));
         let is_known = author == homes.account.me()
             || entry.authors.contains(&author)
-            || (is_alone && is_colleague())
-            || homes.network.gate().is_some_and(|gate| gate.is_vouched(topic, author))
+            || (is_alone && is_known_from_other_room())
+            || is_named_by_member()
             || homes.store.has_author(slot.number, author).await?;
         if is_known {
             Ok(GateDecision::Admit)

@@ -140,7 +140,7 @@ fn resolve(router: &NextHop) {
 impl Interface {
     fn of(system: netdev::Interface, hops: &[NextHop], home_gateways: &BTreeSet<String>) -> Self {
         let mut routers = routers(&system, hops);
-        // A container may be the router to a subnet of further containers.
+        // A bridge to containers has no gateway. It may have routes to subnets, as a container may lead to further ones.
         let is_own_bridge =
             routers.iter().all(|router| router.destination == Destination::Subnet) && is_virtual_bridge(&system);
         if is_own_bridge {
@@ -167,7 +167,7 @@ impl Interface {
             IpNet::V4(own) => own.addr().is_link_local(),
             IpNet::V6(own) => own.addr().is_unicast_link_local(),
         };
-        // DHCPv6 gives single addresses, which differ from lease to lease.
+        // DHCPv6 gives single addresses, which differ from lease to lease. So they are widened to an ordinary subnet.
         let subnet = |own: &IpNet| match own {
             IpNet::V6(_) if own.prefix_len() > IPV6_PREFIX => {
                 IpNet::new(own.addr(), IPV6_PREFIX).unwrap_or(*own).trunc()
@@ -209,7 +209,8 @@ fn source_address(remote: IpAddr) -> Option<IpAddr> {
 /// The interfaces at one moment, and since when each has been as it is.
 #[derive(Debug, Default)]
 pub(super) struct Survey {
-    pub(super) taken: Option<Instant>,
+    /// `None` before the first survey.
+    taken: Option<Instant>,
     interfaces: BTreeMap<String, (Interface, UnchangedSince)>,
 }
 
@@ -221,6 +222,11 @@ struct UnchangedSince {
 }
 
 impl Survey {
+    /// Whether no survey was taken since a time.
+    pub(super) fn is_older_than(&self, time: Instant) -> bool {
+        self.taken.is_none_or(|taken| taken < time)
+    }
+
     /// Takes in the interfaces as they were at `now`.
     pub(super) fn update(&mut self, now: Instant, interfaces: Vec<Interface>) {
         let before = std::mem::take(&mut self.interfaces);

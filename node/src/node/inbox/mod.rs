@@ -98,7 +98,7 @@ impl Inbox {
                 if line.concern.is_none() || line.future {
                     continue;
                 }
-                // A successor also shows the lines of a public room that is still open.
+                // A line may come twice: from a public room, and from its successor.
                 let is_first = listed.insert(rank.key);
                 if is_first {
                     items.push(InboxItem { room, line, unread: rank.is_unread });
@@ -127,12 +127,12 @@ impl Inbox {
     /// If the room is not open, or the history cannot be read.
     pub async fn is_unread(&self, room: &RoomName, key: Key) -> Result<bool, RoomError> {
         let room = self.rooms.require(room)?;
-        let parts = self.entries(&room).await?;
+        let parts = self.scan_entries(&room).await?;
         let entry = parts.iter().flat_map(|(_, entries)| entries).find(|entry| entry.key == key);
         let position = self.position(&room);
         Ok(match entry {
             Some(entry) => entry.is_unread(position),
-            None => Some(key) > position,
+            None => position.is_none_or(|position| key > position),
         })
     }
 
@@ -185,7 +185,7 @@ impl Inbox {
         is_chosen: impl Fn(&InboxEntry, bool) -> bool,
     ) -> Result<Option<Key>, RoomError> {
         let _turn = self.marking.lock().await;
-        let parts = self.entries(room).await?;
+        let parts = self.scan_entries(room).await?;
         let position = self.position(room);
         let mut greatest = None;
         for (part, entries) in parts {
@@ -204,7 +204,7 @@ impl Inbox {
     async fn rank(&self, rooms: &[Room]) -> Result<Vec<Rank>, RoomError> {
         let mut ranked = Vec::new();
         for (index, room) in rooms.iter().enumerate() {
-            let parts = empty_if_gone(self.entries(room).await)?;
+            let parts = empty_if_gone(self.scan_entries(room).await)?;
             let position = self.position(room);
             for entry in parts.iter().flat_map(|(_, entries)| entries) {
                 ranked.push(Rank {
@@ -220,7 +220,8 @@ impl Inbox {
         Ok(ranked)
     }
 
-    async fn entries(&self, room: &Room) -> Result<Vec<(RoomPart, Vec<InboxEntry>)>, RoomError> {
+    /// Brings a room's inbox up to date, and returns the entries of each part.
+    async fn scan_entries(&self, room: &Room) -> Result<Vec<(RoomPart, Vec<InboxEntry>)>, RoomError> {
         let scanned = Box::pin(self.scanner.scan(room)).await;
         if let Err(error) = empty_if_gone(scanned) {
             // A full disk must not hide what is in the inbox already.

@@ -37,6 +37,7 @@ struct PendingScan {
 impl PendingScan {
     fn is_due(self, sync: SyncState, now: Instant) -> bool {
         let deadline = match sync {
+            // The pages of a catch-up come with gaps, so the room must be quiet for longer.
             SyncState::CatchingUp { .. } => (self.quiet_at + MAX_BUSY_WAIT).min(self.since + MAX_CATCH_UP_WAIT),
             _ => self.quiet_at.min(self.since + MAX_BUSY_WAIT),
         };

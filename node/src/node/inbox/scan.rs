@@ -2,6 +2,9 @@
 //!
 //! The store's thread picks candidates by a cheap test of their bytes. Only those are read as lines, and a line says
 //! whether it concerns the user. A candidate is *pending* if that cannot be decided yet.
+//!
+//! A line is *history* if it was written before this device joined the room. The *log* lists a part's messages in the
+//! order of their arrival.
 
 use std::{
     cmp::Reverse,
@@ -105,7 +108,7 @@ impl Scanner {
         let mut scan = Scan { scanner: self, room, to_notify: Vec::new(), has_news: false };
         for part in &parts {
             let progress = known.entry(part.topic).or_default();
-            scan.part(part, progress).await?;
+            scan.scan_part(part, progress).await?;
         }
         let mut pending = known.values().flat_map(|progress| progress.pending.values());
         Ok(pending.all(|entry| age_ms(entry) > AWAITED_MS))
@@ -116,7 +119,9 @@ impl Scanner {
 struct InboxCandidate {
     key: Key,
     arrived_ms: u64,
+    /// Whether an edit has arrived, and not the line itself.
     is_edited: bool,
+    /// False for a line that matters only in a room where all lines notify.
     may_concern: bool,
 }
 
@@ -191,7 +196,7 @@ impl Drop for Scan<'_> {
 }
 
 impl Scan<'_> {
-    async fn part(&mut self, part: &RoomPart, progress: &mut ScanProgress) -> Result<(), RoomError> {
+    async fn scan_part(&mut self, part: &RoomPart, progress: &mut ScanProgress) -> Result<(), RoomError> {
         let store = &part.store;
         if progress.position.is_none() {
             progress.position = store.inbox_position(part.number).await?;
@@ -253,7 +258,7 @@ impl Scan<'_> {
                 continue;
             }
             let predates_user = news_start.is_after(&line);
-            let (mut entry, is_unread) = self.entry(&line, candidate, predates_user || is_history(line.key))?;
+            let (mut entry, is_unread) = self.judge_line(&line, candidate, predates_user || is_history(line.key))?;
             if predates_user {
                 entry.mark = Mark::Read;
             }
@@ -261,6 +266,7 @@ impl Scan<'_> {
             if concerns_user {
                 entries.push(entry);
             }
+            // The inbox remembers which of its lines have notified. Any other line gets one chance, when it is first judged.
             let is_first_sight = self.is_fresh(candidate) && !progress.pending.contains_key(&line.key);
             if is_unread && (concerns_user || is_first_sight) {
                 unread.push(line);
@@ -268,7 +274,7 @@ impl Scan<'_> {
         }
 
         let mut added = BTreeSet::new();
-        // The candidates of a first scan may be more than the log has.
+        // How much the next start would have to read again. A first scan has also read messages from before the log.
         let unsaved = (end.number - progress.saved).max(candidates.len() as i64);
         let has_pending_changed = !pending.keys().eq(progress.pending.keys());
         if unsaved >= MAX_UNSAVED_ENTRIES || !entries.is_empty() || has_pending_changed {
@@ -303,7 +309,7 @@ impl Scan<'_> {
             let fresh = candidates.iter().rev().filter(|candidate| self.is_fresh(candidate));
             wanted.extend(fresh.take(MAX_ORDINARY));
         }
-        // An edit comes first, so that its line replaces it if both are new.
+        // An edit's candidate has the key of its line. If both are new, the line must win in the map, so it comes last.
         wanted.sort_by_key(|candidate| !candidate.is_edited);
         let mut chosen: BTreeMap<Key, InboxCandidate> =
             wanted.into_iter().map(|candidate| (candidate.key, *candidate)).collect();
@@ -345,6 +351,7 @@ impl Scan<'_> {
             match index.and_then(|index| lines.get(index)) {
                 Some(line) if line.concern.is_some() => line.future,
                 Some(line) => line.after_removal || line.thread.is_some_and(|root| missing_roots.contains(&root)),
+                // The room does not show the line. That of an earlier room may appear once the cut arrives.
                 None => part.earlier.is_some(),
             }
         };
@@ -357,8 +364,8 @@ impl Scan<'_> {
         Ok(entries)
     }
 
-    /// Returns the entry for a line, and whether it is news to the user.
-    fn entry(
+    /// Returns the entry for a line, and whether it is news to the user. May give the room its first reading position.
+    fn judge_line(
         &self,
         line: &Line,
         candidate: &InboxCandidate,
@@ -372,18 +379,19 @@ impl Scan<'_> {
         let read_ms = stored.read_ms.get(room).copied();
         drop(stored);
         if position.is_none() && !is_history && line.concern.is_some() {
-            // Otherwise the first window would put the reading position after this line, which would count as read.
+            // A room without a reading position gets one at its end when it is first shown. This line must stay unread.
             state.change(StateChange::Read { room: room.clone(), up_to: preceding(key) })?;
         }
         // A late line from an earlier run is no longer news if the user has read the room since.
-        let is_recent = arrived_ms >= self.scanner.started_ms || Some(arrived_ms) > read_ms;
+        let is_recent = arrived_ms >= self.scanner.started_ms || read_ms.is_none_or(|read_ms| arrived_ms > read_ms);
         let is_out_of_order = line.delay.is_some() || is_edited;
         let is_late = !is_history && ((is_recent && is_out_of_order) || state.was_passed(room, key, arrived_ms));
+        let is_after_position = position.is_none_or(|position| key > position);
         // The reading position has passed the line's place before the line was there.
-        let is_missed = is_late && Some(key) <= position;
+        let is_missed = is_late && !is_after_position;
         let at_ms = if is_late { arrived_ms } else { arrived_ms.min(key.time.millis()) };
         let mark = if is_missed { Mark::Missed } else { Mark::None };
-        let is_news = !is_history && (is_missed || Some(key) > position);
+        let is_news = !is_history && (is_missed || is_after_position);
         Ok((InboxEntry { key, at_ms, mark }, is_news))
     }
 
@@ -392,7 +400,8 @@ impl Scan<'_> {
         self.scanner.state.read().state.is_closed(self.room.name())
     }
 
-    /// Whether the room is open only for a visit. Joining it would bring it back to a device that has forgotten it.
+    /// Whether the user has left the room, so that it is open only for a visit. It is not reopened then: the user's other
+    /// devices would follow, even one that has forgotten the room.
     fn is_left(&self) -> bool {
         self.scanner.account.read().rooms.is_left(self.room.slot().access.lineage.topic)
     }
@@ -409,6 +418,7 @@ impl Scan<'_> {
     fn should_notify(&self, line: &Line) -> bool {
         let present_since_ms = self.scanner.started_ms.max(now_ms().saturating_sub(FUTURE_LIMIT_MS));
         let was_away = line.key.time.millis() < present_since_ms;
+        // `@here` calls only those who are present when it is written.
         let is_stale_call = line.concern == Some(Concern::Here) && was_away;
         if !line.notifies || (is_stale_call && !self.notifies_of_all()) {
             return false;

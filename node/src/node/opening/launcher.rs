@@ -56,13 +56,14 @@ impl Launcher {
             }
         }
         self.rooms.registry().add(slot.clone());
-        // Peers may be waiting for it already.
+        // Peers may be waiting at the gate for this room already.
         if let Some(gate) = self.shared.network.gate() {
             gate.notify();
         }
         if slot.name.is_private() {
             self.shared.relay_work.notify_one();
         }
+        // A sleeping room has no task that could report that it is open.
         if sleeps {
             let has_opened = slot.note_opened();
             if has_opened {

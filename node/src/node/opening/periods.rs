@@ -109,7 +109,7 @@ impl Periods {
     /// Returns the periods that should be open, and tells the anchor whether further ones will follow.
     ///
     /// A profile with a retired key is seldom started, so it begins no period: nobody would erase that in time.
-    fn schedule(&self, anchor: &Slot, now_ms: u64) -> Vec<Period> {
+    fn update_schedule(&self, anchor: &Slot, now_ms: u64) -> Vec<Period> {
         let lineage = &anchor.access.lineage;
         let is_retired = self.retirements.has(&self.account.me());
         let account = self.account.read();
@@ -187,7 +187,7 @@ impl Periods {
 
     /// Opens the periods of a room that has just been opened. Must be called in turn.
     pub(super) async fn open_first(&self, anchor: &Arc<Slot>) {
-        // If this fails, the task tries again, and tells users.
+        // If this fails, `run` tries again, and tells users.
         self.open_due(anchor, now_ms()).await.ok();
         self.stores.due.notify_one();
     }
@@ -197,7 +197,7 @@ impl Periods {
             return Ok(());
         }
         let open = anchor.periods();
-        let mut missing = self.schedule(anchor, now_ms);
+        let mut missing = self.update_schedule(anchor, now_ms);
         missing.retain(|period| open.iter().all(|slot| slot.access.period != Some(*period)));
         // The newest period is opened first.
         missing.reverse();
@@ -220,7 +220,7 @@ impl Periods {
     async fn close_past(&self, anchor: &Slot, now_ms: u64) {
         for slot in anchor.periods() {
             let Some(period) = slot.access.period else { continue };
-            let due = self.schedule(anchor, now_ms);
+            let due = self.update_schedule(anchor, now_ms);
             if !due.contains(&period) {
                 self.close(anchor, period, &slot).await;
             }

@@ -45,7 +45,7 @@ impl Turns {
     }
 
     /// Waits for the changes that are in the queue.
-    pub(in crate::node) async fn await_earlier(&self) {
+    pub(in crate::node) async fn await_queued(&self) {
         self.run(async {}).await.ok();
     }
 

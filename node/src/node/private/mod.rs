@@ -22,7 +22,7 @@ use self::{
     relays::Relays,
 };
 use super::{
-    account::{AccountDriver, LAST_STEP},
+    account::{AccountDriver, SHUTDOWN_STEP_WAIT},
     homes::HomeNetworks,
     services::Services,
     wiring::Wiring,
@@ -58,18 +58,18 @@ impl Private {
     /// Ends the tasks of all parts.
     pub(super) async fn stop_services(&self, services: &Services) {
         // The courier is not interrupted between posting an envelope and noting that.
-        let paused = timeout(LAST_STEP, self.courier.pause()).await;
+        let outbox_lock = timeout(SHUTDOWN_STEP_WAIT, self.courier.lock_outbox()).await;
         services.stop().await;
-        drop(paused);
+        drop(outbox_lock);
     }
 
     /// Seals and deposits what is not delivered.
     pub(super) async fn flush(&self) {
-        match timeout(LAST_STEP, self.courier.send_envelopes(Urgency::Now)).await {
+        match timeout(SHUTDOWN_STEP_WAIT, self.courier.send_envelopes(Urgency::Now)).await {
             Ok(Ok(_)) => {}
             failed => tracing::warn!(?failed, "direct messages stay in the outbox until the next start"),
         }
-        let exchanged = timeout(LAST_STEP, Box::pin(self.relays.flush())).await;
+        let exchanged = timeout(SHUTDOWN_STEP_WAIT, Box::pin(self.relays.flush())).await;
         if exchanged.is_err() {
             tracing::warn!("the exchange with a relay is not finished, and goes on at the next start");
         }

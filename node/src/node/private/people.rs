@@ -66,6 +66,7 @@ fn may_read(account: &Account, room: &RoomName, author: AuthorId) -> bool {
     if room.is_public() || room.team().is_some() {
         return false;
     }
+    // The account knows a conversation's partner, but not the members of a private room.
     let contact = account.rooms.find(room).and_then(|entry| entry.contact());
     contact.is_none_or(|contact| contact.author == author)
 }
@@ -77,5 +78,6 @@ fn readers(account: &Account, seen: &Observed, room: &RoomName) -> BTreeSet<Auth
         return partner.into_iter().map(|partner| partner.author).collect();
     }
     let Some(entry) = account.rooms.find(room) else { return BTreeSet::new() };
+    // With nobody removed or added, the candidates for a successor are all members and invitees.
     members::candidates(account, seen, entry.topic(), &[], &[]).into_keys().collect()
 }

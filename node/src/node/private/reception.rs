@@ -33,7 +33,7 @@ const MAX_TRIES: u64 = 5;
 const MAX_TRIES_IF_BUSY: u64 = 120;
 const FIRST_TRY: u64 = 1;
 const PAUSE: Duration = Duration::from_millis(500);
-/// Beyond this many pins, those of peers that left without having identified themselves are removed.
+/// Beyond this many pins, those of disconnected peers are removed. A peer that leaves very early causes no `PeerDown`.
 const PIN_CLEANUP_THRESHOLD: usize = 1024;
 
 pub(super) struct Reception {
@@ -49,8 +49,10 @@ pub(super) struct Reception {
 }
 
 /// What one run of the task keeps.
-struct ReceptionRun {
+struct ReceptionState {
+    /// The number by which the network knows the reception, as if it were a room.
     handle: u32,
+    /// Proves to peers that this node has the user's key.
     signature: Signature,
     /// The peers whose introduction has failed, with the number of the next try.
     retries: BTreeMap<PeerId, u64>,
@@ -86,41 +88,41 @@ impl Reception {
         let Ok(handle) = self.network.join_directly(RECEPTION, inbox).await else { return };
         let own_peer = Peer::new(&self.network.peer_id().to_bytes());
         let signature = sign_peer(&*self.signer, &own_peer);
-        let mut session = ReceptionRun { handle, signature, retries: BTreeMap::new(), has_warned_of_limit: false };
+        let mut state = ReceptionState { handle, signature, retries: BTreeMap::new(), has_warned_of_limit: false };
         let mut retry = ticker(PAUSE);
         loop {
             tokio::select! {
                 input = inputs.recv() => match input {
-                    Some(input) => self.handle_input(&mut session, input).await,
+                    Some(input) => self.handle_input(&mut state, input).await,
                     None => return,
                 },
-                _ = retry.tick(), if !session.retries.is_empty() => {
-                    for (peer, try_number) in std::mem::take(&mut session.retries) {
-                        self.introduce(&session, peer, try_number);
+                _ = retry.tick(), if !state.retries.is_empty() => {
+                    for (peer, try_number) in std::mem::take(&mut state.retries) {
+                        self.introduce(&state, peer, try_number);
                     }
                 }
             }
         }
     }
 
-    async fn handle_input(&self, session: &mut ReceptionRun, input: NetInput) {
+    async fn handle_input(&self, state: &mut ReceptionState, input: NetInput) {
         match input {
-            NetInput::PeerUp { peer } => self.introduce(session, peer, FIRST_TRY),
+            NetInput::PeerUp { peer } => self.introduce(state, peer, FIRST_TRY),
             NetInput::PeerDown { peer } => {
                 self.pins.retain(|pinned| *pinned != peer);
                 self.own_peers.gone(&peer);
             }
             NetInput::Request { peer, request: Request::Enter(enter), reply, .. } => {
-                self.answer_enter(session, peer, &enter, reply).await;
+                self.answer_enter(state, peer, &enter, reply).await;
             }
             NetInput::Response { response: Err(RequestError::Gone), .. } => {}
             NetInput::Response { peer, id: try_number, response: Err(_) } if try_number < MAX_TRIES => {
-                session.retries.insert(peer, try_number + 1);
+                state.retries.insert(peer, try_number + 1);
             }
             NetInput::Response { peer, id: try_number, response: Ok(Response::Refused(Refusal::Busy)) }
                 if try_number < MAX_TRIES_IF_BUSY =>
             {
-                session.retries.insert(peer, try_number + 1);
+                state.retries.insert(peer, try_number + 1);
             }
             NetInput::Response { .. }
             | NetInput::Request { .. }
@@ -131,22 +133,22 @@ impl Reception {
 
     /// Tells a peer this node's author. The number of the try serves as the request's id, so it comes back with the
     /// response.
-    fn introduce(&self, session: &ReceptionRun, peer: PeerId, try_number: u64) {
+    fn introduce(&self, state: &ReceptionState, peer: PeerId, try_number: u64) {
         let enter = Enter {
             topic: RoomId(rand::random()).topic(),
-            handle: session.handle,
+            handle: state.handle,
             proof: Proof(rand::random()),
             author: self.account.me(),
-            signature: session.signature,
+            signature: state.signature,
         };
-        self.network.request(session.handle, peer, try_number, Request::Enter(enter));
+        self.network.request(state.handle, peer, try_number, Request::Enter(enter));
     }
 
-    /// Answers an enter for a room that is not open. A peer that asks for its conversation also gets "unknown": this node
-    /// opens the conversation, which then sends an enter of its own.
+    /// Answers an enter for a room that is not open. The answer is always a refusal, even to a peer that asks for its
+    /// conversation: this node opens the conversation, which then sends an enter of its own.
     async fn answer_enter(
         &self,
-        session: &mut ReceptionRun,
+        state: &mut ReceptionState,
         peer: PeerId,
         enter: &Enter,
         reply: oneshot::Sender<Response>,
@@ -165,7 +167,7 @@ impl Reception {
                     room
                 }
                 Err(error) => {
-                    self.report(session, &error);
+                    self.report(state, &error);
                     // The peer tries again, so it gets in once there is a place, or it is unblocked.
                     return refuse(reply, Refusal::Busy);
                 }
@@ -207,10 +209,10 @@ impl Reception {
         Some(pin)
     }
 
-    fn report(&self, session: &mut ReceptionRun, error: &PrivateError) {
+    fn report(&self, state: &mut ReceptionState, error: &PrivateError) {
         match error {
-            PrivateError::TooManyRequests if !session.has_warned_of_limit => {
-                session.has_warned_of_limit = true;
+            PrivateError::TooManyRequests if !state.has_warned_of_limit => {
+                state.has_warned_of_limit = true;
                 self.events.warn(error.code(), error.to_string());
             }
             PrivateError::TooManyRequests | PrivateError::Blocked(_) => {

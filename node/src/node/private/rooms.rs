@@ -70,8 +70,8 @@ impl Node {
     /// as for [`Node::open_room`].
     pub async fn open_to_post(&self, name: &RoomName) -> Result<Room, RoomError> {
         if !self.inner.rooms.is_open(name) {
-            // Its alias may just be passing to a successor.
-            self.inner.turns.await_earlier().await;
+            // It may be closed only for the moment in which its alias passes to a successor.
+            self.inner.turns.await_queued().await;
         }
         let account = self.inner.account.read();
         let topic = RoomId::of(&account.rooms.full_name(name)).topic();
@@ -239,8 +239,8 @@ impl Node {
         let account = self.inner.account.read();
         let seen = self.inner.observer.all().await?;
         let invited = members::invited(&account, &seen, topic).into_iter();
-        let reachable = invited.filter(|author| members::is_reachable(&account, &seen, *author));
-        Ok(reachable.map(|author| seen.people.person(author)).collect())
+        let still_invited = invited.filter(|author| members::may_be_invited(&account, &seen, *author));
+        Ok(still_invited.map(|author| seen.people.person(author)).collect())
     }
 
     /// Returns who should move on from an open room, if the user removes these people: all who have joined, have written, are online

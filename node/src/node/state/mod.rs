@@ -37,15 +37,15 @@ const FILE: &str = "state.cbor";
 const READ_DELAY: Duration = Duration::from_secs(10);
 /// How many of a room's newest lines are searched for unread ones, at each attempt.
 const UNREAD_SEARCH_DEPTHS: [usize; 3] = [100, 1_000, 10_000];
-/// How many moves of a reading position are remembered.
-const MAX_REMEMBERED_MOVES: usize = 256;
+/// How many advances of a reading position are remembered.
+const MAX_REMEMBERED_ADVANCES: usize = 256;
 
 /// Reads the state of a profile, and takes over what an earlier release has changed. Returns a warning if the state is lost. Blocks.
 pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<String>) {
     let lost = "your name for new rooms, the list of joined rooms, reading positions and mutes are lost";
     let (saved, warning) = Saved::load(directory, FILE, lost);
     if let Some(directory) = directory {
-        saved.edit(|stored| takeover::chat_file(stored, directory));
+        saved.edit(|stored| takeover::apply_chat_file(stored, directory));
     }
     (saved, warning)
 }
@@ -70,14 +70,14 @@ pub(super) fn apply_and_report(
 /// Changes the state, and tells front ends.
 pub(super) struct UserState {
     saved: Saved<StoredState>,
-    /// The newest moves of reading positions on this device. A catch-up brings the newest lines first, so a user who watches it
-    /// passes the others before they are there.
-    moves: Mutex<VecDeque<PositionMove>>,
+    /// The newest advances of reading positions on this device. A catch-up brings the newest lines first. If the user
+    /// reads those, the position passes older lines that have yet to arrive, and the inbox must not take them for read.
+    advances: Mutex<VecDeque<PositionAdvance>>,
     events: Arc<EventHub>,
     stop: CancellationToken,
 }
 
-struct PositionMove {
+struct PositionAdvance {
     room: RoomName,
     passed: RangeInclusive<Key>,
     at_ms: u64,
@@ -85,7 +85,7 @@ struct PositionMove {
 
 impl UserState {
     pub(super) fn new(saved: Saved<StoredState>, events: Arc<EventHub>, stop: CancellationToken) -> Self {
-        Self { saved, moves: Mutex::default(), events, stop }
+        Self { saved, advances: Mutex::default(), events, stop }
     }
 
     /// Changes wait until the result is dropped.
@@ -101,7 +101,7 @@ impl UserState {
                 && let Some(from) = stored.state.read(room)
                 && from < *up_to
             {
-                self.note_move(room, from.next()..=*up_to);
+                self.note_advance(room, from.next()..=*up_to);
             }
             result = apply_and_report(stored, change, &self.events);
             matches!(result, Ok(true))
@@ -118,21 +118,23 @@ impl UserState {
         Ok(())
     }
 
-    fn note_move(&self, room: &RoomName, passed: RangeInclusive<Key>) {
-        let mut moves = self.moves();
-        moves.truncate(MAX_REMEMBERED_MOVES - 1);
-        moves.push_front(PositionMove { room: room.clone(), passed, at_ms: now_ms() });
+    fn note_advance(&self, room: &RoomName, passed: RangeInclusive<Key>) {
+        let mut advances = self.advances();
+        advances.truncate(MAX_REMEMBERED_ADVANCES - 1);
+        advances.push_front(PositionAdvance { room: room.clone(), passed, at_ms: now_ms() });
     }
 
-    /// Whether a room's reading position has moved past `key` before `before_ms`. Only this device's recent moves are
+    /// Whether a room's reading position has moved past `key` before `before_ms`. Only this device's recent advances are
     /// known.
     pub(super) fn was_passed(&self, room: &RoomName, key: Key, before_ms: u64) -> bool {
-        self.moves().iter().any(|moved| moved.room == *room && moved.passed.contains(&key) && moved.at_ms < before_ms)
+        self.advances()
+            .iter()
+            .any(|advance| advance.room == *room && advance.passed.contains(&key) && advance.at_ms < before_ms)
     }
 
     // The list is consistent at any time, so a poisoned lock can be used.
-    fn moves(&self) -> MutexGuard<'_, VecDeque<PositionMove>> {
-        self.moves.lock().unwrap_or_else(PoisonError::into_inner)
+    fn advances(&self) -> MutexGuard<'_, VecDeque<PositionAdvance>> {
+        self.advances.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn count_unread(&self, room: &Room) -> Result<Unread, RoomError> {
@@ -155,10 +157,10 @@ impl UserState {
             self.change_for_user(StateChange::Read { room: room.name().clone(), up_to })?;
         }
         lines.retain(|line| {
-            let is_after_position = Some(line.key) > position;
+            let is_after_position = position.is_none_or(|position| line.key > position);
             is_after_position || read_ms.is_some_and(|read_ms| came_late_after(line, read_ms))
         });
-        // Only unread lines are left, so all of them count, unless the user has never seen the room.
+        // Only unread lines are left, so all count: `Key::MIN`. In a room that the user has never seen, none does: `None`.
         let count_after = if position.is_some() { Some(Key::MIN) } else { None };
         let mut unread = Unread::among(&lines, count_after, &room.info());
         // Mentions from before the user's time in the room do not count.

@@ -38,7 +38,7 @@ struct ChatFile {
 }
 
 /// Applies what has changed in `chat.cbor` since the last time. Returns whether anything has. Blocks.
-pub(super) fn chat_file(stored: &mut StoredState, directory: &Path) -> bool {
+pub(super) fn apply_chat_file(stored: &mut StoredState, directory: &Path) -> bool {
     // If it cannot be read, the chat tells the user.
     let Ok(ChatFile { rooms }) = saved::read(&directory.join(CHAT_FILE)) else { return false };
     // Entries without `muted` are from the chat of a later release, and have no state to take over.
@@ -137,7 +137,7 @@ impl ProfileState {
         let lock = private::open(OpenOptions::new().write(true).create(true), &lock_path).map_err(unusable)?;
         lock.lock().map_err(unusable)?;
         let mut stored = saved::read(&path).map_err(unusable)?;
-        chat_file(&mut stored, directory);
+        apply_chat_file(&mut stored, directory);
         if let Some(change) = change {
             let has_changed = marks::apply(&mut stored, change, now_ms())?;
             if has_changed {

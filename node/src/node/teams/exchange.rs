@@ -3,7 +3,8 @@
 //! It never waits for a room: the rooms of a team may be waiting for it.
 //!
 //! A *greeting* is one step in syncing two rosters. A *claim* in it is a newcomer's proof that they hold an invitation.
-//! A *session* is one stretch of being connected to a peer, known by the time at which it began.
+//! A *session* is one stretch of being connected to a peer, known by the time at which it began. A peer is *inside* once
+//! it has been let into the team's rooms.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -37,7 +38,7 @@ use crate::{
 
 /// How many greetings of peers are worked on at once.
 const MAX_CONCURRENT_GREETINGS: usize = 64;
-/// After this many turns, a peer is greeted again only after a pause.
+/// After this many greetings and answers in a row, a peer is greeted again only after a pause.
 const MAX_TURNS: usize = 256;
 /// For how long a node that was alone waits to hear from a second member before it lets the first one in.
 const SECOND_OPINION_WAIT: Duration = Duration::from_secs(1);
@@ -49,7 +50,7 @@ const POLL: Duration = Duration::from_millis(20);
 
 pub(super) struct Exchange {
     requests: Mutex<mpsc::Receiver<GreetingRequest>>,
-    /// A newcomer asks one member at a time, or each would write a join.
+    /// Held while the user's claim is with one member. If several had it at once, each would write a join.
     claiming: Mutex<()>,
     /// Proves to peers that this node has the user's key.
     signature: Signature,
@@ -124,7 +125,7 @@ impl Exchange {
                     ready_sessions.insert(*peer, *session);
                 }
             }
-            let (due, retry_at) = self.links.due(&account, &ready_sessions);
+            let (due, retry_at) = self.links.begin_due(&account, &ready_sessions);
             for ((team, peer), author) in due {
                 if let Some(session) = ready_sessions.get(&peer) {
                     asking.push(self.ask((team, peer), *session, author));
@@ -214,7 +215,7 @@ impl Exchange {
         };
         let id = (team, peer);
         let (record, mut next) = self.receive_greeting(id, &frame, None).await?;
-        // A claim is sent only in this node's own greetings, which take turns at `claiming`.
+        // An answer carries no claim. That is sent only in exchanges that this node begins, under the lock `claiming`.
         let claim = next.claim.take();
         self.links.note_asked(id, &frame.greeting, claim.is_some());
         reply.send(Some(self.frame(id, next))).ok()?;
@@ -239,16 +240,16 @@ impl Exchange {
             Some(to) => greetings::compose(&record, me, to, None, now_ms()),
             None => greetings::opening(&record),
         };
-        let mut turn_to_claim = None;
+        let mut claim_lock = None;
         for _ in 0..MAX_TURNS {
             let answer = self.network.greet(peer, self.frame(id, sent.clone())).await?;
             let Some(answer) = answer.filter(|answer| self.is_about(id, answer)) else {
                 return Some((GreetingStatus::Foreign, None));
             };
             let (mut updated_record, mut next) = self.receive_greeting(id, &answer, Some(&sent)).await?;
-            if next.claim.is_some() && turn_to_claim.is_none() {
+            if next.claim.is_some() && claim_lock.is_none() {
                 // The lock is kept until this exchange ends. After a timeout, the claim is sent without it.
-                turn_to_claim = Some(timeout(CLAIM_WAIT, self.claiming.lock()).await);
+                claim_lock = Some(timeout(CLAIM_WAIT, self.claiming.lock()).await);
                 // Another member may have let the user in meanwhile.
                 updated_record = self.record(team)?;
                 next = greetings::compose(&updated_record, me, answer.author, Some(&answer.greeting), now_ms());

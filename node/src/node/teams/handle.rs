@@ -24,7 +24,7 @@ use crate::{
         teams::{
             Founding, TeamInput, TeamRecord,
             commands::{self, TeamCommand},
-            invitations, mail,
+            has_admin_rights, invitations, mail,
             report::{self, Report},
             retiring::{self, Evidence, Verdict},
             rooms,
@@ -56,7 +56,7 @@ use crate::{
 
 /// How long a newcomer waits for a member.
 const JOIN_WAIT: Duration = Duration::from_secs(15);
-/// No event reports a greeting that changes nothing.
+/// How often [`Teams::outdated`] looks whether a member has confirmed the roster. No event reports that.
 const WITNESS_POLL: Duration = Duration::from_millis(40);
 
 /// The teams of a node's user. Each member has all rooms of a team, and a removal holds in all of them.
@@ -185,7 +185,7 @@ impl Teams {
         Ok(report.whole_log())
     }
 
-    /// Returns the members whom the user's lines with these keys name or answer in vain: they are online, but do not
+    /// Of the members whom the user's lines with these keys name or answer, returns those who are online, but do not
     /// receive the room. If there seem to be any, this takes up to 5 s, in which they may yet open it.
     ///
     /// # Errors
@@ -330,8 +330,8 @@ impl Teams {
         // Giving up a role voids the entries that the user has signed on another device, and that are not here yet.
         let steps_down = matches!(change, TeamChange::Leave | TeamChange::Role(_, Role::Owner))
             && record.team().members.len() > 1
-            && record.role(account.me) >= Some(Role::Admin);
-        let may_have_acted_elsewhere = account.devices.has_others() || account.is_behind();
+            && has_admin_rights(record.role(account.me));
+        let may_have_acted_elsewhere = account.devices.has_others() || account.awaits_original();
         let has_heard = self.links.is_delivered(&record) || self.relays.rosters().is_fetched(record.id());
         if steps_down && may_have_acted_elsewhere && !has_heard {
             return Err(TeamError::Unheard);
@@ -348,12 +348,13 @@ impl Teams {
         let mut trial = None;
         if let TeamChange::Relay(Some(relay)) = &change {
             self.relays.check(None, Some(relay))?;
-            // The address is tried first, because all members would follow to it even if its token was replaced.
+            // All members follow the roster to this address, even if it does not work. So it is tried first.
             if let Some(room) = self.writable_room(&record) {
                 trial = Some(Box::pin(Trial::run(&self.relays, &room, relay)).await?);
             }
         }
-        // The account checks the rest itself, and allows more: any member may set the relay for their own device.
+        // Only this error of `check` counts here. The account checks roles itself, and allows more: any member may set the
+        // relay for their own device.
         if self.check(team, &change) == Err(TeamError::Unheard) {
             return Err(TeamError::Unheard.into());
         }
@@ -412,8 +413,8 @@ impl Teams {
         self.retire_except(new, &[]).await
     }
 
-    /// Like [`Teams::retire`], but leaves the teams named in `waiting` for a later call. It does not check that the key is retired,
-    /// because a profile may have no room in which to say so.
+    /// Like [`Teams::retire`], but leaves the teams named in `waiting` for a later call. It does not check that the key is retired:
+    /// a retirement is a message, and a profile may have had no room in which to post it.
     ///
     /// # Errors
     /// If `new` has the same key, a team is behind, or a profile cannot be written. The other teams are done all the same.
@@ -488,7 +489,9 @@ impl Teams {
         let links = &self.links;
         let rosters = self.relays.rosters();
         let is_outside = record.role(account.me).is_none();
+        // A user who is out stops fetching from the relay, so only their deposit counts.
         let is_at_relay = mail::is_deposited(record) && (rosters.is_fetched(record.id()) || is_outside);
+        // A member's copy is enough only while no relay is within reach.
         let is_at_member = links.is_delivered(record) && !rosters.is_expected(record);
         let has_rooms = record.team().rooms.iter().all(|room| account.rooms.get(room.topic).is_some());
         let is_busy = links.is_exchanging(record) || links.has_reports();
@@ -532,6 +535,7 @@ impl Teams {
         self.driver.upkeep.carry_out(input).await
     }
 
+    /// Unlike [`Self::carry_out`], this posts nothing, and works with a retired key.
     async fn commit(&self, team: TeamId, input: TeamInput) -> Result<(), PrivateError> {
         self.driver.committer.commit(AccountInput::Team(team, input)).await?;
         Ok(())

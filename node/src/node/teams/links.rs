@@ -1,7 +1,8 @@
 //! What each connected peer has been told about each team, and has answered.
 //!
 //! A *link* here is the pair of a team and a peer. A *session* is one stretch of being connected to a peer, known by
-//! the time at which it began.
+//! the time at which it began. A *greeting* is one step in syncing two rosters. Equal *heads* mean equal rosters. A *claim*
+//! is a newcomer's proof that they hold an invitation.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,7 +12,7 @@ use std::{
 
 use distchat_crdt::{
     AuthorId,
-    team::{Claim, EntryId, Role, TeamId},
+    team::{Claim, EntryId, TeamId},
 };
 use libp2p::PeerId;
 use tokio::time::Instant;
@@ -19,7 +20,7 @@ use tokio::time::Instant;
 use crate::{
     account::{
         Account,
-        teams::{TeamRecord, retiring},
+        teams::{TeamRecord, has_admin_rights, retiring},
     },
     model::team::{
         TeamStanding,
@@ -46,7 +47,7 @@ pub(super) struct Version {
 
 impl Version {
     pub(super) fn of(team: &TeamRecord, me: AuthorId, to: Option<AuthorId>) -> Self {
-        let is_to_admin = to.is_some_and(|to| team.team().role(to) >= Some(Role::Admin));
+        let is_to_admin = to.is_some_and(|to| has_admin_rights(team.team().role(to)));
         let unaware = if is_to_admin { team.unaware.len() } else { 0 };
         Self { heads: team.roster.heads().clone(), standing: team.standing(me), claim: team.claim.clone(), unaware }
     }
@@ -106,7 +107,7 @@ impl Links {
 
     /// Returns the peers to greet now, with their authors if those are known, and marks them as being greeted. Also
     /// returns when the next failed greeting is to be repeated.
-    pub(super) fn due(
+    pub(super) fn begin_due(
         &self,
         account: &Account,
         sessions: &BTreeMap<PeerId, Instant>,
@@ -157,7 +158,8 @@ impl Links {
         }
         let has_failed = matches!(status, GreetingStatus::Failed(_));
         link.pause = if has_failed { (2 * link.pause).clamp(FIRST_PAUSE, LONGEST_PAUSE) } else { Duration::ZERO };
-        // The peer may have got the team since it answered, and its own greeting may have overtaken that answer.
+        // A known author means that the peer has sent a greeting about this team. It may have got the team just after it
+        // answered that it has none, so it is asked once more.
         if matches!(status, GreetingStatus::Foreign) && link.author.is_some() {
             link.author = None;
             link.is_due = true;
@@ -169,7 +171,8 @@ impl Links {
     pub(super) fn note(&self, team: &TeamRecord, peer: PeerId, author: AuthorId, greeting: &Greeting) {
         let mut state = self.state();
         let heads = team.roster.heads();
-        // A member that knows that the user has left adds entries that the user never gets, so its heads differ.
+        // Once the user has left, a member's heads differ for good. It has all if it sends back the user's leave, and that
+        // is a head here.
         let has_all =
             greeting.heads == *heads || greeting.removal.as_ref().is_some_and(|removal| heads.contains(&removal.id()));
         if team.team().members.contains_key(&author) {

@@ -64,7 +64,7 @@ impl News {
         let mut online = BTreeMap::new();
         for team in reported.teams.iter() {
             if team.standing(reported.me) == TeamStanding::Behind {
-                self.warn_if_outside(team);
+                self.warn_if_unusable(team);
             }
         }
         loop {
@@ -113,7 +113,7 @@ impl News {
         }
     }
 
-    fn warn_if_outside(&self, team: &TeamRecord) {
+    fn warn_if_unusable(&self, team: &TeamRecord) {
         if let Err(error) = team.check_member(self.account.me()) {
             self.events.warn(error.code(), format!("{}: {error}", team.alias));
         }
@@ -125,8 +125,9 @@ impl News {
                 let message = format!("you are no longer in the team {}: its rooms are read-only", team.alias);
                 self.events.warn("team-removed", message);
             }
-            TeamStanding::Refused(_) => self.warn_if_outside(team),
-            TeamStanding::Behind if team.has_roster() => self.warn_if_outside(team),
+            TeamStanding::Refused(_) => self.warn_if_unusable(team),
+            // Without any roster, this is a newly linked device, which needs no warning.
+            TeamStanding::Behind if team.has_roster() => self.warn_if_unusable(team),
             _ => {}
         }
     }
@@ -162,7 +163,7 @@ impl News {
                 self.events.warn("team-alert", format!("{}: {alert}", team.alias));
             }
         }
-        // Lines show whether their author is still a member, and only admins can hide them.
+        // How a line is shown depends on whether its author is still a member, and whether an admin has hidden it.
         if before.team().former != team.team().former || admins(before) != admins(team) {
             for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
                 self.events.emit(Update::Line { room: entry.alias.name(), change: Change::Reload });

@@ -43,7 +43,7 @@ impl Reach {
     }
 
     /// Returns those of the members who are online, and receive the room on none of their connected devices. Just after
-    /// the start, anybody may be online.
+    /// the start it is not known who is online, so all count as online.
     pub(super) async fn absent(
         &self,
         team: TeamId,

@@ -46,8 +46,8 @@ impl TipReader {
         authors: &[AuthorId],
         until: Timestamp,
     ) -> Result<Vec<Tip>, RoomError> {
-        let now = until.min(Timestamp::end_of_millis(now_ms()));
-        let until = until.min(Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS));
+        let until_at_most_now = until.min(Timestamp::end_of_millis(now_ms()));
+        let until_at_most_horizon = until.min(Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS));
         let mut tips = Vec::new();
         for room in &team.team().rooms {
             let is_in_sync = self.rooms.is_in_sync(&room.name);
@@ -58,14 +58,14 @@ impl TipReader {
                 }
                 for &author in authors {
                     let stored_tip = match &part.stored {
-                        Some((store, number)) => store.reach(*number, author, until).await?,
+                        Some((store, number)) => store.reach(*number, author, until_at_most_horizon).await?,
                         None => None,
                     };
                     let chain = Tip::chain(part.topic, author);
                     if !is_in_sync {
                         let time = match stored_tip {
-                            Some((time, _)) => time.max(now),
-                            None => now,
+                            Some((time, _)) => time.max(until_at_most_now),
+                            None => until_at_most_now,
                         };
                         tips.push(Tip { chain, time, seq: ANY_SEQ });
                     } else if let Some((time, seq)) = stored_tip {

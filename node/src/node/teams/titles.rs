@@ -1,7 +1,7 @@
 //! The titles of a team's rooms. They are read from the history, so no room is woken for them.
 //!
 //! The invariant: no two rooms of a team are shown under the same name. Members who are apart cannot know of each other's
-//! names, so a clash is resolved when the titles are read.
+//! names, so a clash is resolved when the titles are read. A *label* is the name under which a room was created.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -69,8 +69,10 @@ impl TitleReader {
     pub(super) async fn of_all_teams(&self) -> Result<BTreeMap<RoomName, String>, RoomError> {
         let account = self.account.read();
         let mut all = BTreeMap::new();
-        for record in account.teams.iter() {
+        if !account.teams.is_empty() {
             self.store.settle().await?;
+        }
+        for record in account.teams.iter() {
             let names = self.read(record).await?;
             all.extend(names.titles());
         }
@@ -86,7 +88,7 @@ impl TitleReader {
         Ok(self.read(record).await?.twins())
     }
 
-    /// Checks a new title, and returns the body of its message.
+    /// Checks a new title, and returns the body of its message. `None` takes the title away, by an empty body.
     pub(super) async fn encode(
         &self,
         record: &TeamRecord,
@@ -150,15 +152,15 @@ pub(super) struct RoomNames {
 impl RoomNames {
     /// See [`crate::Team::titles`].
     pub(super) fn titles(&self) -> BTreeMap<RoomName, String> {
-        let mut titles = BTreeMap::new();
+        let mut by_alias = BTreeMap::new();
         for room in &self.rooms {
             let Some(mut title) = room.title_or_default() else { continue };
             if self.namesake(room, &title).is_some() {
                 title = format!("{title} #{}", room.topic.short());
             }
-            titles.insert(room.alias.clone(), title);
+            by_alias.insert(room.alias.clone(), title);
         }
-        titles
+        by_alias
     }
 
     /// The twins that nobody has renamed or archived yet.
@@ -178,6 +180,7 @@ impl RoomNames {
         let mut others = self.rooms.iter().filter(|other| other.topic != room.topic);
         others.find(|other| {
             let is_its_title = other.title_or_default().is_some_and(|its| reads_alike(&its, title));
+            // A twin may take the label that it shares as its title.
             let is_its_label = other.label != room.label && reads_alike(&other.label, title);
             is_its_title || is_its_label
         })

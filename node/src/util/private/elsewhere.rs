@@ -19,7 +19,7 @@ pub(super) fn secure_entries(_: &Path) -> Result<Vec<String>, Refused> {
     Ok(Vec::new())
 }
 
-pub(super) fn is_closed(dir: &Path) -> bool {
+pub(super) fn is_tamper_proof(dir: &Path) -> bool {
     dir.is_dir()
 }
 

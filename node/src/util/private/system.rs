@@ -148,7 +148,7 @@ pub(super) fn make_private(path: &Path, mode: u32) -> io::Result<bool> {
 }
 
 /// Whether there is a directory to which only its user and root can write, and whose path and entries pass the checks.
-pub(super) fn is_closed(dir: &Path) -> bool {
+pub(super) fn is_tamper_proof(dir: &Path) -> bool {
     let Ok(metadata) = fs::metadata(dir) else { return false };
     let user = if own_uid() == ROOT { metadata.uid() } else { own_uid() };
     metadata.mode() & (GROUP_WRITES | EVERYBODY_WRITES) == 0

@@ -146,27 +146,27 @@ fn path_that_others_could_plant_is_not_trusted() {
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("data/profile");
     let elsewhere = temp.path().join("elsewhere");
-    assert!(!is_closed(&dir), "there is none");
+    assert!(!is_tamper_proof(&dir), "there is none");
     for dir in [&dir, &elsewhere] {
         directory(dir).unwrap();
         fs::write(dir.join("socket"), "").unwrap();
-        assert!(is_closed(dir));
+        assert!(is_tamper_proof(dir));
     }
     for open in [0o720, 0o702] {
         set_mode(&dir, open);
-        assert!(!is_closed(&dir));
+        assert!(!is_tamper_proof(&dir));
         assert_eq!(mode(&dir), open, "looking changes nothing");
     }
     set_mode(&dir, 0o755);
-    assert!(is_closed(&dir));
+    assert!(is_tamper_proof(&dir));
     set_mode(&temp.path().join("data"), 0o777);
-    assert!(!is_closed(&dir));
+    assert!(!is_tamper_proof(&dir));
     set_mode(&temp.path().join("data"), 0o700);
     fs::remove_file(dir.join("socket")).unwrap();
     symlink(elsewhere.join("socket"), dir.join("socket")).unwrap();
-    assert!(!is_closed(&dir));
+    assert!(!is_tamper_proof(&dir));
     fs::remove_file(dir.join("socket")).unwrap();
-    assert!(is_closed(&dir));
+    assert!(is_tamper_proof(&dir));
 
     if !root_or_skip() {
         return;
@@ -175,14 +175,14 @@ fn path_that_others_could_plant_is_not_trusted() {
     let give = |path: &Path, user| std::os::unix::fs::lchown(path, Some(user), None).unwrap();
     give(&dir, 12_345);
     give(&temp.path().join("data"), 12_345);
-    assert!(is_closed(&dir));
+    assert!(is_tamper_proof(&dir));
     let link = temp.path().join("link");
     symlink(&dir, &link).unwrap();
-    assert!(is_closed(&link));
+    assert!(is_tamper_proof(&link));
     give(&link, 54_321);
-    assert!(!is_closed(&link));
+    assert!(!is_tamper_proof(&link));
     let link = temp.path().join("data/link");
     symlink(&elsewhere, &link).unwrap();
     give(&link, 12_345);
-    assert!(!is_closed(&link), "it leads to this user's own profile");
+    assert!(!is_tamper_proof(&link), "it leads to this user's own profile");
 }

@@ -99,7 +99,13 @@ impl TeamDevice {
         self.writes_until_crash = None;
     }
 
-    fn answer(&mut self, from: AuthorId, greeting: &Greeting, sent: Option<&Greeting>) -> Result<Greeting, Stop> {
+    /// Takes in a greeting, which may answer one that was `sent`, and returns the reply.
+    fn receive_greeting(
+        &mut self,
+        from: AuthorId,
+        greeting: &Greeting,
+        sent: Option<&Greeting>,
+    ) -> Result<Greeting, Stop> {
         self.take(TeamInput::of(from, greeting, sent))?;
         Ok(greetings::compose(self.record().unwrap(), self.me(), from, Some(greeting), self.now_ms))
     }
@@ -115,11 +121,11 @@ impl TeamDevice {
         let mut sent = greetings::opening(record);
         for turn in 1.. {
             // As on a real node, only the side that has begun may ask to join.
-            let answer = Greeting { claim: None, ..peer.answer(self.me(), &sent, None)? };
+            let answer = Greeting { claim: None, ..peer.receive_greeting(self.me(), &sent, None)? };
             if breaks_after_turns == Some(0) {
                 break;
             }
-            let next = self.answer(peer.me(), &answer, Some(&sent))?;
+            let next = self.receive_greeting(peer.me(), &answer, Some(&sent))?;
             let heard = match &answer.unaware {
                 Some(unaware) => vec![(peer.me(), unaware.clone())],
                 None => Vec::new(),

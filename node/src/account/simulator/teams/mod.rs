@@ -141,7 +141,7 @@ impl World {
     fn random_step(&mut self) -> Result<(), Stop> {
         let at = self.rng.random_range(0..self.devices.len());
         let other = self.rng.random_range(0..self.devices.len());
-        // The remainders favour the first devices, which begin as owner and admin.
+        // `% 2` and `% 3` favour the first devices, which begin as owner and admin.
         let (at, action) = match self.rng.random_range(0..100) {
             0..28 => {
                 let breaks_after_turns =
@@ -261,7 +261,7 @@ impl World {
             UserAction::BackUp => self.backups.push(device.clone()),
             UserAction::Restore if has_place => self.devices.extend(self.backups.pop()),
             UserAction::Import { from } => {
-                // An honest member gives an export only to another.
+                // An honest member gives an export only to another member.
                 if let Some(source) =
                     self.devices[from].record().filter(|source| source.policy(people[from]).admitted.contains(&me))
                 {

@@ -66,6 +66,7 @@ fn manage_team(rng: &mut StdRng, trace: &mut Vec<String>) -> Result<Loss, Stop> 
             backup = owner.clone();
         }
         if others.is_empty() || rng.random_bool(0.4) {
+            // The persons 0 and 1 are the owner and the colleague.
             let newcomer = join(step + 2, invite(&mut owner), &mut owner);
             trace.push(format!("{} joins", newcomer.me().short()));
             roles.insert(newcomer.me(), Role::Member);
@@ -97,11 +98,13 @@ fn recover(loss: Loss, rng: &mut StdRng, trace: &mut Vec<String>) -> Result<(), 
     let mut heir = TeamDevice::new(HEIR, old.team);
     heir.commit(AccountInput::Inherit(Arc::new(old.account.clone())))?;
 
+    // A restored profile stops waiting for its original after 30 days.
     let days: u64 = [0, 2, 40][rng.random_range(0..3)];
     trace.push(format!("{days} days pass"));
     old.now_ms += days * DAY_MS;
     old.commit(AccountInput::Review(Arc::default()))?;
     old.restart();
+    // The owner tries alone, and then with only a removed person online. Neither may lead to a handover.
     retire(&mut old, &mut heir, None)?;
     for device in &mut removed {
         retire(&mut old, &mut heir, Some(device))?;

@@ -84,7 +84,8 @@ impl Courier {
     pub(super) async fn run_once(&self) {
         if self.account.has_conversations() {
             self.open_envelopes().await.ok();
-            // With a new `Unreachable`, nothing is overdue. So this seals nothing, and only notes what has got through.
+            // A new `Unreachable` knows of nobody who has been out of reach for long. So this seals nothing, and only notes
+            // what has got through.
             self.send_envelopes(Urgency::Overdue(&mut Unreachable::default())).await.ok();
         }
     }
@@ -100,7 +101,7 @@ impl Courier {
     }
 
     /// Waits until the work on the outbox has ended, and prevents further work until the guard is dropped.
-    pub(super) async fn pause(&self) -> MutexGuard<'_, ()> {
+    pub(super) async fn lock_outbox(&self) -> MutexGuard<'_, ()> {
         self.outbox.lock().await
     }
 }

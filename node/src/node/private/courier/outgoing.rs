@@ -183,6 +183,7 @@ impl Outbox {
             }
             Urgency::Now | Urgency::OpeningRooms => has_waiting,
         };
+        // This also precedes sealing, so that no envelope is made for what the addressee has already.
         if (is_reachable || is_due)
             && let Some(room) = room
         {

@@ -110,6 +110,7 @@ impl Node {
         let proposed = relays::proposed(entry, proposal, &seen)?;
         let followed = if yes { proposed } else { None };
         let offer = relays.try_offer(Some(room), followed).await?;
+        // The proposal has another token for the present relay, which still takes the present token.
         if let Some(offer) = offer
             && let Some(present) = &entry.via.relay
             && offer.is_outdated
@@ -123,7 +124,7 @@ impl Node {
         Ok(())
     }
 
-    /// Returns what [`Node::accept`] takes: a private room's full name, and behind an `@` the address of its relay, if it has one.
+    /// Returns what [`Node::accept`] takes: a private room's full name, and after an `@` the address of its relay, if it has one.
     ///
     /// # Errors
     /// If the room is not private.

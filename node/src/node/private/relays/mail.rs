@@ -79,7 +79,8 @@ impl From<StoreError> for MailError {
 /// What the last exchange with a mailbox came to.
 #[derive(Clone, Default)]
 pub(super) struct MailProgress {
-    /// The tag's [version](LinkStatus::mail) at that time. `None` if the mailbox was not fetched to its end.
+    /// The tag's [version](LinkStatus::mail) at that time, which changes with new mail. `None` if the mailbox was not
+    /// fetched to its end.
     pub(super) fetched: Option<u64>,
     pub(super) has_more: bool,
     pub(super) failure: Option<MailError>,
@@ -155,11 +156,11 @@ impl RemoteMailbox {
         let mut skipped = before.skipped.filter(|skipped| Some(skipped.roster_len) == roster_len);
         let may_open_skipped = before.skipped.is_some() && skipped.is_none();
         let has_news = self.version != before.fetched;
-        let cursor = self.cursor(always_fetch || may_open_skipped || has_news).await;
+        let cursor = self.prepare_fetch(always_fetch || may_open_skipped || has_news).await;
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
             let Some(cursor) = cursor? else { return Ok(false) };
-            // Mail is new if the room had reached the end of this mailbox before.
+            // Mail is new, and no backlog, if the room had reached the end of this mailbox before.
             let was_read_before = cursor > 0;
             let is_new_mail = was_read_before && !before.has_more;
             self.fetch(cursor, is_new_mail, &mut skipped).await
@@ -186,8 +187,8 @@ impl RemoteMailbox {
     }
 
     /// Returns the position from which to fetch, or `None` if nothing is to be fetched. A mailbox that is new to the
-    /// room is always fetched, and a known one only if it `is_due`.
-    async fn cursor(&self, is_due: bool) -> Result<Option<u64>, StoreError> {
+    /// room is recorded and always fetched, and a known one only if it `is_due`.
+    async fn prepare_fetch(&self, is_due: bool) -> Result<Option<u64>, StoreError> {
         if let Some(cursor) = self.slot.store.cursor(self.slot.number, self.id).await? {
             return Ok(is_due.then_some(cursor));
         }
@@ -234,6 +235,7 @@ impl RemoteMailbox {
         let Some(Response::Page { items, last, more }) = response else { return Err(MailError::of(response)) };
         let opened: Vec<_> = items.iter().filter_map(|item| self.open(item, roster.as_ref())).collect();
         let unopened = items.len() - opened.len();
+        // In a team, such an item is no cause for a warning: a later roster may open it.
         if unopened > 0 && roster.is_none() {
             let room = &self.slot.name;
             tracing::warn!(%room, relay = self.place, count = unopened, "items that no member has sealed are ignored");
@@ -261,7 +263,7 @@ impl RemoteMailbox {
         let store = &self.slot.store;
         let room = self.slot.number;
         let is_nick_renewed = store.renew_nick(room).await?;
-        // The nick is renewed once a day, and the move goes by the same schedule.
+        // The relay deletes old items, so the user's nick is deposited again once a day, and the move with it.
         if is_nick_renewed {
             self.renew_move().await?;
         }
@@ -279,6 +281,7 @@ impl RemoteMailbox {
             }
             return Ok(false);
         }
+        // The relay may have a removal, after which the present key must not be used.
         let awaits_roster = self.slot.access.team().is_some_and(|team| !self.client.rosters.is_fetched(team));
         if awaits_roster {
             return Ok(false);
@@ -310,7 +313,7 @@ impl RemoteMailbox {
         let Some(earlier) = plan.earlier.get(&topic) else { return Ok(()) };
         let Some(entry) = account.rooms.get(topic) else { return Ok(()) };
         let departed_ms = entry.departure().map_or(0, |departure| departure.at_ms);
-        // Another device's clock may be behind.
+        // The envelopes since the move are wanted. A day is added, since another device may have dated them by a slow clock.
         let since = Timestamp::from_millis(departed_ms.saturating_sub(DAY_MS));
         let key = self.client.account.key().clone();
         let awaited = earlier.awaited.clone();

@@ -162,7 +162,8 @@ impl Relays {
                 }
                 relays.courier.run_once().await;
             });
-            // A caller that keeps this future without polling it must not hold up the rounds. The result says how far it came.
+            // A round holds a lock, so it gets its own task: the caller might stop polling. A timeout is no error, since
+            // the statuses say how far the exchange came.
             if let Err(error) = self.services.spawn(timeout(EXCHANGE_WAIT, exchanging)).await {
                 tracing::error!(%error, "the exchange with relays crashed");
             }
@@ -186,7 +187,7 @@ impl Relays {
         }
         let mut changes = self.account.changes();
         let waiting = async {
-            while self.rounds.former().iter().any(FormerRelay::has_moved) {
+            while self.rounds.former().iter().any(FormerRelay::is_old_host) {
                 let Ok(()) = changes.changed().await else { break };
             }
         };

@@ -75,7 +75,7 @@ pub(super) struct FormerRelay {
 
 impl FormerRelay {
     /// Whether it is the room's present relay on another host.
-    pub(super) fn has_moved(&self) -> bool {
+    pub(super) fn is_old_host(&self) -> bool {
         self.room.via.relay.as_ref().is_some_and(|present| present.key() == self.address.key())
     }
 }
@@ -87,7 +87,7 @@ pub(super) struct MailRounds {
     progress: watch::Sender<BTreeMap<(u64, Tag), MailProgress>>,
     /// The addresses on [trial](super::trial), by the rooms' full names.
     trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
-    /// The former hosts of present relays that have not answered. At most one for each change by the user.
+    /// Where a relay has got a new host: the old hosts that have not answered. At most one for each change by the user.
     silent_hosts: watch::Sender<BTreeSet<RelayAddress>>,
     client: Arc<MailboxClient>,
     rosters: Arc<RosterMail>,
@@ -216,7 +216,7 @@ impl MailRounds {
         let mut former = self.former();
         former.retain(|relay| !self.silent_hosts.borrow().contains(&relay.address));
         let mut preferred: Vec<RelayAddress> = self.trials.borrow().values().cloned().collect();
-        preferred.extend(former.iter().filter(|relay| relay.has_moved()).map(|relay| relay.address.clone()));
+        preferred.extend(former.iter().filter(|relay| relay.is_old_host()).map(|relay| relay.address.clone()));
 
         let mut links = WantedLinks { preferred, wanted: BTreeMap::new() };
         for Relayed { slot, address } in self.relayed() {
@@ -272,7 +272,7 @@ impl MailRounds {
             }
             new_progress.insert((mailbox.id, mailbox.tag), after);
         }
-        // A deposit may have added a key to a roster.
+        // A deposit may have added a mailbox key to a roster, which the next round must deposit.
         let have_teams_changed = account_before.teams != self.account.read().teams;
         let has_more = have_teams_changed || new_progress.values().any(|progress| progress.has_more);
         self.progress.send_replace(new_progress);
@@ -303,7 +303,7 @@ impl MailRounds {
         } else {
             let has_failed = !matches!(link.state, RelayState::Connecting | RelayState::Offline);
             // A relay has only one link, so a silent old host must make way for the new one.
-            if former.has_moved() && has_failed {
+            if former.is_old_host() && has_failed {
                 let is_new = self.silent_hosts.send_if_modified(|silent_hosts| silent_hosts.insert(address.clone()));
                 if is_new {
                     self.relay_work.notify_one();

@@ -37,7 +37,7 @@ impl<'a> Trial<'a> {
             let Some(status) = statuses.into_iter().find(|status| status.room == *room.name()) else {
                 return Ok(trial);
             };
-            // Another room's token may keep the link up.
+            // All rooms at a relay share one link. If that works only by another room's token, this token is not valid.
             let link = link_status(&relays.network, relay);
             let has_other_token = link.welcome.is_some_and(|(token, _)| token != relay.token());
             if has_other_token {
