@@ -75,7 +75,7 @@ pub(crate) struct Route {
 
 /// What the node needs to know of a connected peer to decide on its admission.
 #[derive(Clone, Debug)]
-pub(crate) struct PeerInfo {
+pub(crate) struct PeerAtGate {
     pub(crate) peer: PeerId,
     pub(crate) route: Route,
     /// Known from the peer's first enter, for whichever room.
@@ -122,7 +122,7 @@ struct GateState {
 
 #[derive(Debug)]
 struct PeerAccess {
-    info: PeerInfo,
+    info: PeerAtGate,
     /// Whether the signature of an enter was checked. A peer gets one try.
     is_checked: bool,
     /// The rooms to which the peer has subscribed, open here or not. Gossip limits their number.
@@ -143,7 +143,7 @@ struct Admission {
 impl PeerAccess {
     fn new(peer: PeerId, route: Route) -> Self {
         Self {
-            info: PeerInfo { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
+            info: PeerAtGate { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
             is_checked: false,
             topics: BTreeSet::new(),
             known_to_gossip: BTreeSet::new(),
@@ -199,7 +199,7 @@ impl Gate {
     }
 
     /// The peers that wait for a public room, or have answered at an address that the user gave.
-    pub(crate) fn candidates(&self) -> Vec<PeerInfo> {
+    pub(crate) fn candidates(&self) -> Vec<PeerAtGate> {
         let state = self.state();
         let mut candidates = Vec::with_capacity(state.peers.len());
         for connected in state.peers.values() {
@@ -224,7 +224,7 @@ impl Gate {
 
         let mut cases = Vec::new();
         for PeerAccess { info, known_to_gossip, admitted, .. } in state.peers.values() {
-            let PeerInfo { peer, route, author, waits_for, .. } = info;
+            let PeerAtGate { peer, route, author, waits_for, .. } = info;
             let mut topics = earlier_topics.clone();
             if route.is_far || !state.has_homes {
                 topics.extend(waits_for.iter().filter(|topic| state.is_public(topic)));

@@ -73,7 +73,7 @@ pub(crate) use discovery::rundir::neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use files::{FileReply, FileRequest, REQUESTS_PER_PEER};
-pub(crate) use gate::{AdmissionCase, ArrivalRoute, Gate, Guard, PeerInfo, Route};
+pub(crate) use gate::{AdmissionCase, ArrivalRoute, Gate, Guard, PeerAtGate, Route};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
