@@ -81,7 +81,7 @@ pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), Pri
             let partner = get_or_add(step, author, Standing::Accepted, &people)?;
             partner.trust = trust;
         }
-        ContactInput::Rebind(nick, author, seen) => rebind(step, &nick, author, &seen)?,
+        ContactInput::Rebind(nick, author, observed) => rebind(step, &nick, author, &observed)?,
     }
     Ok(())
 }
@@ -105,12 +105,12 @@ pub(super) fn allow(step: &mut Step<'_>, author: AuthorId, people: &People) -> R
 }
 
 /// Makes a contact of somebody who is to get a secret.
-pub(super) fn add_invitee(step: &mut Step<'_>, author: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
-    if seen.is_retired(author) {
+pub(super) fn add_invitee(step: &mut Step<'_>, author: AuthorId, observed: &Observed) -> Result<(), PrivateError> {
+    if observed.is_retired(author) {
         return Err(PrivateError::Retired(author));
     }
     check_unblocked(&step.account.rooms, author)?;
-    allow(step, author, &seen.people)
+    allow(step, author, &observed.people)
 }
 
 fn check_unblocked(rooms: &Rooms, author: AuthorId) -> Result<(), PrivateError> {
@@ -290,11 +290,11 @@ impl FoundPerson {
 }
 
 /// Moves a name to another key. Only aliases change: history, trust and reading position stay with their keys.
-fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
+fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, observed: &Observed) -> Result<(), PrivateError> {
     let me = step.account.me;
     let name = Alias::of_nick(without_prefix(nick)).ok_or_else(|| unknown(nick))?;
     let bound = bound_contact(&step.account.rooms, &name);
-    let called = seen.people.called_in_rooms(&name);
+    let called = observed.people.called_in_rooms(&name);
     if name.is_notes() || bound.is_some_and(|bound| bound.author == me) {
         return Err(PrivateError::Key(me));
     }
@@ -303,20 +303,20 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     }
     // The name may go to the key that has it now, to one that had it before, or to one that a retirement offers.
     let may_pass_name_on = |bound: &Partner| {
-        let is_offered = seen
+        let is_offered = observed
             .retirements
             .iter()
             .any(|retirement| retirement.author == bound.author && retirement.offered.contains(&author));
         is_offered || bound.author == author || bound.former.contains(&author)
     };
-    let may_have_name = bound.is_some_and(may_pass_name_on) || seen.people.called(&name).contains(&author);
+    let may_have_name = bound.is_some_and(may_pass_name_on) || observed.people.called(&name).contains(&author);
     if !may_have_name {
         return Err(PrivateError::NoNamesake { nick: name.label().to_owned(), author });
     }
     // The keys that lose the nick no longer count as the author's namesakes.
     let former = bound.map(|bound| bound.author).into_iter().chain(called);
     let former = former.filter(|other| *other != author).take(MAX_FORMER_KEYS).collect::<BTreeSet<_>>();
-    add_invitee(step, author, seen)?;
+    add_invitee(step, author, observed)?;
 
     let rooms = &mut step.account.rooms;
     for partner in rooms.iter_mut().filter_map(|entry| entry.partner.as_mut()) {

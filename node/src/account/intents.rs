@@ -91,7 +91,7 @@ impl Intent {
 
     /// Returns the messages of an announcement, an invitation or a proposal. They follow from the account as it is now, so nobody
     /// gets a secret who was blocked or removed since the intent was made.
-    pub(crate) fn posts(&self, account: &Account, seen: &Observed) -> Vec<IntentMessage> {
+    pub(crate) fn posts(&self, account: &Account, observed: &Observed) -> Vec<IntentMessage> {
         let entry = account.rooms.get(self.room().topic);
         let mut posts = Vec::new();
         let mut post = |room: &SecretName, kind: u32, body| {
@@ -106,7 +106,7 @@ impl Intent {
                 post(room, kind::MOVED, Moved { successor: *successor, left_out: left_out.clone() }.body());
                 // Older releases show no move, so a text follows. A room that forgets needs none: they cannot join one.
                 if room.expose().lifetime().is_none() {
-                    post(room, kind::TEXT, farewell(room, left_out, &seen.people).into_bytes());
+                    post(room, kind::TEXT, farewell(room, left_out, &observed.people).into_bytes());
                 }
             }
             (IntentKind::Invite { room, replaces, invited, to }, Some(entry)) => {
@@ -115,11 +115,11 @@ impl Intent {
                     replaces: replaces.unwrap_or_default(),
                     invited: invited.clone(),
                 };
-                let invitees = to.iter().filter(|to| members::may_be_invited(account, seen, **to));
+                let invitees = to.iter().filter(|to| members::may_be_invited(account, observed, **to));
                 for conversation in invitees.filter_map(|to| account.rooms.conversation_with(*to)) {
                     // The relay goes in a message of its own, so that older releases still read the invitation. A room
                     // without a relay needs that message only to take back an earlier one.
-                    let needs_via = entry.via.relay.is_some() || !seen.vias(room, conversation.topic()).is_empty();
+                    let needs_via = entry.via.relay.is_some() || !observed.vias(room, conversation.topic()).is_empty();
                     if needs_via {
                         post(&conversation.name, kind::VIA, via(entry));
                     }
@@ -141,7 +141,7 @@ impl Intent {
             }
             // A removed member must not learn a relay's address. A proposal to use no relay has none, so it is always posted.
             (IntentKind::Propose(room), Some(entry))
-                if entry.via.relay.is_none() || !has_removed_reader(account, seen, entry) =>
+                if entry.via.relay.is_none() || !has_removed_reader(account, observed, entry) =>
             {
                 post(room, kind::VIA, via(entry));
             }
@@ -152,12 +152,12 @@ impl Intent {
 }
 
 /// Whether somebody who was removed may read a room: it has a successor, belongs to a team, or a member has moved on.
-pub(super) fn has_removed_reader(account: &Account, seen: &Observed, room: &RoomEntry) -> bool {
+pub(super) fn has_removed_reader(account: &Account, observed: &Observed, room: &RoomEntry) -> bool {
     if !room.is_current() {
         return true;
     }
-    let pending = invitations::pending(account, seen);
-    !moves::of(account, seen, &pending, room).is_empty()
+    let pending = invitations::pending(account, observed);
+    !moves::of(account, observed, &pending, room).is_empty()
 }
 
 /// Takes back the unsent invitations to a room that has just got a successor. Those who come along are invited

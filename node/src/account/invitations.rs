@@ -95,19 +95,19 @@ pub(crate) struct Pending<'a> {
 }
 
 /// Returns the pending invitations, the oldest first, except those to rooms whose members have moved on.
-pub(crate) fn pending<'a>(account: &'a Account, seen: &'a Observed) -> Vec<Pending<'a>> {
-    let received = seen
+pub(crate) fn pending<'a>(account: &'a Account, observed: &'a Observed) -> Vec<Pending<'a>> {
+    let received = observed
         .invitations
         .iter()
-        .filter(|invitation| invitation.author != account.me && !seen.is_retired(invitation.author));
-    let mut all: Vec<_> = received.filter_map(|invitation| Pending::of(&account.rooms, seen, invitation)).collect();
+        .filter(|invitation| invitation.author != account.me && !observed.is_retired(invitation.author));
+    let mut all: Vec<_> = received.filter_map(|invitation| Pending::of(&account.rooms, observed, invitation)).collect();
     all.sort_by_key(|pending| pending.key);
     all
 }
 
 impl<'a> Pending<'a> {
     /// Returns `None` if the invitation is declined, accepted or outdated, or its sender is blocked.
-    fn of(rooms: &'a Rooms, seen: &Observed, invitation: &'a ObservedMessage<Invite>) -> Option<Self> {
+    fn of(rooms: &'a Rooms, observed: &Observed, invitation: &'a ObservedMessage<Invite>) -> Option<Self> {
         let ObservedMessage { room, key, author: from, ref content } = *invitation;
         let conversation = rooms.get(room).filter(|entry| !entry.declined.contains(&key))?;
         let partner = conversation.partner.as_ref()?;
@@ -126,31 +126,31 @@ impl<'a> Pending<'a> {
             return None;
         }
 
-        let replaces = content.replaces.map(|mark| trace_back(rooms, seen, mark));
+        let replaces = content.replaces.map(|mark| trace_back(rooms, observed, mark));
         // A room that the user has left still has its own alias, so it replaces no other.
         let relation = if is_invited_after_leaving { None } else { Relation::of(rooms, &content.room, replaces) };
         let is_outdated = match relation {
             Some(Relation::Predecessor(_)) => true,
             // The sender may have given up the rival, and have joined the user's room.
-            Some(Relation::Rival(room)) => seen.has_joined_since(invitation, room),
+            Some(Relation::Rival(room)) => observed.has_joined_since(invitation, room),
             Some(Relation::Successor(_)) | None => false,
         };
         if is_outdated {
             return None;
         }
-        let relay = relay_of(seen, invitation);
+        let relay = relay_of(observed, invitation);
         Some(Self { key, from, conversation, content, replaces, relation, relay })
     }
 
-    pub(crate) fn describe(&self, account: &Account, seen: &Observed) -> Invitation {
+    pub(crate) fn describe(&self, account: &Account, observed: &Observed) -> Invitation {
         let replaced = self.relation.and_then(Relation::replaced).and_then(|room| account.rooms.get(room));
         Invitation {
             key: self.key,
             via: self.conversation.alias.name(),
-            from: seen.people.person(self.from),
+            from: observed.people.person(self.from),
             label: self.content.room.expose().label().to_owned(),
             replaces: replaced.map(|entry| entry.alias.name()),
-            invited: seen.people.persons(&self.content.invited),
+            invited: observed.people.persons(&self.content.invited),
             lifetime: self.content.room.expose().lifetime(),
             relay: self.relay.as_ref().map(RelayAddress::place),
             is_team: false,
@@ -159,12 +159,12 @@ impl<'a> Pending<'a> {
 }
 
 /// Follows invitations back through the rooms that the user has skipped, towards a room that the account has.
-fn trace_back(rooms: &Rooms, seen: &Observed, mut mark: Mark) -> Mark {
+fn trace_back(rooms: &Rooms, observed: &Observed, mut mark: Mark) -> Mark {
     for _ in 0..MAX_SKIPPED {
         if rooms.marked(&mark).is_some() {
             break;
         }
-        let mut to_room = seen.invitations.iter().filter(|invitation| invitation.content.room.mark == mark);
+        let mut to_room = observed.invitations.iter().filter(|invitation| invitation.content.room.mark == mark);
         let Some(before) = to_room.find_map(|invitation| invitation.content.replaces) else { break };
         mark = before;
     }
@@ -173,16 +173,16 @@ fn trace_back(rooms: &Rooms, seen: &Observed, mut mark: Mark) -> Mark {
 
 /// The relay that the sender has last named before an invitation.
 fn relay_of(
-    seen: &Observed,
+    observed: &Observed,
     ObservedMessage { room, key, author, content }: &ObservedMessage<Invite>,
 ) -> Option<RelayAddress> {
-    let vias = seen.vias(&content.room, *room);
+    let vias = observed.vias(&content.room, *room);
     let via = vias.iter().find(|via| via.author == *author && via.key < *key)?;
     via.content.relay.clone()
 }
 
-pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<(), PrivateError> {
-    let pending = pending(&step.account, seen);
+pub(super) fn decline(step: &mut Step<'_>, key: Key, observed: &Observed) -> Result<(), PrivateError> {
+    let pending = pending(&step.account, observed);
     let (conversation, keys) = match pending.iter().find(|invitation| invitation.key == key) {
         Some(declined) => {
             let same = pending.iter().filter(|invitation| {
@@ -191,8 +191,9 @@ pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<
             (declined.conversation.topic(), same.map(|invitation| invitation.key).collect())
         }
         None => {
-            let to_team =
-                teams::invitations::pending(&step.account, seen).into_iter().find(|invitation| invitation.key == key);
+            let to_team = teams::invitations::pending(&step.account, observed)
+                .into_iter()
+                .find(|invitation| invitation.key == key);
             (to_team.ok_or(PrivateError::NoInvitation)?.room, vec![key])
         }
     };
@@ -205,8 +206,8 @@ pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<
 
 /// Notes which invitations to a room have come so far, so that a later one is recognised as new. Dates cannot tell
 /// that, because clocks differ.
-pub(super) fn note_before_leaving(entry: &mut RoomEntry, seen: &Observed) {
-    let before = seen
+pub(super) fn note_before_leaving(entry: &mut RoomEntry, observed: &Observed) {
+    let before = observed
         .invitations
         .iter()
         .filter(|invitation| invitation.content.room == entry.name)
@@ -216,10 +217,10 @@ pub(super) fn note_before_leaving(entry: &mut RoomEntry, seen: &Observed) {
 }
 
 /// Calls [`note_before_leaving`] for the rooms that were left on another device, or with an older release.
-pub(super) fn note_left_rooms(rooms: &mut Rooms, seen: &Observed) {
+pub(super) fn note_left_rooms(rooms: &mut Rooms, observed: &Observed) {
     for entry in rooms.iter_mut() {
         if entry.membership == Membership::Left && entry.invited_before.is_none() {
-            note_before_leaving(entry, seen);
+            note_before_leaving(entry, observed);
         }
     }
 }

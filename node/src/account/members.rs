@@ -19,10 +19,10 @@ use crate::model::{
 };
 
 /// Who was invited to a room by the user, or together with them.
-pub(crate) fn invited(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<AuthorId> {
+pub(crate) fn invited(account: &Account, observed: &Observed, room: Topic) -> BTreeSet<AuthorId> {
     let mut all: BTreeSet<AuthorId> =
         account.intents.iter().flat_map(|intent| intent.invitees(room)).copied().collect();
-    for invitation in seen.invitations.iter().filter(|invitation| invitation.content.room.topic == room) {
+    for invitation in observed.invitations.iter().filter(|invitation| invitation.content.room.topic == room) {
         if let Some(conversation) = account.rooms.get(invitation.room)
             && let Some(partner) = &conversation.partner
         {
@@ -35,37 +35,39 @@ pub(crate) fn invited(account: &Account, seen: &Observed, room: Topic) -> BTreeS
 }
 
 /// The others who have joined a room, have written or are online there, or are invited.
-pub(super) fn all(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<AuthorId> {
-    let mut all = invited(account, seen, room);
-    all.extend(seen.people.in_room(room).into_iter().filter(|author| *author != account.me));
+pub(super) fn all(account: &Account, observed: &Observed, room: Topic) -> BTreeSet<AuthorId> {
+    let mut all = invited(account, observed, room);
+    all.extend(observed.people.in_room(room).into_iter().filter(|author| *author != account.me));
     all
 }
 
 /// The authors of an earlier room whom the mover has neither invited nor left out, having not heard of them yet.
 /// Only the mover's invitation tells who was invited, so without it nobody is returned.
-pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &RoomEntry) -> BTreeSet<AuthorId> {
+pub(super) fn overlooked(account: &Account, observed: &Observed, earlier: &RoomEntry) -> BTreeSet<AuthorId> {
     let Some(successor) = earlier.successor() else { return BTreeSet::new() };
-    let invitation = seen.invitations.iter().find(|invitation| invitation.content.room == *successor);
+    let invitation = observed.invitations.iter().find(|invitation| invitation.content.room == *successor);
     let Some(invitation) = invitation else { return BTreeSet::new() };
-    let mut moves = seen.moves_in(earlier.topic());
+    let mut moves = observed.moves_in(earlier.topic());
     let is_from_mover =
         moves.any(|moved| moved.content.successor == successor.mark && moved.author == invitation.author);
     if !is_from_mover {
         return BTreeSet::new();
     }
-    let mut rest = &seen.people.in_room(earlier.topic()) - &all(account, seen, successor.topic);
-    rest.retain(|author| may_be_invited(account, seen, *author) && !is_removed(account, seen, earlier, *author));
+    let mut rest = &observed.people.in_room(earlier.topic()) - &all(account, observed, successor.topic);
+    rest.retain(|author| {
+        may_be_invited(account, observed, *author) && !is_removed(account, observed, earlier, *author)
+    });
     rest
 }
 
 /// Whether a move that has led to this room, or on from it, has left an author out, and they were not let in again.
-pub(super) fn is_removed(account: &Account, seen: &Observed, room: &RoomEntry, author: AuthorId) -> bool {
+pub(super) fn is_removed(account: &Account, observed: &Observed, room: &RoomEntry, author: AuthorId) -> bool {
     // Without the current room, nobody is known to be a member.
     let Some(current) = account.rooms.current_after(room) else { return true };
     let earlier = account.rooms.earlier(current);
-    let mut moves = earlier.iter().flat_map(|room| seen.moves_in(room.full_name.topic));
+    let mut moves = earlier.iter().flat_map(|room| observed.moves_in(room.full_name.topic));
     let was_left_out = moves.any(|moved| moved.content.left_out.contains(&author));
-    was_left_out && !all(account, seen, current.topic()).contains(&author)
+    was_left_out && !all(account, observed, current.topic()).contains(&author)
 }
 
 /// The members that a room has beyond those whom its own messages and invitations show.
@@ -79,29 +81,29 @@ pub(super) enum Presumed {
 /// they are taken to be those of the earlier rooms, without those whom the moves have left out.
 ///
 /// If the room is no such successor, nobody is presumed.
-pub(super) fn presumed(account: &Account, seen: &Observed, room: Topic) -> Presumed {
+pub(super) fn presumed(account: &Account, observed: &Observed, room: Topic) -> Presumed {
     let Some(entry) = account.rooms.get(room) else { return Presumed::Members(BTreeSet::new()) };
     let mut members = BTreeSet::new();
     let mut left_out = BTreeSet::new();
     let earlier_newest_first = account.rooms.earlier(entry);
     for Earlier { full_name: old, successor, .. } in earlier_newest_first {
         let is_from_other_device = account.rooms.get(old.topic).is_some_and(|entry| entry.followed_ms.is_some());
-        let has_invitation = || seen.invitations.iter().any(|invitation| invitation.content.room == successor);
+        let has_invitation = || observed.invitations.iter().any(|invitation| invitation.content.room == successor);
         if !is_from_other_device || has_invitation() {
             // The members of `successor` are known, so the rooms before it add nothing.
             break;
         }
-        let moved = seen.moves_in(old.topic).find(|moved| moved.content.successor == successor.mark);
+        let moved = observed.moves_in(old.topic).find(|moved| moved.content.successor == successor.mark);
         let Some(moved) = moved else { return Presumed::MoveMissing };
         left_out.extend(&moved.content.left_out);
-        members.extend(all(account, seen, old.topic));
+        members.extend(all(account, observed, old.topic));
     }
     Presumed::Members(&members - &left_out)
 }
 
 /// Whether an invitation may be sent to an author.
-pub(crate) fn may_be_invited(account: &Account, seen: &Observed, author: AuthorId) -> bool {
-    account.rooms.standing_of(author) != Some(Standing::Blocked) && !seen.is_retired(author)
+pub(crate) fn may_be_invited(account: &Account, observed: &Observed, author: AuthorId) -> bool {
+    account.rooms.standing_of(author) != Some(Standing::Blocked) && !observed.is_retired(author)
 }
 
 /// Whether the author of a move was left out of the user's room, and has made another successor of the room before it.
@@ -128,37 +130,37 @@ pub(super) fn removed_by(moves: &[(Mark, Move)], me: AuthorId, removed: &[Author
 /// a reason why not.
 pub(crate) fn candidates(
     account: &Account,
-    seen: &Observed,
+    observed: &Observed,
     room: Topic,
     removed: &[AuthorId],
     others: &[AuthorId],
 ) -> BTreeMap<AuthorId, Option<Exclusion>> {
     let moves = match account.rooms.get(room) {
-        Some(entry) => moves::of(account, seen, &invitations::pending(account, seen), entry),
+        Some(entry) => moves::of(account, observed, &invitations::pending(account, observed), entry),
         None => Vec::new(),
     };
     let removed_before = removed_by(&moves, account.me, removed);
-    let presumed = match presumed(account, seen, room) {
+    let presumed = match presumed(account, observed, room) {
         Presumed::Members(members) => members,
         // Inviting too few is safe: a member can be invited later, but a secret cannot be taken back.
         Presumed::MoveMissing => BTreeSet::new(),
     };
-    let members = all(account, seen, room).into_iter().chain(presumed).chain(others.iter().copied());
+    let members = all(account, observed, room).into_iter().chain(presumed).chain(others.iter().copied());
     let remaining = members.filter(|author| *author != account.me && !removed.contains(author));
-    remaining.map(|author| (author, exclusion(account, seen, &removed_before, author))).collect()
+    remaining.map(|author| (author, exclusion(account, observed, &removed_before, author))).collect()
 }
 
 /// Why an author is not invited to a successor, if there is a reason.
 fn exclusion(
     account: &Account,
-    seen: &Observed,
+    observed: &Observed,
     removed_before: &BTreeSet<AuthorId>,
     author: AuthorId,
 ) -> Option<Exclusion> {
     let standing = account.rooms.standing_of(author);
-    let is_new_key_of_retired = seen.retirements.iter().any(|retirement| retirement.offered.contains(&author));
-    let is_guest = seen.people.nick_in_rooms(author).is_some_and(|nick| GuestId::is_nick(nick.as_bytes()));
-    if seen.is_retired(author) {
+    let is_new_key_of_retired = observed.retirements.iter().any(|retirement| retirement.offered.contains(&author));
+    let is_guest = observed.people.nick_in_rooms(author).is_some_and(|nick| GuestId::is_nick(nick.as_bytes()));
+    if observed.is_retired(author) {
         Some(Exclusion::Retired)
     } else if standing == Some(Standing::Blocked) {
         Some(Exclusion::Blocked)

@@ -106,19 +106,19 @@ pub(crate) enum AccountInput {
         room: SecretName,
         from: Option<AuthorId>,
         relay: Option<relays::Offer>,
-        seen: Arc<Observed>,
+        observed: Arc<Observed>,
     },
     Decline(Key, Arc<Observed>),
     Invite {
         room: Topic,
         to: AuthorId,
-        seen: Arc<Observed>,
+        observed: Arc<Observed>,
     },
     Move {
         room: RoomName,
         label: Label,
         members: Vec<AuthorId>,
-        seen: Arc<Observed>,
+        observed: Arc<Observed>,
     },
     /// Dismisses the moves of a current room, or stops waiting for the invitees of an earlier one.
     Dismiss(Topic, Arc<Observed>),
@@ -225,26 +225,26 @@ impl Step<'_> {
     fn apply(&mut self, input: AccountInput) -> Result<(), PrivateError> {
         match input {
             AccountInput::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
-            AccountInput::Adopt(room, seen) => successors::adopt(self, &room, &seen),
-            AccountInput::Accept { room, from, relay, seen } => {
+            AccountInput::Adopt(room, observed) => successors::adopt(self, &room, &observed),
+            AccountInput::Accept { room, from, relay, observed } => {
                 if let Some(from) = from {
-                    contacts::allow(self, from, &seen.people)?;
+                    contacts::allow(self, from, &observed.people)?;
                 }
-                successors::enter(self, &room, &seen);
+                successors::enter(self, &room, &observed);
                 if let Some(offer) = relay {
-                    relays::accept(self, &room, offer, &seen);
+                    relays::accept(self, &room, offer, &observed);
                 }
             }
-            AccountInput::Decline(key, seen) => invitations::decline(self, key, &seen)?,
-            AccountInput::Invite { room, to, seen } => successors::invite(self, room, to, &seen)?,
-            AccountInput::Move { room, label, members, seen } => {
-                successors::move_on(self, &room, &label, &members, &seen)?
+            AccountInput::Decline(key, observed) => invitations::decline(self, key, &observed)?,
+            AccountInput::Invite { room, to, observed } => successors::invite(self, room, to, &observed)?,
+            AccountInput::Move { room, label, members, observed } => {
+                successors::move_on(self, &room, &label, &members, &observed)?
             }
-            AccountInput::Dismiss(room, seen) => moves::dismiss(self, room, &seen),
+            AccountInput::Dismiss(room, observed) => moves::dismiss(self, room, &observed),
             AccountInput::Join(room) => self.account.rooms.set_joined(room, true),
-            AccountInput::Leave(room, seen) => {
+            AccountInput::Leave(room, observed) => {
                 self.account.rooms.set_joined(room, false);
-                self.edit(room, |entry| invitations::note_before_leaving(entry, &seen));
+                self.edit(room, |entry| invitations::note_before_leaving(entry, &observed));
             }
             AccountInput::Erase(room, author) => {
                 let is_thinning = author.is_some();
@@ -259,10 +259,10 @@ impl Step<'_> {
             AccountInput::Found(founding) => teams::commands::found(self, founding)?,
             AccountInput::JoinTeam(invitation, nick) => teams::invitations::accept(self, &invitation, nick)?,
             AccountInput::Team(team, input) => teams::handle(self, team, input)?,
-            AccountInput::Review(seen) => {
+            AccountInput::Review(observed) => {
                 teams::rooms::follow(self);
-                successors::follow_own_moves(self, &seen);
-                invitations::note_left_rooms(&mut self.account.rooms, &seen);
+                successors::follow_own_moves(self, &observed);
+                invitations::note_left_rooms(&mut self.account.rooms, &observed);
                 sharing::expire_baseline(self);
             }
             AccountInput::Told(room, authors) => self.edit(room, |entry| entry.note_told(authors)),

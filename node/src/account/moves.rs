@@ -37,10 +37,10 @@ impl MoveClaim {
 }
 
 /// Returns the moves that were neither followed nor dismissed, with the marks of their successors.
-pub(crate) fn open(account: &Account, seen: &Observed) -> Vec<(Mark, Move)> {
-    let pending = invitations::pending(account, seen);
+pub(crate) fn open(account: &Account, observed: &Observed) -> Vec<(Mark, Move)> {
+    let pending = invitations::pending(account, observed);
     let mut all: Vec<(Mark, Move)> = Vec::new();
-    for (mark, moved) in account.rooms.current().flat_map(|room| of(account, seen, &pending, room)) {
+    for (mark, moved) in account.rooms.current().flat_map(|room| of(account, observed, &pending, room)) {
         if all.iter().all(|(other, _)| *other != mark) {
             all.push((mark, moved));
         }
@@ -49,9 +49,14 @@ pub(crate) fn open(account: &Account, seen: &Observed) -> Vec<(Mark, Move)> {
 }
 
 /// Returns the open moves of one room, the oldest first.
-pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], room: &RoomEntry) -> Vec<(Mark, Move)> {
+pub(super) fn of(
+    account: &Account,
+    observed: &Observed,
+    pending: &[Pending<'_>],
+    room: &RoomEntry,
+) -> Vec<(Mark, Move)> {
     let earlier_moves: Vec<_> =
-        account.rooms.predecessors(&room.name).flat_map(|predecessor| seen.moves_in(predecessor.topic())).collect();
+        account.rooms.predecessors(&room.name).flat_map(|predecessor| observed.moves_in(predecessor.topic())).collect();
     let is_for_room =
         |invitation: &&Pending<'_>| invitation.relation.and_then(Relation::replaced) == Some(room.topic());
     let pending: Vec<_> = pending.iter().filter(is_for_room).collect();
@@ -63,10 +68,10 @@ pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], ro
         .min_by_key(|moved| moved.key);
 
     let mut moves = Vec::new();
-    for claim in open_claims(account, seen, room, &earlier_moves, &pending) {
+    for claim in open_claims(account, observed, room, &earlier_moves, &pending) {
         let successor = claim.moved.successor;
         let invitation = pending.iter().copied().find(|invitation| invitation.content.room.mark == successor);
-        moves.push((successor, describe(&claim, seen, room, invitation, followed)));
+        moves.push((successor, describe(&claim, observed, room, invitation, followed)));
     }
     moves
 }
@@ -74,13 +79,13 @@ pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], ro
 /// `earlier_moves` are the moves in the room's predecessors, and `pending` the invitations that would replace the room.
 fn open_claims(
     account: &Account,
-    seen: &Observed,
+    observed: &Observed,
     room: &RoomEntry,
     earlier_moves: &[&ObservedMessage<Moved>],
     pending: &[&Pending<'_>],
 ) -> Vec<MoveClaim> {
-    let mut claims = posted_claims(account, seen, room, earlier_moves);
-    for removal in bypassed_removals(account, seen, room) {
+    let mut claims = posted_claims(account, observed, room, earlier_moves);
+    for removal in bypassed_removals(account, observed, room) {
         if claims.iter().all(|claim| claim.moved.successor != removal.content.successor) {
             let is_rival = true;
             claims.push(MoveClaim::posted(removal, is_rival));
@@ -89,9 +94,9 @@ fn open_claims(
     // An invitation is a claim itself: older releases post none, and a full room takes none.
     for invitation in pending {
         if claims.iter().all(|claim| claim.moved.successor != invitation.content.room.mark) {
-            let mut claim = implied_claim(account, seen, invitation);
+            let mut claim = implied_claim(account, observed, invitation);
             // A removed member's room can only be a rival. But after two moves, its name passes for that of a successor.
-            claim.is_rival |= members::is_removed(account, seen, room, claim.author);
+            claim.is_rival |= members::is_removed(account, observed, room, claim.author);
             claims.push(claim);
         }
     }
@@ -104,7 +109,7 @@ fn open_claims(
 /// first, and whom the rival keeps although `followed` has left them out.
 fn describe(
     claim: &MoveClaim,
-    seen: &Observed,
+    observed: &Observed,
     room: &RoomEntry,
     invitation: Option<&Pending<'_>>,
     followed: Option<&ObservedMessage<Moved>>,
@@ -116,7 +121,7 @@ fn describe(
     {
         is_earlier = claim.key < followed.key;
         let taken_back = followed.content.left_out.iter().filter(|author| !claim.moved.left_out.contains(author));
-        kept = seen.people.persons(taken_back);
+        kept = observed.people.persons(taken_back);
     }
 
     let present_host = room.via.relay.as_ref().map(relays::host);
@@ -126,8 +131,8 @@ fn describe(
     };
     Move {
         room: room.alias.name(),
-        by: seen.people.person(claim.author),
-        left_out: seen.people.persons(&claim.moved.left_out),
+        by: observed.people.person(claim.author),
+        left_out: observed.people.persons(&claim.moved.left_out),
         invitation: invitation.map(|invitation| invitation.key),
         is_rival: claim.is_rival,
         is_earlier,
@@ -139,14 +144,14 @@ fn describe(
 /// Returns the moves in a room, and its rivals among the moves in its predecessors.
 fn posted_claims(
     account: &Account,
-    seen: &Observed,
+    observed: &Observed,
     room: &RoomEntry,
     earlier_moves: &[&ObservedMessage<Moved>],
 ) -> Vec<MoveClaim> {
     let mut claims = Vec::new();
-    for moved in seen.moves_in(room.topic()).chain(earlier_moves.iter().copied()) {
+    for moved in observed.moves_in(room.topic()).chain(earlier_moves.iter().copied()) {
         let is_rival = earlier_moves.iter().any(|other| other.content.successor == moved.content.successor);
-        if is_open(account, seen, room, moved, is_rival) {
+        if is_open(account, observed, room, moved, is_rival) {
             claims.push(MoveClaim::posted(moved, is_rival));
         }
     }
@@ -156,7 +161,7 @@ fn posted_claims(
 /// Whether a posted move still concerns the user in this room.
 fn is_open(
     account: &Account,
-    seen: &Observed,
+    observed: &Observed,
     room: &RoomEntry,
     moved: &ObservedMessage<Moved>,
     is_rival: bool,
@@ -165,7 +170,7 @@ fn is_open(
     if moved.author != account.me {
         // A move in this room is open. One in a predecessor is open unless the user has its successor. Neither is,
         // if its author has gone to a rival and has come back.
-        let has_come_back = is_rival && seen.has_joined_since(moved, room.topic());
+        let has_come_back = is_rival && observed.has_joined_since(moved, room.topic());
         let is_posted_here = moved.room == room.topic();
         let is_unfollowed = successor.is_none();
         return (is_posted_here || is_unfollowed) && !has_come_back;
@@ -175,7 +180,7 @@ fn is_open(
         Some(successor) => leads_elsewhere(account, successor, room),
         // An own rival matters only if it has removed somebody who is a member here.
         None if is_rival => {
-            let members = members::all(account, seen, room.topic());
+            let members = members::all(account, observed, room.topic());
             members.iter().any(|member| moved.content.left_out.contains(member))
         }
         None => true,
@@ -188,21 +193,25 @@ fn leads_elsewhere(account: &Account, successor: &RoomEntry, room: &RoomEntry) -
 }
 
 /// Returns the moves, however far back, by which one member of this room has removed another, and which do not lead here.
-fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &RoomEntry) -> Vec<&'a ObservedMessage<Moved>> {
+fn bypassed_removals<'a>(
+    account: &Account,
+    observed: &'a Observed,
+    room: &RoomEntry,
+) -> Vec<&'a ObservedMessage<Moved>> {
     let rooms = &account.rooms;
     let earlier: Vec<&RoomEntry> =
         rooms.earlier(room).iter().filter_map(|earlier| rooms.get(earlier.full_name.topic)).collect();
     let mut removals = Vec::new();
-    for moved in earlier.iter().flat_map(|entry| seen.moves_in(entry.topic())) {
+    for moved in earlier.iter().flat_map(|entry| observed.moves_in(entry.topic())) {
         let mark = &moved.content.successor;
         let is_bypassed = rooms.marked(mark).is_none_or(|successor| leads_elsewhere(account, successor, room));
         // The user has dismissed the move, or its author has given it up.
         let is_settled_in =
-            |entry: &RoomEntry| entry.dismissed.contains(mark) || seen.has_joined_since(moved, entry.topic());
+            |entry: &RoomEntry| entry.dismissed.contains(mark) || observed.has_joined_since(moved, entry.topic());
         if !is_bypassed || earlier.iter().copied().chain([room]).any(is_settled_in) {
             continue;
         }
-        let members = members::all(account, seen, room.topic());
+        let members = members::all(account, observed, room.topic());
         let removes_member = moved.content.left_out.iter().any(|who| members.contains(who));
         if removes_member && members.contains(&moved.author) {
             removals.push(moved);
@@ -212,7 +221,7 @@ fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &RoomEntry
 }
 
 /// Derives a move from an invitation: whoever is in the replaced room and not invited is left out.
-fn implied_claim(account: &Account, seen: &Observed, invitation: &Pending<'_>) -> MoveClaim {
+fn implied_claim(account: &Account, observed: &Observed, invitation: &Pending<'_>) -> MoveClaim {
     let Pending { key, from, content, replaces, relation, .. } = *invitation;
     let mut left_out: Vec<AuthorId> = Vec::new();
     // An invitation without a list of members says nothing about who is left out.
@@ -220,21 +229,24 @@ fn implied_claim(account: &Account, seen: &Observed, invitation: &Pending<'_>) -
         && let Some(mark) = replaces
         && let Some(replaced) = account.rooms.marked(&mark)
     {
-        left_out.extend(seen.people.in_room(replaced.topic()));
+        left_out.extend(observed.people.in_room(replaced.topic()));
     }
     left_out.retain(|author| *author != from && !content.invited.contains(author));
     let moved = Moved { successor: content.room.mark, left_out };
     MoveClaim { key, author: from, moved, is_rival: matches!(relation, Some(Relation::Rival(_))) }
 }
 
-pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, seen: &Observed) {
+pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, observed: &Observed) {
     let account = &step.account;
     let Some(entry) = account.rooms.get(room) else { return };
     let marks = match entry.departure() {
         Some(_) if entry.has_stopped_waiting() => Vec::new(),
         // An earlier room has no moves to dismiss. Listing its own mark records that it no longer waits for invitees.
         Some(_) => vec![entry.name.mark],
-        None => of(account, seen, &invitations::pending(account, seen), entry).iter().map(|(mark, _)| *mark).collect(),
+        None => of(account, observed, &invitations::pending(account, observed), entry)
+            .iter()
+            .map(|(mark, _)| *mark)
+            .collect(),
     };
     step.edit(room, |entry| {
         entry.dismissed.extend(marks);

@@ -73,7 +73,7 @@ pub(crate) struct EarlierPlan {
 }
 
 impl EarlierPlan {
-    fn of(account: &Account, seen: &Observed, room: &RoomEntry, departure: &Departure, now_ms: u64) -> Self {
+    fn of(account: &Account, observed: &Observed, room: &RoomEntry, departure: &Departure, now_ms: u64) -> Self {
         let current = account.rooms.current_after(room).map(RoomEntry::topic);
         let is_waiting = room.is_joined() && !room.has_stopped_waiting();
 
@@ -85,13 +85,13 @@ impl EarlierPlan {
             }
         } else {
             if let Some(current) = current {
-                admitted = members::all(account, seen, current);
+                admitted = members::all(account, observed, current);
                 if is_waiting {
-                    awaited = yet_to_follow(account, seen, room, current, &admitted);
+                    awaited = yet_to_follow(account, observed, room, current, &admitted);
                 }
             }
             admitted.insert(account.me);
-            admitted.extend(members::overlooked(account, seen, room));
+            admitted.extend(members::overlooked(account, observed, room));
         }
 
         // The move is no longer spread once it is old, or too many have been told.
@@ -113,28 +113,28 @@ impl EarlierPlan {
 /// Those `invitees` of the room `current` who are still expected to come over from the earlier `room`.
 fn yet_to_follow(
     account: &Account,
-    seen: &Observed,
+    observed: &Observed,
     room: &RoomEntry,
     current: Topic,
     invitees: &BTreeSet<AuthorId>,
 ) -> BTreeSet<AuthorId> {
-    let mut followed = seen.people.in_room(current);
+    let mut followed = observed.people.in_room(current);
     // Whoever invites to a room is in it, even if none of their messages there has arrived.
-    for invitation in &seen.invitations {
+    for invitation in &observed.invitations {
         if invitation.content.room.topic == current {
             followed.insert(invitation.author);
         }
     }
     let mut awaited = invitees - &followed;
-    awaited.retain(|author| members::may_be_invited(account, seen, *author));
+    awaited.retain(|author| members::may_be_invited(account, observed, *author));
     if awaited.is_empty() {
         return awaited;
     }
 
     // Only those who were in this room, or in one before it, will look for the move here.
-    let mut old_members = members::all(account, seen, room.topic());
+    let mut old_members = members::all(account, observed, room.topic());
     for earlier in account.rooms.earlier(room) {
-        old_members.extend(members::all(account, seen, earlier.full_name.topic));
+        old_members.extend(members::all(account, observed, earlier.full_name.topic));
     }
     awaited.retain(|author| old_members.contains(author));
     awaited
@@ -163,17 +163,17 @@ pub(crate) struct Carriers {
 }
 
 impl AccessPlan {
-    pub(crate) fn of(account: &Account, seen: &Observed, now_ms: u64) -> Self {
+    pub(crate) fn of(account: &Account, observed: &Observed, now_ms: u64) -> Self {
         let mut plan = Self::default();
         plan.colleagues.insert(account.me);
         plan.colleagues.extend(account.teams.iter().flat_map(|team| team.policy(account.me).admitted));
 
-        let pending = invitations::pending(account, seen);
+        let pending = invitations::pending(account, observed);
         for room in account.rooms.iter() {
             if let Some(departure) = room.departure() {
-                plan.earlier.insert(room.topic(), EarlierPlan::of(account, seen, room, departure, now_ms));
+                plan.earlier.insert(room.topic(), EarlierPlan::of(account, observed, room, departure, now_ms));
             } else if room.is_current() {
-                plan.add_current(account, seen, &pending, room);
+                plan.add_current(account, observed, &pending, room);
             }
         }
         plan
@@ -182,13 +182,13 @@ impl AccessPlan {
     fn add_current(
         &mut self,
         account: &Account,
-        seen: &Observed,
+        observed: &Observed,
         pending: &[invitations::Pending<'_>],
         room: &RoomEntry,
     ) {
-        let moves = moves::of(account, seen, pending, room);
+        let moves = moves::of(account, observed, pending, room);
         for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
-            let members = members::all(account, seen, room.topic());
+            let members = members::all(account, observed, room.topic());
             let removes_member = moved.left_out.iter().any(|person| members.contains(&person.author));
             // A *rival* is another successor of this room's predecessor. It freezes this room only by removing a member.
             if !moved.is_rival || removes_member {
@@ -198,7 +198,7 @@ impl AccessPlan {
         }
         if room.is_joined() {
             let removed = members::removed_by(&moves, account.me, &[]);
-            self.colleagues.extend(seen.people.in_room(room.topic()).difference(&removed));
+            self.colleagues.extend(observed.people.in_room(room.topic()).difference(&removed));
         }
     }
 

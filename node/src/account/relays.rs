@@ -32,7 +32,7 @@ pub(crate) enum RelayInput {
     Answer {
         proposal: Key,
         yes: bool,
-        seen: Arc<Observed>,
+        observed: Arc<Observed>,
     },
     /// A former relay can be forgotten: it has the proposal of the new one, or does not answer.
     Parted(RelayAddress),
@@ -49,15 +49,15 @@ pub(crate) struct Offer {
 pub(super) fn handle(step: &mut Step<'_>, room: Topic, input: RelayInput) -> Result<(), PrivateError> {
     let Some(entry) = step.account.rooms.get(room).cloned() else { return Ok(()) };
     match input {
-        RelayInput::Set(relay, seen) => {
-            propose(step, &entry, relay, &seen);
-            follow_host(step, &entry, &seen);
+        RelayInput::Set(relay, observed) => {
+            propose(step, &entry, relay, &observed);
+            follow_host(step, &entry, &observed);
         }
-        RelayInput::Answer { proposal, yes, seen } => {
-            let proposed = proposed(&entry, proposal, &seen)?;
+        RelayInput::Answer { proposal, yes, observed } => {
+            let proposed = proposed(&entry, proposal, &observed)?;
             let relay = if yes { proposed } else { entry.via.relay.clone() };
             choose(step, &entry, relay, Some(proposal));
-            follow_host(step, &entry, &seen);
+            follow_host(step, &entry, &observed);
         }
         RelayInput::Parted(relay) => step.edit(room, |entry| entry.via.former.retain(|(former, _)| *former != relay)),
     }
@@ -65,36 +65,41 @@ pub(super) fn handle(step: &mut Step<'_>, room: Topic, input: RelayInput) -> Res
 }
 
 /// Returns the relay of a room's newest proposal, if that has this key.
-pub(crate) fn proposed(room: &RoomEntry, key: Key, seen: &Observed) -> Result<Option<RelayAddress>, PrivateError> {
-    match seen.proposal(&room.name) {
+pub(crate) fn proposed(room: &RoomEntry, key: Key, observed: &Observed) -> Result<Option<RelayAddress>, PrivateError> {
+    match observed.proposal(&room.name) {
         Some(newest) if newest.key == key => Ok(newest.content.relay.clone()),
         _ => Err(PrivateError::NoProposal(room.alias.name())),
     }
 }
 
 /// Whether choosing this relay, or none, calls for a new proposal to the members.
-fn is_news(room: &RoomEntry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
-    match seen.proposal(&room.name) {
+fn is_news(room: &RoomEntry, relay: &Option<RelayAddress>, observed: &Observed) -> bool {
+    match observed.proposal(&room.name) {
         Some(newest) => newest.content.relay != *relay,
         None => relay.is_some() || room.via.relay.is_some(),
     }
 }
 
 /// Whether proposing a relay would give its address to somebody who was removed.
-pub(crate) fn would_leak(account: &Account, room: &RoomEntry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
-    relay.is_some() && is_news(room, relay, seen) && intents::has_removed_reader(account, seen, room)
+pub(crate) fn would_leak(
+    account: &Account,
+    room: &RoomEntry,
+    relay: &Option<RelayAddress>,
+    observed: &Observed,
+) -> bool {
+    relay.is_some() && is_news(room, relay, observed) && intents::has_removed_reader(account, observed, room)
 }
 
 /// Sets a room's relay, and proposes it to the members unless that is needless or would leak the address.
-fn propose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, seen: &Observed) {
+fn propose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, observed: &Observed) {
     // Even if nothing can be proposed, the choice holds on this device.
-    if room.is_current() && is_news(room, &relay, seen) && !would_leak(&step.account, room, &relay, seen) {
+    if room.is_current() && is_news(room, &relay, observed) && !would_leak(&step.account, room, &relay, observed) {
         // Absent members still look at the present relay, so the proposal must be left there, too.
         let former = room.via.relay.clone().map(|former| (former, step.context.now_ms));
         step.edit(room.topic(), |entry| entry.via.former.extend(former));
         step.intend(IntentKind::Propose(room.name.clone()));
     }
-    choose(step, room, relay, seen.proposal(&room.name).map(|newest| newest.key));
+    choose(step, room, relay, observed.proposal(&room.name).map(|newest| newest.key));
 }
 
 /// Sets a room's relay. Its earlier rooms with the same relay follow, or they would keep the node at the old one.
@@ -125,7 +130,7 @@ pub(crate) fn host(relay: &RelayAddress) -> ([u8; 32], String) {
 }
 
 /// A node has one link to a relay's key. So if a room follows its relay to another host, the user's other rooms there do, too.
-fn follow_host(step: &mut Step<'_>, before: &RoomEntry, seen: &Observed) {
+fn follow_host(step: &mut Step<'_>, before: &RoomEntry, observed: &Observed) {
     let Some(old) = &before.via.relay else { return };
     let Some(after) = step.account.rooms.get(before.topic()) else { return };
     let Some(new) = after.via.relay.clone() else { return };
@@ -140,10 +145,10 @@ fn follow_host(step: &mut Step<'_>, before: &RoomEntry, seen: &Observed) {
         let mut message = format!("{} uses the same relay, and follows it to {}", room.alias, new.place());
         let has_same_token = room.via.relay.as_ref().is_some_and(|relay| relay.token() == new.token());
         if has_same_token {
-            propose(step, &room, Some(new.clone()), seen);
+            propose(step, &room, Some(new.clone()), observed);
         } else {
             // A token is replaced to shut somebody out, who may be a member of this room. So nothing is proposed.
-            choose(step, &room, Some(new.clone()), seen.proposal(&room.name).map(|newest| newest.key));
+            choose(step, &room, Some(new.clone()), observed.proposal(&room.name).map(|newest| newest.key));
             message += "; its members are not told the new address: `via` with the address does that";
         }
         step.warn("host-changed", message);
@@ -154,7 +159,7 @@ fn follow_host(step: &mut Step<'_>, before: &RoomEntry, seen: &Observed) {
 ///
 /// - The offer is outdated.
 /// - The room's proposals show that the members have changed from the offered relay to the present one.
-pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen: &Observed) {
+pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, observed: &Observed) {
     let Some(entry) = step.account.rooms.get(room.topic).cloned() else { return };
     let relay = Some(offer.relay);
     if offer.is_outdated {
@@ -163,7 +168,7 @@ pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen:
     }
 
     let current = &entry.via.relay;
-    let vias = seen.vias(room, room.topic);
+    let vias = observed.vias(room, room.topic);
     let newest = vias.first();
     let was_proposed = vias.iter().any(|via| via.content.relay == relay);
     let is_superseded = was_proposed && newest.is_some_and(|via| via.content.relay == *current);
@@ -173,16 +178,16 @@ pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen:
     // An offer that the room has never proposed is taken to be newer than all proposals, and overrules them.
     let answered = if was_proposed { None } else { newest.map(|via| via.key) };
     choose(step, &entry, relay, answered);
-    follow_host(step, &entry, seen);
+    follow_host(step, &entry, observed);
 }
 
 /// The newest proposal in each private room, unless it names the relay that the room has here.
-pub(crate) fn proposals(account: &Account, seen: &Observed) -> Vec<RelayProposal> {
-    account.rooms.current().filter_map(|entry| proposal_in(entry, seen)).collect()
+pub(crate) fn proposals(account: &Account, observed: &Observed) -> Vec<RelayProposal> {
+    account.rooms.current().filter_map(|entry| proposal_in(entry, observed)).collect()
 }
 
-fn proposal_in(entry: &RoomEntry, seen: &Observed) -> Option<RelayProposal> {
-    let newest = seen.proposal(&entry.name)?;
+fn proposal_in(entry: &RoomEntry, observed: &Observed) -> Option<RelayProposal> {
+    let newest = observed.proposal(&entry.name)?;
     let relay = newest.content.relay.as_ref();
     let current = entry.via.relay.as_ref();
     if !entry.is_joined() || relay == current {
@@ -192,7 +197,7 @@ fn proposal_in(entry: &RoomEntry, seen: &Observed) -> Option<RelayProposal> {
     Some(RelayProposal {
         room: entry.alias.name(),
         key: newest.key,
-        by: seen.people.person(newest.author),
+        by: observed.people.person(newest.author),
         relay: relay.map(RelayAddress::place),
         current: current.map(RelayAddress::place),
         is_new_token: relay.map(host) == current.map(host),

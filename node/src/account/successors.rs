@@ -47,17 +47,17 @@ pub(super) fn create(
 }
 
 /// Joins a private room. A newcomer writes their name, so that they are invited to a successor even if they only read.
-pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
+pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, observed: &Observed) {
     let was_abandoned = invitations::abandoned_ms(&step.account.rooms, room).is_some();
     if was_abandoned {
         // It is added anew, so that it takes the alias back from its rival.
         step.account.rooms.remove(room.topic);
     }
     let is_new = step.account.rooms.get(room.topic).is_none();
-    for between in skipped_rooms(&step.account, room, seen).iter().rev() {
-        adopt(step, between, seen);
+    for between in skipped_rooms(&step.account, room, observed).iter().rev() {
+        adopt(step, between, observed);
     }
-    adopt(step, room, seen);
+    adopt(step, room, observed);
     step.account.rooms.set_joined(room.topic, true);
     if is_new && step.account.rooms.get(room.topic).is_some_and(RoomEntry::is_current) {
         step.intend(IntentKind::Introduce(room.clone()));
@@ -66,8 +66,8 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
 
 /// Returns the rooms between a successor and the user's room, the latest first. The user needs them for their messages,
 /// and for the cuts of the rooms before them.
-fn skipped_rooms(account: &Account, room: &SecretName, seen: &Observed) -> Vec<SecretName> {
-    let mut pending = invitations::pending(account, seen);
+fn skipped_rooms(account: &Account, room: &SecretName, observed: &Observed) -> Vec<SecretName> {
+    let mut pending = invitations::pending(account, observed);
     pending.retain(|invitation| matches!(invitation.relation, Some(Relation::Successor(_))));
     let predecessor_of = |room: &SecretName| {
         let mark = pending
@@ -81,7 +81,7 @@ fn skipped_rooms(account: &Account, room: &SecretName, seen: &Observed) -> Vec<S
 }
 
 /// Gives a private room an alias, unless it has one.
-pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
+pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, observed: &Observed) {
     step.room = Some(room.topic);
     if step.account.rooms.get(room.topic).is_some() {
         return;
@@ -91,11 +91,11 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         return;
     }
 
-    let replaces = predecessor_mark(&step.account, room, seen);
+    let replaces = predecessor_mark(&step.account, room, observed);
     let now_ms = step.context.now_ms;
     let rooms = &mut step.account.rooms;
     match Relation::of(rooms, room, replaces) {
-        None => add_unrelated(step, room, replaces.and_then(|mark| seen.people.public_marked(&mark))),
+        None => add_unrelated(step, room, replaces.and_then(|mark| observed.people.public_marked(&mark))),
         Some(Relation::Predecessor(later)) => {
             // The user has a later room already, so this one begins as an earlier room.
             let mut entry = RoomEntry::new(room.clone(), Membership::Joined, None);
@@ -115,19 +115,19 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
 }
 
 /// Returns the alias that a room has, or would take over.
-pub(crate) fn alias_for(account: &Account, room: &SecretName, seen: &Observed) -> Option<RoomName> {
+pub(crate) fn alias_for(account: &Account, room: &SecretName, observed: &Observed) -> Option<RoomName> {
     if let Some(known) = account.rooms.get(room.topic) {
         return Some(known.alias.name());
     }
-    let relation = Relation::of(&account.rooms, room, predecessor_mark(account, room, seen))?;
+    let relation = Relation::of(&account.rooms, room, predecessor_mark(account, room, observed))?;
     let replaced_topic = relation.replaced()?;
     let replaced = account.rooms.get(replaced_topic)?;
     Some(replaced.alias.name())
 }
 
 /// Returns the mark of the room that this one continues. A pending invitation tells it, or else a move that leads here.
-fn predecessor_mark(account: &Account, room: &SecretName, seen: &Observed) -> Option<Mark> {
-    let pending = invitations::pending(account, seen);
+fn predecessor_mark(account: &Account, room: &SecretName, observed: &Observed) -> Option<Mark> {
+    let pending = invitations::pending(account, observed);
     let mut to_room = pending.iter().filter(|invitation| invitation.content.room == *room);
     if let Some(mark) = to_room.find_map(|invitation| invitation.replaces) {
         return Some(mark);
@@ -135,9 +135,9 @@ fn predecessor_mark(account: &Account, room: &SecretName, seen: &Observed) -> Op
 
     let may_lead_here = |old: Topic| match account.rooms.get(old) {
         Some(old) => private::may_follow(old.name.expose(), room.expose()).then_some(old.name.mark),
-        None => seen.people.public.get(&old).map(|old| old.mark),
+        None => observed.people.public.get(&old).map(|old| old.mark),
     };
-    let mut moves_here = seen.moves.iter().filter(|moved| moved.content.successor == room.mark);
+    let mut moves_here = observed.moves.iter().filter(|moved| moved.content.successor == room.mark);
     moves_here.find_map(|moved| may_lead_here(moved.room))
 }
 
@@ -163,10 +163,10 @@ fn announce(step: &mut Step<'_>, room: SecretName, successor: &SecretName, left_
 /// Follows the moves that the user has made on another device, which may be off or lost. A move has only the
 /// successor's mark, so this waits for an invitation with the full name. Moves after the key's retirement are a
 /// thief's, and are ignored.
-pub(super) fn follow_own_moves(step: &mut Step<'_>, seen: &Observed) {
+pub(super) fn follow_own_moves(step: &mut Step<'_>, observed: &Observed) {
     let me = step.account.me;
-    let mut own_moves: Vec<_> = seen.moves.iter().filter(|moved| moved.author == me).collect();
-    if let Some(retirement) = seen.retirements.iter().find(|retirement| retirement.author == me) {
+    let mut own_moves: Vec<_> = observed.moves.iter().filter(|moved| moved.author == me).collect();
+    if let Some(retirement) = observed.retirements.iter().find(|retirement| retirement.author == me) {
         own_moves.retain(|moved| moved.key.time < retirement.time);
     }
     own_moves.sort_by_key(|moved| moved.key);
@@ -180,7 +180,7 @@ pub(super) fn follow_own_moves(step: &mut Step<'_>, seen: &Observed) {
         if !is_due {
             continue;
         }
-        let mut named = seen.invitations.iter().map(|invitation| &invitation.content.room);
+        let mut named = observed.invitations.iter().map(|invitation| &invitation.content.room);
         let successor = named.find(|room| room.mark == mark && private::may_follow(old.name.expose(), room.expose()));
         if let Some(room) = successor {
             let now_ms = step.context.now_ms;
@@ -219,7 +219,7 @@ pub(super) fn move_on(
     room: &RoomName,
     label: &Label,
     members: &[AuthorId],
-    seen: &Observed,
+    observed: &Observed,
 ) -> Result<(), PrivateError> {
     let random = step.random();
     let (old, new) = names(&step.account.rooms, room, label, random)?;
@@ -230,8 +230,8 @@ pub(super) fn move_on(
         return Err(RoomError::Paused { room: room.clone(), why: HAS_SUCCESSOR.to_owned() }.into());
     }
 
-    let mut known = members::all(&step.account, seen, old.topic);
-    match members::presumed(&step.account, seen, old.topic) {
+    let mut known = members::all(&step.account, observed, old.topic);
+    match members::presumed(&step.account, observed, old.topic) {
         Presumed::Members(presumed) => known.extend(presumed),
         // The user would move on alone without meaning to.
         Presumed::MoveMissing if known.is_empty() && members.is_empty() => {
@@ -241,7 +241,7 @@ pub(super) fn move_on(
     }
     let invited: Vec<AuthorId> = members.iter().copied().filter(|author| *author != step.account.me).collect();
     for author in &invited {
-        open_conversation(step, *author, seen)?;
+        open_conversation(step, *author, observed)?;
     }
     let left_out = known.into_iter().filter(|author| !invited.contains(author)).collect();
 
@@ -267,14 +267,14 @@ pub(super) fn move_on(
     Ok(())
 }
 
-pub(super) fn open_conversation(step: &mut Step<'_>, with: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
-    contacts::add_invitee(step, with, seen)?;
+pub(super) fn open_conversation(step: &mut Step<'_>, with: AuthorId, observed: &Observed) -> Result<(), PrivateError> {
+    contacts::add_invitee(step, with, observed)?;
     step.set_room_joined(true);
     Ok(())
 }
 
-pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
-    open_conversation(step, to, seen)?;
+pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, observed: &Observed) -> Result<(), PrivateError> {
+    open_conversation(step, to, observed)?;
     let account = &step.account;
     let entry = account.rooms.get(room).ok_or(PrivateError::NoInvitation)?;
     // Older releases recognise a successor only by its predecessor's mark.
@@ -285,7 +285,7 @@ pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, seen: &Obse
         // The newcomer learns only from this list who has yet to follow. A move by the newcomer would otherwise leave
         // them out.
         invited.push(to);
-        invited.extend(members::all(account, seen, room).into_iter().filter(|member| *member != to));
+        invited.extend(members::all(account, observed, room).into_iter().filter(|member| *member != to));
         invited.truncate(MAX_INVITED);
     }
     let replaces = public_predecessor.or(private_predecessor);

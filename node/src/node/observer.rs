@@ -107,19 +107,19 @@ impl Observer {
 
     /// Reads the invitations, moves, choices of relays and retirements.
     pub(super) async fn messages(&self) -> Result<Observed, RoomError> {
-        let mut seen = Observed::default();
+        let mut observed = Observed::default();
         for message in self.store.account_messages().await? {
-            seen.add(message.room().topic(), message.key(), message.author(), message.kind(), message.body());
+            observed.add(message.room().topic(), message.key(), message.author(), message.kind(), message.body());
         }
-        seen.retirements = self.retirements.all();
-        Ok(seen)
+        observed.retirements = self.retirements.all();
+        Ok(observed)
     }
 
     /// Reads the [messages](Self::messages) and the [people](Self::people).
     pub(super) async fn all(&self) -> Result<Arc<Observed>, RoomError> {
         let reading = Box::pin(async {
-            let seen = self.messages().await?;
-            self.with_people(seen).await
+            let observed = self.messages().await?;
+            self.with_people(observed).await
         });
         reading.await
     }
@@ -128,23 +128,23 @@ impl Observer {
     pub(super) async fn relevant(&self) -> Result<Arc<Observed>, RoomError> {
         let account = self.account.read();
         let has_rooms = account.rooms.iter().next().is_some();
-        let seen = if has_rooms { Box::pin(self.messages()).await? } else { Observed::default() };
+        let observed = if has_rooms { Box::pin(self.messages()).await? } else { Observed::default() };
         let are_authors_needed = account.rooms.iter().any(plan_needs_authors);
         let has_far_peers = self.network.links().is_some_and(|links| !links.far_peers().is_empty());
-        if seen.has_messages() || are_authors_needed || has_far_peers {
-            Box::pin(self.with_people(seen)).await
+        if observed.has_messages() || are_authors_needed || has_far_peers {
+            Box::pin(self.with_people(observed)).await
         } else {
-            Ok(seen.into())
+            Ok(observed.into())
         }
     }
 
-    async fn with_people(&self, mut seen: Observed) -> Result<Arc<Observed>, RoomError> {
-        seen.people = self.people(None).await?;
+    async fn with_people(&self, mut observed: Observed) -> Result<Arc<Observed>, RoomError> {
+        observed.people = self.people(None).await?;
         for named in self.store.named(None).await? {
             let topic = RoomId::of(&named.room).topic();
-            seen.named.insert((topic, named.author), *named.times.end());
+            observed.named.insert((topic, named.author), *named.times.end());
         }
-        Ok(seen.into())
+        Ok(observed.into())
     }
 }
 

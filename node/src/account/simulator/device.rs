@@ -56,7 +56,7 @@ impl Keys for KeysOf {
 pub(super) struct Disk {
     pub(super) account: Account,
     history: BTreeMap<Topic, BTreeMap<Key, Rc<SimMessage>>>,
-    pub(super) seen: Arc<Observed>,
+    pub(super) observed: Arc<Observed>,
     /// The tokens of the intents that have posted, so that none posts twice.
     tokens: BTreeSet<(Topic, [u8; 16])>,
     /// The direct messages that wait for a carrier.
@@ -70,7 +70,7 @@ impl Disk {
         Self {
             account,
             history: BTreeMap::new(),
-            seen: Arc::default(),
+            observed: Arc::default(),
             tokens: BTreeSet::new(),
             unsealed: Vec::new(),
             outbox: Vec::new(),
@@ -85,11 +85,11 @@ impl Disk {
         let SimMessage { ref room, key, author, ref body } = **message;
         self.history.entry(room.topic).or_default().insert(key, message.clone());
         if let SimBody::Plain(kind, body) = body {
-            let seen = Arc::make_mut(&mut self.seen);
-            seen.add(room.topic, key, author, *kind, body);
+            let observed = Arc::make_mut(&mut self.observed);
+            observed.add(room.topic, key, author, *kind, body);
             if *kind == kind::NICK {
-                seen.people.add(room, [(author, &body[..])]);
-                let named = seen.named.entry((room.topic, author)).or_insert(key.time);
+                observed.people.add(room, [(author, &body[..])]);
+                let named = observed.named.entry((room.topic, author)).or_insert(key.time);
                 *named = key.time.max(*named);
             }
         }
@@ -200,7 +200,7 @@ impl SimDevice {
             Some(entry) if entry.standing() == Some(Standing::Blocked) => return Ok(false),
             Some(entry) if entry.is_joined() => {}
             _ => {
-                self.commit(AccountInput::Contact(ContactInput::Request(from, self.disk.seen.people.clone())))?;
+                self.commit(AccountInput::Contact(ContactInput::Request(from, self.disk.observed.people.clone())))?;
             }
         }
         Ok(true)
@@ -228,9 +228,9 @@ impl SimDevice {
             return Ok(());
         }
         self.carry_out_intents()?;
-        self.commit(AccountInput::Review(self.disk.seen.clone()))?;
+        self.commit(AccountInput::Review(self.disk.observed.clone()))?;
         self.share_decisions()?;
-        self.plan = AccessPlan::of(&self.disk.account, &self.disk.seen, self.now_ms);
+        self.plan = AccessPlan::of(&self.disk.account, &self.disk.observed, self.now_ms);
         self.seal();
         self.writes_at_upkeep = Some(self.writes);
         Ok(())
@@ -241,7 +241,7 @@ impl SimDevice {
             if let IntentKind::Introduce(room) = &intent.task {
                 self.post_once(room, kind::NICK, vec![self.me().0[0]], intent.token.0)?;
             }
-            for post in intent.posts(&self.disk.account, &self.disk.seen) {
+            for post in intent.posts(&self.disk.account, &self.disk.observed) {
                 self.post_once(&post.room, post.kind, post.body, post.token.0)?;
             }
             self.commit(AccountInput::Finished(vec![intent.token]))?;
@@ -252,7 +252,7 @@ impl SimDevice {
     /// Puts each waiting direct message into an envelope, in every room that can carry it through the relay.
     fn seal(&mut self) {
         for (to, message) in std::mem::take(&mut self.disk.unsealed) {
-            let carriers = self.plan.carriers(&self.disk.account, &self.disk.seen.people, to).relayed;
+            let carriers = self.plan.carriers(&self.disk.account, &self.disk.observed.people, to).relayed;
             if carriers.is_empty() {
                 self.disk.unsealed.push((to, message.clone()));
             }

@@ -26,7 +26,7 @@ fn moves_between(from: &SecretName, to: &SecretName) -> Option<i8> {
 
 /// Whether a device has a move that leaves out the outcast, in a room before this one.
 pub(super) fn knows_of_removal(device: &SimDevice, room: &SecretName) -> bool {
-    let mut removals = device.disk.seen.moves.iter().filter(|moved| moved.content.left_out.contains(&OUTCAST));
+    let mut removals = device.disk.observed.moves.iter().filter(|moved| moved.content.left_out.contains(&OUTCAST));
     removals.any(|moved| {
         let Some(old) = device.disk.account.rooms.get(moved.room) else { return false };
         moves_between(&old.name, room).is_some_and(|moves| moves > 0)
@@ -106,7 +106,7 @@ impl Oracle {
                 continue;
             }
             let has_secret = |device: &SimDevice| {
-                let invited = device.disk.seen.invitations.iter().map(|invitation| &invitation.content.room);
+                let invited = device.disk.observed.invitations.iter().map(|invitation| &invitation.content.room);
                 let mut rooms = device.disk.account.rooms.iter().map(|entry| &entry.name).chain(invited);
                 rooms.any(|room| moves_between(successor, room).is_some_and(|moves| moves >= 0))
             };

@@ -116,7 +116,12 @@ impl World {
             for device in others.iter_mut() {
                 let room = founder.disk.account.rooms.get(room).unwrap().name.clone();
                 let relay = Some(Offer { relay: relay.clone(), is_outdated: false });
-                device.commit(AccountInput::Accept { room, from: None, relay, seen: device.disk.seen.clone() })?;
+                device.commit(AccountInput::Accept {
+                    room,
+                    from: None,
+                    relay,
+                    observed: device.disk.observed.clone(),
+                })?;
             }
         }
         for device in &mut self.devices {
@@ -195,7 +200,7 @@ impl World {
             UserAction::ToggleBlock if me != OUTCAST => {
                 let blocks = device.disk.account.rooms.standing_of(OUTCAST) != Some(Standing::Blocked);
                 let input = if blocks { ContactInput::Block } else { ContactInput::Allow };
-                device.commit(AccountInput::Contact(input(OUTCAST, device.disk.seen.people.clone())))?;
+                device.commit(AccountInput::Contact(input(OUTCAST, device.disk.observed.people.clone())))?;
                 self.oracle.note_block(device, blocks);
             }
             UserAction::Link if has_space => {
@@ -217,7 +222,7 @@ impl World {
             UserAction::Wait { days } => {
                 self.pass(days * DAY_MS);
                 for device in &mut self.devices {
-                    device.plan = AccessPlan::of(&device.disk.account, &device.disk.seen, device.now_ms);
+                    device.plan = AccessPlan::of(&device.disk.account, &device.disk.observed, device.now_ms);
                 }
             }
             UserAction::Move { .. } | UserAction::ToggleBlock | UserAction::Link | UserAction::Restore => {}
@@ -261,14 +266,14 @@ impl World {
         let rooms: Vec<_> = account.rooms.current().collect();
         let Some(&room) = rooms.choose(&mut self.rng) else { return Ok(()) };
 
-        let seen = device.disk.seen.clone();
+        let observed = device.disk.observed.clone();
         let removed: &[AuthorId] = if removes { &[OUTCAST] } else { &[] };
-        let mut candidates = members::candidates(account, &seen, room.topic(), removed, &[]);
+        let mut candidates = members::candidates(account, &observed, room.topic(), removed, &[]);
         candidates.retain(|_, exclusion| exclusion.is_none());
         let members: Vec<AuthorId> = candidates.into_keys().collect();
         let has_outcast = members.contains(&OUTCAST);
         let label = Label(room.name.expose().label().parse().unwrap());
-        match device.commit(AccountInput::Move { room: room.alias.name(), label, members, seen }) {
+        match device.commit(AccountInput::Move { room: room.alias.name(), label, members, observed }) {
             Err(Stop::Violation(refusal)) if refusal.contains(MEMBERS_UNKNOWN) => {}
             successor => self.oracle.note_move(device, successor?.unwrap(), has_outcast),
         }
@@ -286,19 +291,19 @@ fn is_advised(device: &SimDevice, invitation: &Pending<'_>) -> bool {
     if !matches!(invitation.relation, Some(Relation::Rival(_))) {
         return true;
     }
-    let open = moves::open(&device.disk.account, &device.disk.seen);
+    let open = moves::open(&device.disk.account, &device.disk.observed);
     open.iter().any(|(mark, moved)| *mark == room.mark && moved.is_earlier)
 }
 
 fn accept_all(device: &mut SimDevice) -> Result<(), Stop> {
     loop {
-        let seen = device.disk.seen.clone();
-        let pending = invitations::pending(&device.disk.account, &seen);
+        let observed = device.disk.observed.clone();
+        let pending = invitations::pending(&device.disk.account, &observed);
         let Some(next) = pending.into_iter().find(|invitation| is_advised(device, invitation)) else { return Ok(()) };
         let room = next.content.room.clone();
         let from = Some(next.from);
         let relay = next.relay.map(|relay| Offer { relay, is_outdated: false });
-        device.commit(AccountInput::Accept { room, from, relay, seen })?;
+        device.commit(AccountInput::Accept { room, from, relay, observed })?;
         device.upkeep()?;
     }
 }

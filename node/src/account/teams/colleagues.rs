@@ -26,14 +26,14 @@ pub(crate) fn former(account: &Account) -> BTreeSet<AuthorId> {
     own_teams(account).flat_map(|record| record.team().former.keys().copied()).collect()
 }
 
-pub(crate) fn describe(account: &Account, seen: &Observed, author: AuthorId) -> Acquaintance {
+pub(crate) fn describe(account: &Account, observed: &Observed, author: AuthorId) -> Acquaintance {
     let mut known = Acquaintance {
-        person: seen.people.person(author),
+        person: observed.people.person(author),
         teams: Vec::new(),
         former_teams: Vec::new(),
         joined_ms: None,
         conversation: account.rooms.conversation_with(author).map(|entry| entry.alias.name()),
-        rooms: report::rooms_with(account, seen, author),
+        rooms: report::rooms_with(account, observed, author),
     };
     for record in own_teams(account) {
         let team = record.team();

@@ -36,7 +36,7 @@ pub(crate) enum TeamCommand {
     Invite {
         invitation: Invitation,
         to: Option<AuthorId>,
-        seen: Arc<Observed>,
+        observed: Arc<Observed>,
     },
     /// The user gives up their key. The owner lets the new one in, and hands over to it.
     Retire {
@@ -77,7 +77,7 @@ pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: TeamCommand) -> Resu
         TeamCommand::Change(TeamChange::Relay(relay), _) => set_relay(step, id, relay),
         TeamCommand::Change(change, tips) => apply_change(step, id, &change, tips),
         TeamCommand::Room { label, lifetime, from } => rooms::create(step, id, &label, lifetime, from.as_ref()),
-        TeamCommand::Invite { invitation, to, seen } => invitations::invite(step, invitation, to, &seen),
+        TeamCommand::Invite { invitation, to, observed } => invitations::invite(step, invitation, to, &observed),
         TeamCommand::Retire { heir, nick, tips } => retire(step, id, heir, nick, tips),
     }
 }

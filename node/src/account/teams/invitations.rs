@@ -66,7 +66,7 @@ pub(super) fn invite(
     step: &mut Step<'_>,
     invitation: Invitation,
     to: Option<AuthorId>,
-    seen: &Observed,
+    observed: &Observed,
 ) -> Result<(), PrivateError> {
     let id = invitation.team;
     // This also checks the user's role. If a check below fails, the whole step is dropped, and the entry with it.
@@ -78,10 +78,10 @@ pub(super) fn invite(
     }
     let Some(to) = to else { return Ok(()) };
     if record.team().role(to).is_some() {
-        let name = seen.people.person(to).nick.unwrap_or_else(|| to.short());
+        let name = observed.people.person(to).nick.unwrap_or_else(|| to.short());
         return Err(TeamError::IsMember(name).into());
     }
-    successors::open_conversation(step, to, seen)?;
+    successors::open_conversation(step, to, observed)?;
     let room = step.account.rooms.conversation_with(to).ok_or(PrivateError::Key(to))?.name.clone();
     step.intend(IntentKind::InviteToTeam { room, invitation });
     Ok(())
@@ -145,17 +145,17 @@ pub(super) fn judge(record: &TeamRecord, claim: &Claim, now_ms: u64) -> Option<R
 }
 
 /// The invitations that have come in conversations, and are neither accepted nor declined: of each sender and team, the newest.
-pub(crate) fn pending<'a>(account: &Account, seen: &'a Observed) -> Vec<&'a ObservedMessage<Invitation>> {
-    seen.team_invitations.iter().filter(|invitation| is_pending(account, seen, invitation)).collect()
+pub(crate) fn pending<'a>(account: &Account, observed: &'a Observed) -> Vec<&'a ObservedMessage<Invitation>> {
+    observed.team_invitations.iter().filter(|invitation| is_pending(account, observed, invitation)).collect()
 }
 
-fn is_pending(account: &Account, seen: &Observed, invitation: &ObservedMessage<Invitation>) -> bool {
+fn is_pending(account: &Account, observed: &Observed, invitation: &ObservedMessage<Invitation>) -> bool {
     let sender = invitation.author;
     let Some(conversation) = account.rooms.conversation_with(sender) else { return false };
     let is_received = conversation.topic() == invitation.room && sender != account.me;
     let is_unwanted =
         conversation.standing() == Some(Standing::Blocked) || conversation.declined.contains(&invitation.key);
-    if !is_received || is_unwanted || seen.is_retired(sender) {
+    if !is_received || is_unwanted || observed.is_retired(sender) {
         return false;
     }
 
@@ -163,7 +163,7 @@ fn is_pending(account: &Account, seen: &Observed, invitation: &ObservedMessage<I
     let is_newer = |other: &ObservedMessage<Invitation>| {
         other.author == sender && other.content.team == team && other.key > invitation.key
     };
-    if seen.team_invitations.iter().any(is_newer) {
+    if observed.team_invitations.iter().any(is_newer) {
         return false;
     }
 
@@ -175,12 +175,12 @@ fn is_pending(account: &Account, seen: &Observed, invitation: &ObservedMessage<I
     !is_claimed && !is_in_roster
 }
 
-pub(crate) fn describe_pending(account: &Account, seen: &Observed) -> Vec<private::Invitation> {
+pub(crate) fn describe_pending(account: &Account, observed: &Observed) -> Vec<private::Invitation> {
     let describe = |invitation: &ObservedMessage<Invitation>| {
         Some(private::Invitation {
             key: invitation.key,
             via: account.rooms.get(invitation.room)?.alias.name(),
-            from: seen.people.person(invitation.author),
+            from: observed.people.person(invitation.author),
             label: invitation.content.label.clone(),
             replaces: None,
             invited: Vec::new(),
@@ -189,5 +189,5 @@ pub(crate) fn describe_pending(account: &Account, seen: &Observed) -> Vec<privat
             is_team: true,
         })
     };
-    pending(account, seen).into_iter().filter_map(describe).collect()
+    pending(account, observed).into_iter().filter_map(describe).collect()
 }

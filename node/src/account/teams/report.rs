@@ -247,15 +247,15 @@ pub(crate) fn came_with(record: &TeamRecord, author: AuthorId) -> impl Iterator<
 }
 
 /// The rooms outside of teams that the user has not left, and that an author is known to be in.
-pub(crate) fn rooms_with(account: &Account, seen: &Observed, author: AuthorId) -> Vec<RoomName> {
+pub(crate) fn rooms_with(account: &Account, observed: &Observed, author: AuthorId) -> Vec<RoomName> {
     let mut shared = Vec::new();
     for room in account.rooms.current() {
-        if room.is_joined() && members::all(account, seen, room.topic()).contains(&author) {
+        if room.is_joined() && members::all(account, observed, room.topic()).contains(&author) {
             shared.push(room.alias.name());
         }
     }
-    for topic in seen.people.rooms_of(author) {
-        if let Some(public) = seen.people.public.get(&topic)
+    for topic in observed.people.rooms_of(author) {
+        if let Some(public) = observed.people.public.get(&topic)
             && !account.rooms.is_left(topic)
         {
             shared.push(public.expose().clone());

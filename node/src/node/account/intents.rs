@@ -74,8 +74,8 @@ impl Poster {
         if due.is_empty() {
             return Ok(());
         }
-        let seen = self.observer.all().await?;
-        let mut batch = IntentBatch { poster: self, account: &account, seen: &seen, opened: Vec::new() };
+        let observed = self.observer.all().await?;
+        let mut batch = IntentBatch { poster: self, account: &account, observed: &observed, opened: Vec::new() };
         let mut done = Vec::new();
         let mut result = Ok(());
         for intent in due {
@@ -128,7 +128,7 @@ fn warning_for(task: &IntentKind) -> Option<(&'static str, &'static str)> {
 struct IntentBatch<'a> {
     poster: &'a Poster,
     account: &'a Account,
-    seen: &'a Observed,
+    observed: &'a Observed,
     /// The public rooms that were opened for a post, and are closed again afterwards.
     opened: Vec<RoomName>,
 }
@@ -199,7 +199,7 @@ impl IntentBatch<'_> {
     /// Posts the messages that the account makes for an intent. One conversation's failure does not hold up the others.
     async fn post_prepared(&mut self, intent: &Intent) -> Result<(), RoomError> {
         let mut result = Ok(());
-        for post in intent.posts(self.account, self.seen) {
+        for post in intent.posts(self.account, self.observed) {
             let posted = match self.open(&post.room).await {
                 Ok(room) => room.post_body(post.kind, post.body, Some(post.token)).await.map(drop),
                 Err(error) => Err(error),

@@ -90,8 +90,8 @@ impl AccountDriver {
                 tracing::warn!(room = %name, %error, "a private room has no alias");
             }
         }
-        let seen = self.upkeep.refresh().await.unwrap_or_default();
-        let reported = upkeep::waiting_at_start(&self.account.read(), &seen);
+        let observed = self.upkeep.refresh().await.unwrap_or_default();
+        let reported = upkeep::waiting_at_start(&self.account.read(), &observed);
         if let Err(error) = self.upkeep.resume().await {
             let message = format!("an interrupted removal or invitation is not finished yet: {error}");
             self.events.warn(error.code(), message);

@@ -85,8 +85,8 @@ impl Resolver {
             let contact = self.contacts.restore(full_name, authors).await?;
             return Ok(contact.room);
         }
-        let seen = self.observer.all().await?;
-        let entry = self.committer.commit_room(AccountInput::Adopt(full_name.clone().into(), seen)).await?;
+        let observed = self.observer.all().await?;
+        let entry = self.committer.commit_room(AccountInput::Adopt(full_name.clone().into(), observed)).await?;
         Ok(entry.alias.name())
     }
 

@@ -43,19 +43,19 @@ pub(super) enum Reported {
 }
 
 /// Returns what waits for the user.
-fn waiting(account: &Account, seen: &Observed) -> Vec<(Reported, Update)> {
+fn waiting(account: &Account, observed: &Observed) -> Vec<(Reported, Update)> {
     let mut all = Vec::new();
-    for (mark, moved) in moves::open(account, seen) {
+    for (mark, moved) in moves::open(account, observed) {
         all.push((Reported::Move(mark), Update::Moved(moved.into())));
     }
-    for pending in invitations::pending(account, seen) {
-        let invitation = pending.describe(account, seen);
+    for pending in invitations::pending(account, observed) {
+        let invitation = pending.describe(account, observed);
         all.push((Reported::Invitation(pending.key, pending.relay.clone()), Update::Invited(invitation.into())));
     }
-    for invitation in teams::invitations::describe_pending(account, seen) {
+    for invitation in teams::invitations::describe_pending(account, observed) {
         all.push((Reported::Invitation(invitation.key, None), Update::Invited(invitation.into())));
     }
-    for proposal in relays::proposals(account, seen) {
+    for proposal in relays::proposals(account, observed) {
         let is_own = proposal.by.author == account.me;
         if !proposal.is_declined && !is_own {
             all.push((Reported::Proposal(proposal.key), Update::RelayProposed(proposal.into())));
@@ -65,8 +65,8 @@ fn waiting(account: &Account, seen: &Observed) -> Vec<(Reported, Update)> {
 }
 
 /// Returns what was already waiting at the start. Users list these themselves, so they count as reported.
-pub(super) fn waiting_at_start(account: &Account, seen: &Observed) -> BTreeSet<Reported> {
-    waiting(account, seen).into_iter().map(|(subject, _)| subject).collect()
+pub(super) fn waiting_at_start(account: &Account, observed: &Observed) -> BTreeSet<Reported> {
+    waiting(account, observed).into_iter().map(|(subject, _)| subject).collect()
 }
 
 pub(in crate::node) struct Upkeep {
@@ -141,12 +141,12 @@ impl Upkeep {
 
     /// Makes the plan anew, and tells the user what is new.
     async fn report(self: &Arc<Self>, reported: &mut BTreeSet<Reported>) -> Result<(), RoomError> {
-        let seen = self.refresh().await?;
-        if !seen.retirements.is_empty() {
+        let observed = self.refresh().await?;
+        if !observed.retirements.is_empty() {
             self.team_news.notify_one();
         }
         let before = std::mem::take(reported);
-        for (subject, update) in waiting(&self.account.read(), &seen) {
+        for (subject, update) in waiting(&self.account.read(), &observed) {
             if !before.contains(&subject) && self.account.has_conversations() {
                 self.events.emit(update);
             }
@@ -192,13 +192,13 @@ impl Upkeep {
 
     /// The caller holds the lock `work`.
     async fn replan(&self) -> Result<Arc<Observed>, RoomError> {
-        let seen = self.observer.relevant().await?;
+        let observed = self.observer.relevant().await?;
         // The plan is made even if the account cannot be saved. It then refuses posts in a room whose move could not be
         // followed.
-        if let Err(error) = self.committer.commit(AccountInput::Review(seen.clone())).await {
+        if let Err(error) = self.committer.commit(AccountInput::Review(observed.clone())).await {
             tracing::debug!(%error, "the account is reviewed again later");
         }
-        let plan = Arc::new(AccessPlan::of(&self.account.read(), &seen, now_ms()));
+        let plan = Arc::new(AccessPlan::of(&self.account.read(), &observed, now_ms()));
         let old_plan = self.plan.send_replace(plan.clone());
         if old_plan != plan {
             if let Some(gate) = self.network.gate() {
@@ -207,7 +207,7 @@ impl Upkeep {
             self.relay_work.notify_one();
             self.courier_work.notify_one();
         }
-        Ok(seen)
+        Ok(observed)
     }
 
     /// Those who stay behind may enter an earlier room until they have the message that announces the move. This notes

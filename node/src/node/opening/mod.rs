@@ -147,8 +147,8 @@ impl Opener {
         let private_topic = self.account.read().rooms.find(&alias).map(RoomEntry::topic);
         if is_left && let Some(topic) = private_topic {
             // A history that cannot be read must not keep the room open. Old invitations to it are shown again then.
-            let seen = Box::pin(self.observer.messages()).await.unwrap_or_default();
-            self.account.note(AccountInput::Leave(topic, seen.into())).await?;
+            let observed = Box::pin(self.observer.messages()).await.unwrap_or_default();
+            self.account.note(AccountInput::Leave(topic, observed.into())).await?;
         }
         let slot = self.rooms.registry().remove(&alias);
         if is_left && slot.is_some() && alias.is_public() {

@@ -98,8 +98,8 @@ impl Node {
     /// - The author is blocked, or their key is retired.
     /// - The change cannot be saved.
     pub async fn rebind(&self, nick: &str, author: AuthorId) -> Result<Contact, PrivateError> {
-        let seen = self.inner.observer.all().await?;
-        self.inner.driver.contacts.change(ContactInput::Rebind(nick.to_owned(), author, seen)).await
+        let observed = self.inner.observer.all().await?;
+        self.inner.driver.contacts.change(ContactInput::Rebind(nick.to_owned(), author, observed)).await
     }
 
     /// Puts all undelivered direct messages into envelopes now. This is for a program that is about to exit, and can

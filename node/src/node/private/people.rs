@@ -28,9 +28,9 @@ impl Node {
     /// # Errors
     /// As for [`Node::people_called`].
     pub async fn acquaintances(&self, authors: &[AuthorId]) -> Result<Vec<Acquaintance>, RoomError> {
-        let seen = self.inner.observer.all().await?;
+        let observed = self.inner.observer.all().await?;
         let account = self.inner.account.read();
-        Ok(authors.iter().map(|author| colleagues::describe(&account, &seen, *author)).collect())
+        Ok(authors.iter().map(|author| colleagues::describe(&account, &observed, *author)).collect())
     }
 
     /// The people who have left a team of the user, or were removed from it. For retired keys, see [`Node::retirements`].
@@ -52,12 +52,12 @@ impl Node {
             return Ok(Vec::new());
         }
 
-        let seen = self.inner.observer.all().await?;
+        let observed = self.inner.observer.all().await?;
         if let Some(room) = room {
-            let readers = readers(&account, &seen, room);
+            let readers = readers(&account, &observed, room);
             former.retain(|author| readers.contains(author));
         }
-        Ok(former.into_iter().map(|author| colleagues::describe(&account, &seen, author)).collect())
+        Ok(former.into_iter().map(|author| colleagues::describe(&account, &observed, author)).collect())
     }
 }
 
@@ -71,13 +71,13 @@ fn may_read(account: &Account, room: &RoomName, author: AuthorId) -> bool {
     contact.is_none_or(|contact| contact.author == author)
 }
 
-fn readers(account: &Account, seen: &Observed, room: &RoomName) -> BTreeSet<AuthorId> {
+fn readers(account: &Account, observed: &Observed, room: &RoomName) -> BTreeSet<AuthorId> {
     if room.is_conversation() {
         // A conversation can also be named by its partner's key.
-        let partner = contacts::look_up(account, room.as_str(), &seen.people, &[]);
+        let partner = contacts::look_up(account, room.as_str(), &observed.people, &[]);
         return partner.into_iter().map(|partner| partner.author).collect();
     }
     let Some(entry) = account.rooms.find(room) else { return BTreeSet::new() };
     // With nobody removed or added, the candidates for a successor are all members and invitees.
-    members::candidates(account, seen, entry.topic(), &[], &[]).into_keys().collect()
+    members::candidates(account, observed, entry.topic(), &[], &[]).into_keys().collect()
 }

@@ -163,9 +163,9 @@ impl Node {
     /// # Errors
     /// If there is no such invitation, or the room cannot be opened.
     pub async fn accept_invitation(&self, key: Key) -> Result<Room, PrivateError> {
-        let seen = self.inner.observer.relevant().await?;
+        let observed = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
-        if let Some(sent) = teams::invitations::pending(&account, &seen).into_iter().find(|sent| sent.key == key) {
+        if let Some(sent) = teams::invitations::pending(&account, &observed).into_iter().find(|sent| sent.key == key) {
             let joined = Box::pin(self.inner.teams.join(sent.content.clone())).await;
             if let Err(PrivateError::Team(TeamError::Refused(_))) = joined {
                 // A refused invitation is of no further use, so it leaves the list.
@@ -173,7 +173,7 @@ impl Node {
             }
             return joined;
         }
-        let pending = invitations::pending(&account, &seen).into_iter().find(|pending| pending.key == key);
+        let pending = invitations::pending(&account, &observed).into_iter().find(|pending| pending.key == key);
         let pending = pending.ok_or(PrivateError::NoInvitation)?;
         self.accept_from(pending.content.room.clone(), Some(pending.from), pending.relay).await
     }
@@ -184,12 +184,12 @@ impl Node {
         from: Option<AuthorId>,
         relay: Option<RelayAddress>,
     ) -> Result<Room, PrivateError> {
-        let seen = self.inner.observer.all().await?;
-        let alias = successors::alias_for(&self.inner.account.read(), &room, &seen);
+        let observed = self.inner.observer.all().await?;
+        let alias = successors::alias_for(&self.inner.account.read(), &room, &observed);
         let relay = Box::pin(self.inner.private.relays.try_offer(alias.as_ref(), relay)).await?;
         // Trying the relay may have brought mail.
-        let seen = self.inner.observer.all().await?;
-        self.enter_by(AccountInput::Accept { room, from, relay, seen }).await
+        let observed = self.inner.observer.all().await?;
+        self.enter_by(AccountInput::Accept { room, from, relay, observed }).await
     }
 
     /// Sends an author the invitation to a private room, in their conversation.
@@ -202,8 +202,8 @@ impl Node {
         let topic = self.inner.account.read().rooms.private(room)?.topic();
         self.inner.shared.check_unretired(room)?;
         self.inner.shared.check_unfrozen(room, topic)?;
-        let seen = self.inner.observer.all().await?;
-        self.inner.driver.upkeep.carry_out(AccountInput::Invite { room: topic, to: author, seen }).await.map(drop)
+        let observed = self.inner.observer.all().await?;
+        self.inner.driver.upkeep.carry_out(AccountInput::Invite { room: topic, to: author, observed }).await.map(drop)
     }
 
     /// The invitations that have come and were neither accepted nor declined, oldest first. One to a room that the user
@@ -212,10 +212,12 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn invitations(&self) -> Result<Vec<Invitation>, RoomError> {
-        let seen = self.inner.observer.relevant().await?;
+        let observed = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
-        let mut all = teams::invitations::describe_pending(&account, &seen);
-        all.extend(invitations::pending(&account, &seen).iter().map(|pending| pending.describe(&account, &seen)));
+        let mut all = teams::invitations::describe_pending(&account, &observed);
+        all.extend(
+            invitations::pending(&account, &observed).iter().map(|pending| pending.describe(&account, &observed)),
+        );
         all.sort_by_key(|invitation| invitation.key);
         Ok(all)
     }
@@ -225,8 +227,8 @@ impl Node {
     /// # Errors
     /// If there is no such invitation, or the decision cannot be saved.
     pub async fn decline_invitation(&self, key: Key) -> Result<(), PrivateError> {
-        let seen = self.inner.observer.relevant().await?;
-        self.inner.driver.upkeep.carry_out(AccountInput::Decline(key, seen)).await.map(drop)
+        let observed = self.inner.observer.relevant().await?;
+        self.inner.driver.upkeep.carry_out(AccountInput::Decline(key, observed)).await.map(drop)
     }
 
     /// Returns who was invited to a private room by this node's author, or together with them, and is neither blocked
@@ -237,10 +239,10 @@ impl Node {
     pub async fn invited(&self, room: &RoomName) -> Result<Vec<Person>, PrivateError> {
         let topic = self.inner.account.read().rooms.private(room)?.topic();
         let account = self.inner.account.read();
-        let seen = self.inner.observer.all().await?;
-        let invited = members::invited(&account, &seen, topic).into_iter();
-        let still_invited = invited.filter(|author| members::may_be_invited(&account, &seen, *author));
-        Ok(still_invited.map(|author| seen.people.person(author)).collect())
+        let observed = self.inner.observer.all().await?;
+        let invited = members::invited(&account, &observed, topic).into_iter();
+        let still_invited = invited.filter(|author| members::may_be_invited(&account, &observed, *author));
+        Ok(still_invited.map(|author| observed.people.person(author)).collect())
     }
 
     /// Returns who should move on from an open room, if the user removes these people: all who have joined, have written, are online
@@ -258,11 +260,11 @@ impl Node {
         let room = self.inner.rooms.require(room)?;
         let present = room.members(MAX_CANDIDATES).await?;
         let account = self.inner.account.read();
-        let seen = self.inner.observer.all().await?;
+        let observed = self.inner.observer.all().await?;
         let mut known: Vec<AuthorId> = present.iter().map(|member| member.author).collect();
         known.extend(others);
         let topic = RoomId::of(room.full_name()).topic();
-        let mut remaining = members::candidates(&account, &seen, topic, removed, &known);
+        let mut remaining = members::candidates(&account, &observed, topic, removed, &known);
         let mut all = Vec::new();
         for member in present {
             if let Some(exclusion) = remaining.remove(&member.author) {
@@ -271,7 +273,7 @@ impl Node {
         }
         let places_left = MAX_CANDIDATES.saturating_sub(all.len());
         for (author, exclusion) in remaining.into_iter().take(places_left) {
-            let nick = seen.people.person(author).nick.unwrap_or_else(|| author.short());
+            let nick = observed.people.person(author).nick.unwrap_or_else(|| author.short());
             let member = Member {
                 author,
                 nick,
@@ -331,9 +333,9 @@ impl Node {
         // that room, the move must be refused, and not apply to the successor. So the room is opened before the wait.
         let old = self.open_room(room).await?;
         self.await_devices().await;
-        let seen = self.inner.observer.all().await?;
+        let observed = self.inner.observer.all().await?;
         let room = self.inner.account.read().rooms.alias(old.full_name());
-        self.enter_by(AccountInput::Move { room, label: Label::of(label)?, members: members.to_vec(), seen }).await
+        self.enter_by(AccountInput::Move { room, label: Label::of(label)?, members: members.to_vec(), observed }).await
     }
 
     /// The successors that others have made of this profile's private rooms, and that were neither joined nor dismissed.
@@ -342,8 +344,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn moves(&self) -> Result<Vec<Move>, RoomError> {
-        let seen = self.inner.observer.relevant().await?;
-        Ok(moves::open(&self.inner.account.read(), &seen).into_iter().map(|(_, moved)| moved).collect())
+        let observed = self.inner.observer.relevant().await?;
+        Ok(moves::open(&self.inner.account.read(), &observed).into_iter().map(|(_, moved)| moved).collect())
     }
 
     /// Dismisses the present [moves](Node::moves) of a private room. Their invitations can still be accepted. For an earlier room,
@@ -353,8 +355,8 @@ impl Node {
     /// If the room is not private, or the decision cannot be saved.
     pub async fn dismiss_moves(&self, room: &RoomName) -> Result<(), PrivateError> {
         let room = self.inner.account.read().rooms.private(room)?.topic();
-        let seen = self.inner.observer.relevant().await?;
-        self.inner.driver.upkeep.carry_out(AccountInput::Dismiss(room, seen)).await.map(drop)
+        let observed = self.inner.observer.relevant().await?;
+        self.inner.driver.upkeep.carry_out(AccountInput::Dismiss(room, observed)).await.map(drop)
     }
 
     /// The rooms that the user has moved on from, and who has not followed yet.
@@ -362,8 +364,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn successions(&self) -> Result<Vec<Succession>, RoomError> {
-        let seen = self.inner.driver.upkeep.refresh().await?;
-        Ok(self.inner.shared.plan().successions(&self.inner.account.read(), &seen.people))
+        let observed = self.inner.driver.upkeep.refresh().await?;
+        Ok(self.inner.shared.plan().successions(&self.inner.account.read(), &observed.people))
     }
 
     /// Fails unless [`Node::thin_room`] can be used on a room.

@@ -293,8 +293,8 @@ impl Teams {
         let record = self.record(team)?;
         let invitation = invitations::new(&record, rand::random());
         let text = invitation.expose().into();
-        let seen = self.observer.all().await?;
-        self.command(&record, TeamCommand::Invite { invitation, to, seen }).await?;
+        let observed = self.observer.all().await?;
+        self.command(&record, TeamCommand::Invite { invitation, to, observed }).await?;
         Ok(text)
     }
 
@@ -315,8 +315,8 @@ impl Teams {
     /// # Errors
     /// As for [`Teams::list`].
     pub async fn rooms_with(&self, author: AuthorId) -> Result<Vec<RoomName>, RoomError> {
-        let seen = self.observer.all().await?;
-        Ok(report::rooms_with(&self.account.read(), &seen, author))
+        let observed = self.observer.all().await?;
+        Ok(report::rooms_with(&self.account.read(), &observed, author))
     }
 
     /// Fails unless the user's role allows a change for the whole team.

@@ -32,7 +32,7 @@ pub(super) fn invite(admin: &mut TeamDevice) -> Option<Invitation> {
     // Each commit advances the clock, so each invitation gets another secret.
     let secret = *u128::from(admin.now_ms).to_le_bytes().first_chunk()?;
     let invitation = invitations::new(admin.record()?, secret);
-    let command = TeamCommand::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
+    let command = TeamCommand::Invite { invitation: invitation.clone(), to: None, observed: Arc::default() };
     let is_taken = admin.take(TeamInput::Command(command)).unwrap();
     is_taken.then_some(invitation)
 }

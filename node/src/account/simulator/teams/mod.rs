@@ -232,7 +232,8 @@ impl World {
             }
             UserAction::Invite(newcomer) => {
                 let invitation = invitations::new(&record, self.rng.random());
-                let command = TeamCommand::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
+                let command =
+                    TeamCommand::Invite { invitation: invitation.clone(), to: None, observed: Arc::default() };
                 let is_taken = device.take(TeamInput::Command(command))?;
                 if is_taken {
                     self.invitation = Some(invitation);

@@ -77,11 +77,11 @@ impl Node {
             Some(relay) => Some(Box::pin(Trial::run(relays, &open_room, relay)).await?),
             None => None,
         };
-        let seen = self.inner.observer.relevant().await?;
+        let observed = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
         let entry = account.rooms.private(room)?;
-        let would_leak = relays::would_leak(&account, entry, &relay, &seen);
-        let input = AccountInput::Relay(entry.topic(), RelayInput::Set(relay, seen));
+        let would_leak = relays::would_leak(&account, entry, &relay, &observed);
+        let input = AccountInput::Relay(entry.topic(), RelayInput::Set(relay, observed));
         self.inner.driver.upkeep.carry_out(input).await?;
         drop(trial);
         relays.await_former_host().await;
@@ -93,8 +93,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn relay_proposals(&self) -> Result<Vec<RelayProposal>, RoomError> {
-        let seen = self.inner.observer.relevant().await?;
-        Ok(relays::proposals(&self.inner.account.read(), &seen))
+        let observed = self.inner.observer.relevant().await?;
+        Ok(relays::proposals(&self.inner.account.read(), &observed))
     }
 
     /// Follows or declines a [`RelayProposal`]. Nobody is told.
@@ -104,10 +104,10 @@ impl Node {
     /// saved.
     pub async fn answer_relay(&self, room: &RoomName, proposal: Key, yes: bool) -> Result<(), PrivateError> {
         let relays = &self.inner.private.relays;
-        let seen = self.inner.observer.relevant().await?;
+        let observed = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
         let entry = account.rooms.private(room)?;
-        let proposed = relays::proposed(entry, proposal, &seen)?;
+        let proposed = relays::proposed(entry, proposal, &observed)?;
         let followed = if yes { proposed } else { None };
         let offer = relays.try_offer(Some(room), followed).await?;
         // The proposal has another token for the present relay, which still takes the present token.
@@ -118,7 +118,7 @@ impl Node {
         {
             return Err(PrivateError::RelayRefuses(REPLACED.to_owned()));
         }
-        let input = AccountInput::Relay(entry.topic(), RelayInput::Answer { proposal, yes, seen });
+        let input = AccountInput::Relay(entry.topic(), RelayInput::Answer { proposal, yes, observed });
         self.inner.driver.upkeep.carry_out(input).await?;
         relays.await_former_host().await;
         Ok(())

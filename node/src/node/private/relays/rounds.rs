@@ -316,8 +316,8 @@ impl MailRounds {
     }
 
     async fn deposit_proposal(&self, entry: &RoomEntry, room: &Room, mailbox: &RemoteMailbox) -> Result<(), MailError> {
-        let seen = self.observer.messages().await?;
-        let keys = seen.proposal(&entry.name).map(|proposal| proposal.key).into_iter().collect();
+        let observed = self.observer.messages().await?;
+        let keys = observed.proposal(&entry.name).map(|proposal| proposal.key).into_iter().collect();
         let messages = room.store()?.read(room.slot().number, keys, usize::MAX).await?;
         for (key, bytes) in messages {
             mailbox.deposit(&bytes, key).await?;
