@@ -147,7 +147,7 @@ impl Blob {
         let mut at = 0;
         while at < self.content.size {
             let range = at..self.content.size.min(at + SCAN_STEP_BYTES);
-            // Encoding stops at the first damage, so the bytes before that are intact. Without damage, the range is empty.
+            // Encoding stops at the first damage, so the bytes before that are intact. Without damage, `damaged` is empty.
             let damaged = match self.encode_to(&self.medium, &range, io::sink()) {
                 Ok(()) => range.end..range.end,
                 Err(damaged) => damaged,

@@ -98,8 +98,9 @@ impl Catalog {
         if let Some(copy) = self.get(&id) {
             return Ok(copy);
         }
-        let location = self.locate(|folder| id.path(folder, CopyRole::Part))?;
-        let state = CopyState { role: CopyRole::Part, held: Some(ByteRanges::empty()), is_allocated: false, rank_ms };
+        let location = self.locate(|folder| id.path(folder, CopyRole::Partial))?;
+        let state =
+            CopyState { role: CopyRole::Partial, held: Some(ByteRanges::empty()), is_allocated: false, rank_ms };
         let copy = FileCopy::new(id, location, state);
         lock(&self.copies).insert(id, copy.clone());
         Ok(copy)
@@ -175,8 +176,8 @@ impl Catalog {
         Ok((location, medium))
     }
 
-    /// Moves an upload into place as the copy `id`, and replaces any earlier copy. Returns false only if the
-    /// earlier copy had the same role. Blocks.
+    /// Moves an upload into place as the copy `id`, and replaces any earlier copy. Returns whether the copy is new:
+    /// there was none, or one with another role. Blocks.
     pub(super) fn add_upload(&self, id: CopyId, mut location: Location, role: CopyRole) -> Result<bool, FileError> {
         let _changing = lock(&self.changing);
         let before = self.get(&id).map(|copy| copy.state().role);
@@ -187,6 +188,7 @@ impl Catalog {
         if is_new {
             self.remove_while_locked(&id)?;
         }
+        // Own copies do not count towards the quota.
         if is_new && role != CopyRole::Own {
             self.evict(id.content.size, now_ms())?;
         }

@@ -42,7 +42,7 @@ pub(super) struct CopyId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CopyRole {
     /// Unfinished: it is fetched automatically, or its fetch has failed.
-    Part,
+    Partial,
     /// Unfinished, and the user has asked for it.
     Wanted,
     /// Finished, and shared by somebody else.
@@ -71,7 +71,7 @@ impl CopyId {
 impl CopyRole {
     fn extension(self) -> &'static str {
         match self {
-            Self::Part => "part",
+            Self::Partial => "part",
             Self::Wanted => "wanted",
             Self::Fetched => "fetched",
             Self::Own => "own",
@@ -79,7 +79,7 @@ impl CopyRole {
     }
 
     fn from_extension(extension: &str) -> Option<Self> {
-        [Self::Part, Self::Wanted, Self::Fetched, Self::Own].into_iter().find(|role| role.extension() == extension)
+        [Self::Partial, Self::Wanted, Self::Fetched, Self::Own].into_iter().find(|role| role.extension() == extension)
     }
 
     pub(super) fn is_finished(self) -> bool {
@@ -144,7 +144,7 @@ impl FileCopy {
         self.state().role.is_finished() && ranges::covers(&self.held(), &(0..self.id.content.size))
     }
 
-    /// Blocks.
+    /// Returns `None` for a copy that is in memory, or removed. Blocks.
     pub(super) fn path(&self) -> Option<PathBuf> {
         match &*lock(&self.location) {
             Location::Disk(path) => std::path::absolute(path).ok(),
@@ -184,7 +184,7 @@ impl FileCopy {
         self.open_or_create()?.medium.check_space(blob::stored_size(self.id.content) - held)
     }
 
-    /// Gives the file its full length, with holes where the system has them. Blocks.
+    /// Gives the file its full length, as a sparse file where the system allows that. Blocks.
     pub(super) fn allocate(&self) -> Result<(), FileError> {
         self.check_space()?;
         #[cfg(windows)]

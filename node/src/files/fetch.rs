@@ -33,7 +33,7 @@ use crate::{
 
 const TICK: Duration = Duration::from_millis(100);
 /// How long an attempt without supply waits for peers that are fetching, too, and may soon have more.
-const LINGER: Duration = Duration::from_secs(2);
+const SUPPLY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Over how long the rate is averaged.
 const RATE_WINDOW: Duration = Duration::from_secs(2);
 /// After how many bytes the copy is synced to disk. One long sync at the end would hold up the writing of messages.
@@ -69,7 +69,7 @@ impl Default for FetchLimits {
 
 impl FetchLimits {
     /// Sends a request once fewer than [`REQUESTS_PER_PEER`] are open to the peer.
-    /// Returns the response, and how long it took from then.
+    /// Returns the response, and the time from sending to its arrival. `None` if the request has failed.
     pub(super) async fn request(
         &self,
         network: &Network,
@@ -97,8 +97,8 @@ impl FetchLimits {
 pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
     let id = job.id;
     let rank_ms = job.rank_ms;
-    let earlier_copy = service.catalog.get(&id);
-    let held = match earlier_copy.clone() {
+    let existing_copy = service.catalog.get(&id);
+    let held = match existing_copy.clone() {
         Some(copy) => service.blocking(move |service| copy.scan(&service.stop)).await?,
         None => ByteRanges::empty(),
     };
@@ -107,7 +107,7 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
     let mut exchanges = FuturesUnordered::new();
     // At most one sync to disk, which runs beside the exchanges.
     let mut syncing = FuturesUnordered::new();
-    let mut copy: Option<Arc<FileCopy>> = None;
+    let mut allocated_copy: Option<Arc<FileCopy>> = None;
     let mut synced_bytes = plan.done();
     let mut last_supply = Instant::now();
     let mut meter = RateMeter { at: last_supply, done: plan.done(), rate: None };
@@ -121,22 +121,22 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
                 if plan.has_supply() {
                     meter.record(Instant::now(), done);
                     service.report(job, FileState::Fetching { done, rate: meter.rate() });
-                } else if last_supply.elapsed() > LINGER {
+                } else if last_supply.elapsed() > SUPPLY_TIMEOUT {
                     service.report(job, FileState::Waiting { done });
                 }
             }
             Some(result) = syncing.next() => result?,
             Some(Exchange { peer, range, answer }) = exchanges.next() => {
-                plan.answered(Instant::now(), &peer, &range, answer?);
+                plan.note_answer(Instant::now(), &peer, &range, answer?);
             }
         }
 
         let now = Instant::now();
-        for peer in plan.questions(now) {
+        for peer in plan.begin_questions(now) {
             exchanges.push(exchange(service, id, None, peer, QUESTION));
         }
         if !plan.has_supply() {
-            let is_worth_waiting = plan.has_fetching_peers() && now <= last_supply + LINGER;
+            let is_worth_waiting = plan.has_fetching_peers() && now <= last_supply + SUPPLY_TIMEOUT;
             if !plan.is_complete() && plan.have_all_answered() && !is_worth_waiting {
                 return Ok(AttemptEnd::NoHolder { done: plan.done(), fault: plan.fault() });
             }
@@ -145,11 +145,11 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
         last_supply = now;
 
         // Space is allocated only now, so that nothing is evicted for a file that nobody holds.
-        let copy = match &copy {
+        let copy = match &allocated_copy {
             Some(copy) => copy,
-            None => copy.insert(service.blocking(move |service| allocate(service, id, rank_ms)).await?),
+            None => allocated_copy.insert(service.blocking(move |service| allocate(service, id, rank_ms)).await?),
         };
-        for (peer, range) in plan.requests(Instant::now(), meter.rate()) {
+        for (peer, range) in plan.begin_requests(Instant::now(), meter.rate()) {
             exchanges.push(exchange(service, id, Some(copy.clone()), peer, range));
         }
         if syncing.is_empty() && plan.done() - synced_bytes > SYNC_EVERY {
@@ -163,8 +163,8 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
     if let Some(result) = syncing.next().await {
         result?;
     }
-    // Nothing was allocated if the earlier copy already had every byte.
-    let copy = copy.or(earlier_copy).ok_or(FileError::NotHeld)?;
+    // Nothing was allocated if the existing copy already had every byte.
+    let copy = allocated_copy.or(existing_copy).ok_or(FileError::NotHeld)?;
     // A file that the user has shared from another device counts as own, and is never evicted: that device may be gone.
     let role = if job.file.author == service.shared.signer.author() { CopyRole::Own } else { CopyRole::Fetched };
     service.blocking(move |_| finish(&copy, role, rank_ms)).await
@@ -208,7 +208,7 @@ async fn exchange(
     Exchange { peer, range, answer }
 }
 
-/// Requests a range and stores it in the copy. A [`QUESTION`] has no copy.
+/// Requests a range and stores it in the copy. For a [`QUESTION`], which only asks what the peer holds, `copy` is `None`.
 async fn ask(
     service: &Arc<FileService>,
     CopyId { topic, content }: CopyId,
@@ -234,6 +234,7 @@ async fn ask(
             Err(FileError::WrongBytes) => PeerAnswer::Wrong(FileError::WrongBytes),
             Err(error) => return Err(error),
         },
+        // The response does not fit the request.
         _ => PeerAnswer::Wrong(FileError::WrongBytes),
     };
     Ok(answer)

@@ -99,9 +99,10 @@ impl Files {
     pub async fn list(&self, before: Option<Key>, limit: usize) -> Result<Vec<FileStatus>, FileError> {
         let mut listed = Vec::new();
         let mut page_end = before;
+        // Hidden files are left out only after a page is read, so further pages may be needed.
         loop {
             let wanted = limit - listed.len();
-            let mut page = self.stored(Selection::Before(page_end, wanted)).await?;
+            let mut page = self.undeleted(Selection::Before(page_end, wanted)).await?;
             // Each part of the room returns up to `wanted` files, so the merged list is cut again.
             page.truncate(wanted);
             let is_last_page = page.len() < wanted;
@@ -118,7 +119,7 @@ impl Files {
     /// # Errors
     /// As for [`Files::list`].
     pub async fn among(&self, lines: &[Key]) -> Result<Vec<FileStatus>, FileError> {
-        let stored = self.stored(Selection::Keys(lines.to_vec())).await?;
+        let stored = self.undeleted(Selection::Keys(lines.to_vec())).await?;
         let shown = self.without_hidden(stored).await?;
         Ok(self.with_states(shown))
     }
@@ -135,8 +136,8 @@ impl Files {
         if file.size == 0 {
             return Ok(());
         }
-        // A whole copy in an earlier room or another period will do. A whole copy in `slot` still goes to `mark_wanted`, which
-        // notes the request so that the copy is evicted later than others.
+        // A whole copy in an earlier room or another period needs no fetch. Nor does one in `slot`, but that one goes on to
+        // `mark_wanted`, which raises its rank, so that it is evicted later than others.
         let existing = self.copy_id(&file);
         let is_in_other_part = slot.as_ref().is_none_or(|slot| slot.id.topic() != existing.topic);
         if is_in_other_part && self.service.catalog.has_whole(&existing) {
@@ -244,7 +245,7 @@ impl Files {
 
     /// Returns the room in which a file is fetched, if that room is open, and the file.
     async fn source(&self, key: Key) -> Result<(Option<Arc<Slot>>, SharedFile), FileError> {
-        let stored = self.stored(Selection::Keys(vec![key])).await?;
+        let stored = self.undeleted(Selection::Keys(vec![key])).await?;
         let found = self.without_hidden(stored).await?.pop().ok_or(FileError::Unknown)?;
         let current = self.room.slot();
         let slot = if current.id.topic() == found.source {
@@ -271,7 +272,7 @@ impl Files {
         Ok(files)
     }
 
-    async fn stored(&self, selection: Selection) -> Result<Vec<FileInPart>, FileError> {
+    async fn undeleted(&self, selection: Selection) -> Result<Vec<FileInPart>, FileError> {
         if self.room.slot().stop.is_cancelled() {
             return Err(RoomError::Left(self.room.name().clone()).into());
         }
@@ -321,7 +322,7 @@ impl FileService {
         }
     }
 
-    /// Returns success if the content is here, or else why its last fetch has failed. `None` if no fetch has failed.
+    /// Returns success if the content is here, or else why its last fetch has failed. `None` if neither is the case.
     fn outcome(&self, id: &CopyId) -> Option<Result<(), FileError>> {
         if id.content.size == 0 {
             let is_valid = id.content.root == blob::empty_root();

@@ -14,7 +14,7 @@ use crate::model::file::FileError;
 
 /// How many bytes of a hash tree are read or written at once. A single node of the tree has only 64 bytes.
 const PAGE: usize = 4096;
-/// How much of the disk is left for the history.
+/// How much of the disk files must leave free, so that messages can still be stored.
 const RESERVED_DISK_BYTES: u64 = 32 << 20;
 
 /// Where the bytes of a blob are.
@@ -38,7 +38,7 @@ impl Medium {
         }
     }
 
-    /// Writes parts one behind the other.
+    /// Writes slices one after the other.
     pub(super) fn write_parts(&self, at: u64, mut parts: &mut [IoSlice<'_>]) -> io::Result<()> {
         // Linux can write the parts without joining them, but may stop early. Whatever is left is joined, and written below.
         let written = match self {

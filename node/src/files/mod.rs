@@ -4,7 +4,7 @@
 //! The [`catalog`] lists this node's [copies](copy), each a [`blob`]. Three supervised tasks work on it:
 //! * [`serve`] answers peers.
 //! * [`reconcile`] follows the rooms, and notes in [`wants`] what is to be fetched.
-//! * [`scheduler`] runs attempts to [`fetch`] that, each by a [`plan`].
+//! * [`scheduler`] runs attempts to [`fetch`] those files, each by a [`plan`].
 
 mod blob;
 mod catalog;
@@ -159,7 +159,8 @@ impl FileService {
 
     /// Removes the copies of the files that were shared in `room`, which is not open. All names are full names.
     ///
-    /// It looks at the copies of each room in `fetched_through`, such as the successors of `room`. A copy stays if:
+    /// A copy belongs to the room in which it was fetched, which may be a successor of `room`. `fetched_through` lists
+    /// the rooms to look in. A copy stays if:
     /// - `author` is given, and somebody else has shared the same content in `room`;
     /// - it belongs to another room than `room`, where the same content was shared, too.
     pub(crate) async fn remove_shared(

@@ -124,8 +124,8 @@ impl FetchPlan {
         self.suppliers.values().find_map(|supplier| supplier.fault.clone())
     }
 
-    /// Returns the peers to ask now what they hold.
-    pub(super) fn questions(&mut self, now: Instant) -> Vec<PeerId> {
+    /// Returns the peers to ask now what they hold. They count as asked from here on.
+    pub(super) fn begin_questions(&mut self, now: Instant) -> Vec<PeerId> {
         let holders = self.suppliers.values().filter(|supplier| supplier.supplies(&self.missing)).count();
         let searching = self.suppliers.values().filter(|supplier| supplier.is_being_searched(now)).count();
         let mut searches_left = if holders < ENOUGH_HOLDERS { MAX_SEARCHES.saturating_sub(searching) } else { 0 };
@@ -142,6 +142,7 @@ impl FetchPlan {
             }
             match &supplier.held {
                 Some(held) if ranges::covers(held, &whole) => continue,
+                // It is fetching, too, and may hold more by now.
                 Some(_) => {}
                 None if searches_left == 0 => continue,
                 None => searches_left -= 1,
@@ -152,8 +153,8 @@ impl FetchPlan {
         asked
     }
 
-    /// Returns the requests for content to send now. `rate` is that of the fetch so far.
-    pub(super) fn requests(&mut self, now: Instant, rate: u64) -> Vec<(PeerId, Range<u64>)> {
+    /// Returns the requests for content to send now, and counts them as open. `rate` is in bytes a second, so far.
+    pub(super) fn begin_requests(&mut self, now: Instant, rate: u64) -> Vec<(PeerId, Range<u64>)> {
         let mut free = &self.missing - &self.expected_ranges(now);
         let common = self.common_ranges();
         let mut fast_in_use = self.suppliers.values().filter(|supplier| supplier.is_fast_and_in_use(now)).count();
@@ -206,7 +207,7 @@ impl FetchPlan {
         common
     }
 
-    pub(super) fn answered(&mut self, now: Instant, peer: &PeerId, range: &Range<u64>, answer: PeerAnswer) {
+    pub(super) fn note_answer(&mut self, now: Instant, peer: &PeerId, range: &Range<u64>, answer: PeerAnswer) {
         if matches!(answer, PeerAnswer::Stored(_)) {
             self.missing -= ByteRanges::from(range.clone());
         }
@@ -218,12 +219,14 @@ impl FetchPlan {
         }
         supplier.has_answered = true;
         match answer {
-            PeerAnswer::Stored(latency) => supplier.window.answered(range.end - range.start, latency),
-            PeerAnswer::Holds(held) if supplier.fault.is_none() => supplier.learn(now, Some(held)),
+            PeerAnswer::Stored(latency) => supplier.window.note_answer(range.end - range.start, latency),
+            // A peer that has sent a wrong answer is not believed any more.
+            PeerAnswer::Holds(_) if supplier.fault.is_some() => supplier.learn(now, None),
+            PeerAnswer::Holds(held) => supplier.learn(now, Some(held)),
             // All requests on a connection fail together, as when a direct connection replaces a circuit. The first failure
             // has cleared `held`, and the others must not double the pause.
             PeerAnswer::Nothing if !was_question && supplier.held.is_none() => {}
-            PeerAnswer::Holds(_) | PeerAnswer::Nothing => supplier.learn(now, None),
+            PeerAnswer::Nothing => supplier.learn(now, None),
             PeerAnswer::Wrong(fault) => {
                 supplier.held = None;
                 supplier.fault = Some(fault);
@@ -264,6 +267,7 @@ impl Supplier {
         now < sent + self.window.late_after()
     }
 
+    /// Notes what the peer holds, and when to ask it again.
     fn learn(&mut self, now: Instant, held: Option<ByteRanges>) {
         self.pause = if held == self.held { LONGEST_PAUSE.min(2 * self.pause) } else { PAUSE };
         self.held = held;

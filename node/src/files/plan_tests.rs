@@ -11,9 +11,9 @@ fn plan<const N: usize>(now: Instant, held: [Range<u64>; N]) -> (FetchPlan, [Pee
     let mut plan = FetchPlan::new(ContentId { root: FileRoot([1; 32]), size: SIZE }, &ByteRanges::empty(), seed);
     let peers = held.each_ref().map(|_| PeerId::random());
     plan.set_peers(now, peers.iter().map(|peer| (*peer, false)).collect());
-    assert_eq!(plan.questions(now).len(), N);
+    assert_eq!(plan.begin_questions(now).len(), N);
     for (peer, held) in peers.iter().zip(held) {
-        plan.answered(now, peer, &(0..0), PeerAnswer::Holds(held.into()));
+        plan.note_answer(now, peer, &(0..0), PeerAnswer::Holds(held.into()));
     }
     (plan, peers)
 }
@@ -22,12 +22,12 @@ fn plan<const N: usize>(now: Instant, held: [Range<u64>; N]) -> (FetchPlan, [Pee
 fn serve(plan: &mut FetchPlan, now: Instant, silent: Option<PeerId>) -> Vec<(PeerId, Range<u64>)> {
     let mut served = Vec::new();
     loop {
-        let requests = plan.requests(now, 0);
+        let requests = plan.begin_requests(now, 0);
         if requests.is_empty() {
             break;
         }
         for (peer, range) in requests.iter().filter(|(peer, _)| Some(*peer) != silent) {
-            plan.answered(now, peer, range, PeerAnswer::Stored(Duration::from_millis(1)));
+            plan.note_answer(now, peer, range, PeerAnswer::Stored(Duration::from_millis(1)));
             served.push((*peer, range.clone()));
         }
     }
@@ -67,11 +67,11 @@ fn ranges_of_a_silent_holder_go_to_another() {
 fn faulty_holder_is_not_asked_again() {
     let now = Instant::now();
     let (mut plan, [honest, faulty]) = plan(now, [0..SIZE, 0..SIZE]);
-    for (peer, range) in plan.requests(now, 0) {
+    for (peer, range) in plan.begin_requests(now, 0) {
         let answer = if peer == faulty { PeerAnswer::Wrong(FileError::WrongBytes) } else { PeerAnswer::Stored(PAUSE) };
-        plan.answered(now, &peer, &range, answer);
+        plan.note_answer(now, &peer, &range, answer);
     }
-    assert!(!plan.questions(now + LONGEST_PAUSE).contains(&faulty));
+    assert!(!plan.begin_questions(now + LONGEST_PAUSE).contains(&faulty));
     let served = serve(&mut plan, now, None);
     assert!(served.iter().all(|(peer, _)| *peer == honest));
     assert!(plan.is_complete());
@@ -81,10 +81,10 @@ fn faulty_holder_is_not_asked_again() {
 fn requests_that_fail_together_cost_one_pause() {
     let now = Instant::now();
     let (mut plan, [holder]) = plan(now, [0..SIZE; 1]);
-    let requests = plan.requests(now, 0);
+    let requests = plan.begin_requests(now, 0);
     assert!(requests.len() > 1);
     for (peer, range) in &requests {
-        plan.answered(now, peer, range, PeerAnswer::Nothing);
+        plan.note_answer(now, peer, range, PeerAnswer::Nothing);
     }
-    assert_eq!(plan.questions(now + PAUSE), [holder]);
+    assert_eq!(plan.begin_questions(now + PAUSE), [holder]);
 }

@@ -86,7 +86,7 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
     let files = service.stored_in_parts(slot, Selection::Content(id.content)).await?;
     let mut files: Vec<StoredFile> = files.into_iter().map(|found| found.stored).collect();
     if role == Some(CopyRole::Own) {
-        // An own copy goes when the user deletes the file, even if others have shared the same content.
+        // An own copy is removed when the user deletes the file, even if others have shared the same content.
         files.retain(|stored| stored.file.author == service.shared.signer.author());
     }
 
@@ -99,9 +99,10 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
     };
 
     let Some(copy) = copy else { return Ok(()) };
-    // An automatic or failed fetch is not resumed here.
-    let should_be_whole = role != Some(CopyRole::Part);
+    // A partial copy is left to `fetch_unasked`, or to the user.
+    let should_be_whole = role != Some(CopyRole::Partial);
     if should_be_whole && !copy.is_whole() {
+        // In any role but `Wanted`, the copy was finished, and has been damaged since.
         let cause = if role == Some(CopyRole::Wanted) { FetchCause::UserRequest } else { FetchCause::Automatic };
         service.want(FetchJob::new(slot, file, copy.state().rank_ms), cause)
     } else if role == Some(CopyRole::Fetched) && file.author == service.shared.signer.author() {

@@ -23,7 +23,7 @@ pub(super) async fn run(service: Arc<FileService>) {
     lock(&service.wants).reset();
     let mut running = FuturesUnordered::new();
     loop {
-        let due = lock(&service.wants).due(Instant::now());
+        let due = lock(&service.wants).begin_due_attempts(Instant::now());
         for job in due {
             let stop = job.stop.clone();
             running.push(stop.run_until_cancelled_owned(attempt(&service, job)));
@@ -42,12 +42,12 @@ async fn attempt(service: &Arc<FileService>, job: FetchJob) {
     if let Ok(AttemptEnd::NoHolder { done, .. }) = end {
         service.report(&job, FileState::Waiting { done });
     }
-    let Some(result) = lock(&service.wants).attempted(Instant::now(), &job, end) else { return };
+    let Some(result) = lock(&service.wants).end_attempt(Instant::now(), &job, end) else { return };
     if result.is_err() {
         // What has arrived is kept, in a role that the next start does not resume. A copy without content is removed.
         let id = job.id;
         let kept = service.blocking(move |service| match service.catalog.get(&id) {
-            Some(copy) if copy.state().is_allocated => copy.update(CopyRole::Part, KEEP_RANK),
+            Some(copy) if copy.state().is_allocated => copy.update(CopyRole::Partial, KEEP_RANK),
             _ => service.catalog.remove(&id),
         });
         if let Err(error) = kept.await {

@@ -43,7 +43,7 @@ async fn answer(service: &Arc<FileService>, request: Request, memory: &Arc<Semap
     let Request { topic, content, range } = request;
     let forgets = |slot: &Slot| slot.access.lineage.lifetime.is_some();
     let id = match service.slot(&topic) {
-        // A successor also serves the copies of its earlier rooms. Only their members know the hashes to ask for.
+        // A successor also serves the copies of its earlier rooms. That reveals nothing: a peer must know a file's hash.
         // In a room that forgets, each period serves only its own copies.
         Some(slot) if !forgets(&slot) => service.copy_id(&slot, content),
         _ => CopyId { topic, content },

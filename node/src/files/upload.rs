@@ -56,7 +56,7 @@ impl Upload {
         let content = ContentId { root: empty_root(), size: 0 };
         let manifest =
             Manifest { content, media_type: media_type(&name).to_owned(), name, caption: caption.to_owned() };
-        // Only a name or media type of 64 KiB has no encoding, which `safe_name` and `media_type` rule out.
+        // `body` fails only for a name or media type of 64 KiB, which `safe_name` and `media_type` rule out.
         room.check_length(&manifest.body().unwrap_or_default())?;
         let (location, medium) = service.blocking(|service| service.catalog.begin_upload()).await?;
         let upload = Self { service, room, manifest, location, medium, guest: None };
@@ -134,7 +134,8 @@ impl Upload {
         let _posting = service.posting.lock().await;
         room.check_writable()?;
 
-        // A period's folder must exist before the copy. After a kill, expired copies are found only through that folder.
+        // A period's copies are erased when its folder expires. So that folder must exist first: otherwise a kill could
+        // leave a copy that is never erased.
         room.slot().store.create().await.map_err(|error| room.slot().refused(error))?;
         // A running fetch of the same content is no longer needed.
         service.end(&id, Ok(()));

@@ -175,8 +175,8 @@ impl Wants {
         }
     }
 
-    /// Returns the attempts to begin now, the newest files first.
-    pub(super) fn due(&mut self, now: Instant) -> Vec<FetchJob> {
+    /// Returns the attempts to begin now, the newest files first, and counts them as running.
+    pub(super) fn begin_due_attempts(&mut self, now: Instant) -> Vec<FetchJob> {
         self.wants.retain(|_, want| !want.job.stop.is_cancelled());
         self.retry_in_rooms_with_new_peers(now);
 
@@ -229,7 +229,7 @@ impl Wants {
     }
 
     /// Notes the end of an attempt. Returns the result of the fetch if that has ended, too. The caller then removes it.
-    pub(super) fn attempted(
+    pub(super) fn end_attempt(
         &mut self,
         now: Instant,
         job: &FetchJob,

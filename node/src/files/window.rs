@@ -20,8 +20,8 @@ const ONE_TRIP_RANGE: u64 = 15 * BLOCK;
 const MIN_WAIT: Duration = Duration::from_secs(3);
 /// The latency of a holder that has not sent any content yet.
 const ASSUMED_LATENCY: Duration = Duration::from_millis(500);
-/// Requests to fast holders are lengthened until a fetch sends about this many in a second. Each costs as much processor
-/// time as two blocks, so on a busy machine more of them would only add to the delay.
+/// Requests to fast holders are lengthened until a fetch sends about this many in a second. A request costs as much
+/// processor time as two blocks of content, so on a busy machine more of them would only add to the delay.
 const REQUESTS_PER_SECOND: u64 = 50;
 
 #[derive(Debug)]
@@ -53,7 +53,7 @@ impl Window {
     }
 
     /// Adjusts the window to a response with this many bytes.
-    pub(super) fn answered(&mut self, bytes: u64, latency: Duration) {
+    pub(super) fn note_answer(&mut self, bytes: u64, latency: Duration) {
         let least = self.least_latency.unwrap_or(latency).min(latency);
         self.least_latency = Some(least);
         let queueing = least / 8 + QUEUEING;
@@ -106,7 +106,7 @@ mod tests {
                 open.push_back(SimTransfer { sent: now, arrived: link_free, length });
             }
             let SimTransfer { sent, arrived, length } = open.pop_front().unwrap();
-            window.answered(length, Duration::from_secs_f64(arrived - sent));
+            window.note_answer(length, Duration::from_secs_f64(arrived - sent));
             now = arrived;
             got += length;
         }
