@@ -38,8 +38,8 @@ pub(crate) struct Access {
     pub(crate) nick: Option<String>,
     /// The name that the other author of a conversation has in other rooms. It stands in until they write one here.
     pub(crate) partner_nick: Option<String>,
-    /// Whether anything but decisions and names was posted here. In the own room, [`super::Room::delivered`] waits for
-    /// another device only if there are such notes.
+    /// Whether a *note* was posted here: anything but a decision or a name. This matters only in the own room, where
+    /// [`super::Room::delivered`] then waits for another device.
     pub(super) has_notes: AtomicBool,
 }
 
@@ -83,7 +83,8 @@ impl Access {
         self.lineage.lifetime.is_some() && self.period.is_none()
     }
 
-    /// The team whose roster decides who may enter. A room with a successor has none: it is guarded like any earlier room.
+    /// The team whose roster decides who may enter. A room with a successor has none: the account's plan decides there,
+    /// as for any earlier room.
     pub(crate) fn team(&self) -> Option<distchat_crdt::team::TeamId> {
         if self.is_replaced { None } else { self.lineage.team }
     }

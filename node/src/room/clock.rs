@@ -48,11 +48,11 @@ impl ClockWarnings {
             *self = Self { since: now.mono, wall_ahead_ms, ..Self::default() };
         }
         let Some(off_ms) = off_ms else { return false };
-        let news = self.offsets.len() < MAX_REPORTED && !self.offsets.iter().any(|told| is_same(*told, off_ms));
-        if news {
+        let is_news = self.offsets.len() < MAX_REPORTED && !self.offsets.iter().any(|told| is_same(*told, off_ms));
+        if is_news {
             self.offsets.push(off_ms);
         }
-        news
+        is_news
     }
 
     /// Takes a peer whose clock is ignored. Returns the name by which to tell the user of it, if that is due.
@@ -62,6 +62,7 @@ impl ClockWarnings {
         author: AuthorId,
         nick: impl FnOnce() -> String,
     ) -> Option<String> {
+        // At most this many peers are reported a day.
         if self.peers.len() < MAX_REPORTED {
             self.peers.entry(author).or_insert(PeerWarning::Pending(now.mono));
         }

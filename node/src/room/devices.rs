@@ -25,6 +25,7 @@ pub(crate) struct OwnPeer {
 /// Whether a node that has just started knows what the user has decided on their other devices.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Readiness {
+    /// Posts in private rooms wait, because another device may have removed a member.
     Waiting,
     /// No device has answered, and the user has not been told so.
     Unanswered,
@@ -41,9 +42,9 @@ pub(crate) struct OwnPeers {
     are_several: AtomicBool,
     /// Whether the profile has just been restored or copied.
     pub(crate) is_fresh_copy: AtomicBool,
-    /// A peer with the user's key has come or gone.
+    /// Notified when a peer with the user's key has come or gone.
     pub(crate) changed: Notify,
-    /// There may be decisions to post or to apply.
+    /// Notified when there may be decisions to post or to apply.
     pub(crate) decided: Notify,
 }
 

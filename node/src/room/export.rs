@@ -1,4 +1,6 @@
 //! Carrying a room to places without a network: export and import of its messages, page by page.
+//!
+//! The export of a team's room may begin with a *note*: a message that names the team's revocations, and is never stored.
 
 use std::sync::Arc;
 
@@ -104,16 +106,15 @@ impl Room {
             return Err(ExportError::RoomForgets { room: self.name().clone() }.into());
         }
 
-        // The export of a team's room may begin with a note that names the team's revocations.
         let is_of_team = self.slot.access.team().is_some();
         let space_for_note = if is_of_team { distchat_crdt::MAX_MESSAGE } else { 0 };
         let space = max_bytes.min(MAX_CARRY_PAGE).saturating_sub(space_for_note);
         let mut page = self.export_slot(before, space).await?;
         if is_of_team {
-            // A member may have posted a message that looks like the note. Importers would take their roster for outdated.
+            // A member may have posted a forged note, which would make importers believe that their roster is outdated.
             page.messages.retain(|bytes| as_revocations(bytes).is_none());
         }
-        // The note is made after the page was read, so that it is at least as new as the page.
+        // The note is made after the page was read, so that it names every revocation from before these messages.
         if before.is_none() && !page.messages.is_empty() {
             page.messages.splice(..0, self.revocations()?);
         }
@@ -146,7 +147,7 @@ impl Room {
     }
 
     /// Takes the notes about revocations out of an import, and passes them to the account.
-    async fn note_revocations(&self, messages: &mut Vec<Vec<u8>>) -> Result<(), RoomError> {
+    async fn extract_revocations(&self, messages: &mut Vec<Vec<u8>>) -> Result<(), RoomError> {
         let Some(team) = self.slot.access.team() else { return Ok(()) };
         let Some(node) = self.shared.overlay() else { return Ok(()) };
         let notes: Vec<Vec<u8>> = messages.extract_if(.., |bytes| as_revocations(bytes).is_some()).collect();
@@ -206,13 +207,13 @@ impl Room {
     /// If the messages have more than [`MAX_CARRY_PAGE`] bytes, the room has failed, is paused or was left, or the
     /// messages could not be stored. In all these cases none was imported.
     pub async fn import(&self, mut messages: Vec<Vec<u8>>) -> Result<Imported, RoomError> {
-        Box::pin(self.note_revocations(&mut messages)).await?;
+        Box::pin(self.extract_revocations(&mut messages)).await?;
         let is_new_mail = false;
         self.import_as(messages, is_new_mail).await
     }
 
     /// Like [`Room::import`], without looking for notes about revocations. `is_new_mail` marks the first page of a new
-    /// fetch from a relay's mailbox: the previous fetch had reached the mailbox's end.
+    /// fetch from a relay's mailbox: the previous fetch had reached the mailbox's end, so its catch-up is over.
     pub(crate) async fn import_as(&self, messages: Vec<Vec<u8>>, is_new_mail: bool) -> Result<Imported, RoomError> {
         // An empty message costs something, too.
         let bytes = messages.iter().map(|message| message.len().max(1)).sum();

@@ -41,11 +41,11 @@ type LastMessageLock = Arc<tokio::sync::Mutex<GuestTip>>;
 pub(crate) struct GuestTips(Mutex<BTreeMap<AuthorId, LastMessageLock>>);
 
 impl GuestTips {
-    fn turn(&self, guest: AuthorId) -> LastMessageLock {
+    fn lock_of(&self, guest: AuthorId) -> LastMessageLock {
         let mut tips = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if tips.len() >= MAX_IDLE_GUESTS {
             // Keeps the guests who are writing now.
-            tips.retain(|_, turn| Arc::strong_count(turn) > 1);
+            tips.retain(|_, tip_lock| Arc::strong_count(tip_lock) > 1);
         }
         tips.entry(guest).or_default().clone()
     }
@@ -84,8 +84,8 @@ impl Room {
         }
         self.check_length(&body)?;
         let signer = Arc::new(self.shared.guest_key(guest));
-        let turn = self.slot.guests.turn(signer.author());
-        let mut known = turn.lock().await;
+        let tip_lock = self.slot.guests.lock_of(signer.author());
+        let mut known = tip_lock.lock().await;
         // If this call fails or is cancelled, the tip stays unknown.
         let prev = match std::mem::replace(&mut *known, GuestTip::Unknown) {
             GuestTip::Known(last) => last,

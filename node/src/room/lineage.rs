@@ -73,7 +73,7 @@ impl RoomPart {
         }
     }
 
-    /// Whether a hidden line may yet be shown: when the cut arrives, or when its author follows to the successor.
+    /// Whether a line that is left out may yet be shown: when the cut arrives, or when its author follows to the successor.
     /// Following counts only if the earlier room is private.
     pub(crate) fn may_show_later(&self, author: AuthorId, key: Key) -> bool {
         self.earlier.as_ref().is_some_and(|earlier| match &self.cut {
@@ -82,7 +82,7 @@ impl RoomPart {
         })
     }
 
-    /// Whether a message is within the cut, if there is one.
+    /// Whether a message is within the cut. Without a cut, all are.
     pub(crate) fn counts(&self, author: AuthorId, key: Key, seq: u64) -> bool {
         self.cut.as_ref().is_none_or(|cut| cut.counts(author, key, seq))
     }
@@ -107,6 +107,7 @@ impl Lineage {
         self.lifetime.is_none() && self.earlier.is_empty()
     }
 
+    /// The full names of the room itself, and then of its earlier rooms.
     fn rooms(&self) -> impl Iterator<Item = (&RoomName, Option<&Earlier>)> {
         let earlier = self.earlier.iter().map(|earlier| (earlier.full_name.expose(), Some(earlier)));
         [(self.full_name.expose(), None)].into_iter().chain(earlier)
@@ -114,13 +115,13 @@ impl Lineage {
 
     /// Returns the topics of all its parts, stored or not. Of a room's periods, the newest comes first.
     pub(crate) fn topics(&self, now_ms: u64) -> Vec<Topic> {
-        let topics = |(name, _)| match private::lifetime(name) {
+        let topics_of_room = |(name, _)| match private::lifetime(name) {
             Some(lifetime) => {
                 lifetime.periods_at(now_ms).rev().map(|period| PeriodId::of(name, period).topic).collect()
             }
             None => vec![RoomId::of(name).topic()],
         };
-        self.rooms().flat_map(topics).collect()
+        self.rooms().flat_map(topics_of_room).collect()
     }
 
     /// Returns its parts. They are looked up each time, because a room may be forgotten, and another one get its number.
@@ -188,7 +189,7 @@ impl super::Room {
     /// # Errors
     /// As for [`Self::lines`].
     pub async fn key_of(&self, id: MessageId, near: Option<Timestamp>) -> Result<Option<Key>, RoomError> {
-        self.usable()?;
+        self.check_usable()?;
         let times = match near {
             Some(time) => {
                 let earliest = Timestamp::from_millis(time.millis().saturating_sub(NEAR_MS));

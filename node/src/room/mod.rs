@@ -63,8 +63,8 @@ pub(crate) use sleep::Wakes;
 pub(crate) use slot::{GreetPartner, RoomCommand, Slot};
 pub(crate) use task::run;
 
-/// How often [`Room::on_disks`] asks for receipts again. Each request makes the room ask its peers for
-/// longer than this interval, so there is no gap.
+/// How often [`Room::on_disks`] asks for receipts again. After each request, the room keeps asking its peers
+/// for longer than this, so it never stops in between.
 const RECEIPT_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How often a command is tried if the room's task crashes before the command has any effect.
 const MAX_ATTEMPTS: usize = 3;
@@ -152,7 +152,7 @@ impl Room {
     pub async fn delivered(&self) -> Result<bool, RoomError> {
         let ask = |room: Self| async move {
             // A sleeping room need not be woken if the answer is known.
-            if room.usable().is_ok() && room.slot.sleep_state().sleeps_delivered() {
+            if room.check_usable().is_ok() && room.slot.sleep_state().is_asleep_and_delivered() {
                 return Ok(true);
             }
             room.call(|reply| RoomCommand::Delivered { reply }).await
@@ -245,7 +245,7 @@ impl Room {
     /// # Errors
     /// If the room has failed already or was left.
     pub async fn crash(&self) -> Result<(), RoomError> {
-        self.usable()?;
+        self.check_usable()?;
         self.slot.give(RoomCommand::Crash).await
     }
 
@@ -279,7 +279,7 @@ impl Room {
 
     async fn restart_slot(&self) -> Result<(), RoomError> {
         let mut state = self.slot.state.subscribe();
-        match self.usable() {
+        match self.check_usable() {
             Ok(()) => Ok(()),
             Err(RoomError::Failed(_)) => {
                 self.restart.send(self.slot.clone()).await.map_err(|_| RoomError::Closed)?;
@@ -311,10 +311,10 @@ impl Room {
 
     /// The store, for reads that need no task, and so do not wake a sleeping room.
     pub(crate) fn store(&self) -> Result<&Store, RoomError> {
-        self.usable().map(|()| &self.slot.store)
+        self.check_usable().map(|()| &self.slot.store)
     }
 
-    fn usable(&self) -> Result<(), RoomError> {
+    fn check_usable(&self) -> Result<(), RoomError> {
         match *self.slot.state.borrow() {
             RoomState::Open | RoomState::Restarted | RoomState::Paused => Ok(()),
             RoomState::Failed => Err(RoomError::Failed(self.slot.name.clone())),
@@ -329,7 +329,7 @@ impl Room {
         command: impl Fn(oneshot::Sender<Result<T, RoomError>>) -> RoomCommand,
     ) -> Result<T, RoomError> {
         for _ in 0..MAX_ATTEMPTS {
-            self.usable()?;
+            self.check_usable()?;
             let (reply, answer) = oneshot::channel();
             let answered = async {
                 self.slot.give(command(reply)).await?;
@@ -339,13 +339,13 @@ impl Room {
             let unusable = state.wait_for(|state| matches!(state, RoomState::Failed | RoomState::Left));
             // A command gets its place in the mailbox when it is first polled. `select` always polls it at once.
             // `tokio::select!` would not if the caller's cooperative budget is used up, and so could reorder commands.
-            if let Either::Left((answer, _)) = select(pin!(answered), pin!(unusable)).await
-                && let Some(answer) = answer?
+            if let Either::Left((sent, _)) = select(pin!(answered), pin!(unusable)).await
+                && let Some(answer) = sent?
             {
                 return answer;
             }
         }
-        self.usable()?;
+        self.check_usable()?;
         Err(RoomError::Crashed(self.slot.name.clone()))
     }
 }

@@ -10,7 +10,7 @@ use distchat_crdt::{AuthorId, Key, Message, sync::MAX_RECEIPTS};
 /// otherwise a message that nobody else has would count as delivered then.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OwnPosts {
-    /// The messages that are on disk, in the order of writing. No more are remembered than receipts are kept for.
+    /// The messages that are on disk, in the order of writing. The list stops growing just beyond [`MAX_RECEIPTS`].
     pub(super) messages: Vec<Key>,
     /// The last of them that each author's node has confirmed. It has all earlier ones, too.
     pub(super) confirmed: BTreeMap<AuthorId, Key>,
@@ -24,7 +24,7 @@ impl OwnPosts {
 
     /// Adds messages that are on disk now.
     pub(super) fn add(&mut self, messages: &[Message]) {
-        // `<=` lets the list grow beyond the limit. From that, the next replica sees that the list is incomplete.
+        // `<=` lets the list grow beyond the limit. That tells the replica of a restarted task that it is incomplete.
         if self.messages.len() <= MAX_RECEIPTS {
             self.messages.extend(messages.iter().map(Message::key));
         }

@@ -48,6 +48,7 @@ impl Slot {
     /// Turns the store's error about a change of this room into what the caller is told. A disk error means that the
     /// room is paused.
     pub(crate) fn refused(&self, error: StoreError) -> RoomError {
+        // If the history's files were moved or replaced, waiting does not help, and the error says what to do.
         if error.is_displaced() {
             self.refusal_error(error.to_string())
         } else if error.is_of_disk() {
@@ -92,12 +93,12 @@ fn refuse<T>(reply: Reply<T>, why: RoomError) {
     reply.send(Err(why)).ok();
 }
 
-/// Stands in for the task of a room that could not be loaded, for the length of `pause`. Answers all commands with the
+/// Stands in for the task of a room that could not be loaded, for the length of `backoff`. Answers all commands with the
 /// error.
-pub(crate) async fn refuse_commands_for(slot: &Slot, shared: &RoomContext, error: &StoreError, pause: Duration) {
+pub(crate) async fn refuse_commands_for(slot: &Slot, shared: &RoomContext, error: &StoreError, backoff: Duration) {
     let mut mailbox = slot.mailbox.lock().await;
     let mailbox = &mut *mailbox;
-    let end = sleep(pause);
+    let end = sleep(backoff);
     tokio::pin!(end);
     loop {
         tokio::select! {

@@ -114,6 +114,7 @@ fn combine_sync(whole: SyncState, period: SyncState) -> SyncState {
         }
         (Alone, _) | (CatchingUp { .. }, _) | (InSync, InSync) => whole,
         (_, CatchingUp { .. }) => period,
+        // One of them is comparing, or the anchor's peers have yet to enter the period.
         _ => Comparing,
     }
 }
@@ -131,7 +132,7 @@ impl Room {
 
     /// Returns the slots that hold what users write here.
     pub(crate) fn message_slots(&self) -> Result<Vec<Arc<Slot>>, RoomError> {
-        self.usable()?;
+        self.check_usable()?;
         Ok(if self.slot.access.is_anchor() { self.slot.periods() } else { vec![self.slot.clone()] })
     }
 
@@ -167,7 +168,7 @@ pub(super) fn members(anchor: Vec<Member>, periods: Vec<Vec<Member>>, at_most: u
         known.missing += member.missing;
         known.online |= member.online;
         known.forked |= member.forked;
-        // The periods ascend, so the last one in which a member has written gives their name.
+        // The periods ascend, so the last one in which a member has written gives their name. The user's is the anchor's.
         if member.messages > 0 && member.nick != known.nick && !known.own {
             known.nick = member.nick;
             known.nick_shared = member.nick_shared;

@@ -2,7 +2,7 @@
 
 use std::{pin::pin, sync::atomic::Ordering};
 
-use distchat_crdt::{Message, kind};
+use distchat_crdt::{Message, kind, team::Role};
 use futures::FutureExt;
 use tokio::task::unconstrained;
 
@@ -96,6 +96,7 @@ impl Room {
         let messages = self.post_for_user(kind::TEXT, bodies, token).await?;
         let stored_bodies = messages.iter().map(Message::body);
         let given_bodies = texts.iter().map(|text| text.as_ref().as_bytes());
+        // A repeated token returns the messages of its first use.
         if !stored_bodies.eq(given_bodies) {
             return Err(PostError::TokenReusedForTexts.into());
         }
@@ -187,9 +188,10 @@ impl Room {
         let account = self.shared.account();
         let team = account.teams.state(self.slot.access.team());
         // Only a user who may remove members can have done so on another device.
-        let may_remove = team.is_none_or(|team| team.role(account.me) >= Some(distchat_crdt::team::Role::Admin));
+        let may_remove = team.is_none_or(|team| team.role(account.me).is_some_and(|role| role >= Role::Admin));
         if self.name().is_private() && may_remove {
             self.shared.await_devices().await;
+            // The plan already has the move, but this slot was opened before it.
             let plan_has_successor = || self.shared.plan().earlier.contains_key(&self.slot.access.lineage.topic);
             let has_just_moved =
                 self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && plan_has_successor();

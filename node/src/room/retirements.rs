@@ -85,7 +85,7 @@ impl Vouched {
     pub(super) async fn load(slot: &Slot, shared: &RoomContext) -> Result<Self, StoreError> {
         let claims = slot.store.retirements(Some(slot.number)).await?;
         let mut vouched = Self::default();
-        vouched.take(slot, shared, &claims.iter().collect::<Vec<_>>()).await?;
+        vouched.take_in(slot, shared, &claims.iter().collect::<Vec<_>>()).await?;
         Ok(vouched)
     }
 
@@ -100,7 +100,7 @@ impl Vouched {
         Ok(vouched)
     }
 
-    /// Returns whether the claim counts.
+    /// Records what a claim vouches for. Returns `false` if its author has too many claims already.
     async fn add(&mut self, store: &Store, room: RoomNo, claim: &Message, tips: Vec<Key>) -> Result<bool, StoreError> {
         let claims = self.0.entry(claim.author()).or_default();
         if claims.len() >= MAX_CLAIMS {
@@ -112,7 +112,7 @@ impl Vouched {
     }
 
     /// Takes in messages that are on disk. Returns whether one of them retires a key.
-    pub(super) async fn take(
+    pub(super) async fn take_in(
         &mut self,
         slot: &Slot,
         shared: &RoomContext,
@@ -142,8 +142,8 @@ impl Vouched {
         Ok(has_claim)
     }
 
-    /// Whether a thief may have written this message. Every claim must vouch for it, because any may be the thief's. In a
-    /// room without a claim, only its time can tell.
+    /// Whether a thief may have written this message. It is trusted only if every claim vouches for it, because any claim
+    /// may be the thief's. In a room without a claim, only the message's time can tell.
     pub(super) fn doubts(&self, all: &Retirements, author: &AuthorId, key: Key) -> bool {
         match self.0.get(author) {
             Some(claims) => !claims.values().all(|vouched_keys| vouched_keys.contains(&key)),

@@ -1,7 +1,7 @@
 //! Which part of a room gets a post.
 //!
 //! An edit, a reaction or a pin goes to the period of its line, and is erased with it. Nothing goes to an earlier room,
-//! which those who were left out still read.
+//! which removed members still read.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -58,6 +58,7 @@ impl Room {
         bodies: Vec<Vec<u8>>,
         token: Option<PostToken>,
     ) -> Result<Vec<Message>, RoomError> {
+        // Without `unconstrained`, tokio's cooperative budget could put off a first poll, and so reorder posts.
         let mut routing = unconstrained(series.routing.lock()).await;
         if kind == kind::NICK && self.slot.access.is_anchor() && self.check_writable().is_err() {
             // A room in which the user must not write may have no period for the present time, so only the anchor
@@ -93,7 +94,7 @@ impl Room {
     pub(crate) async fn current_part(&self) -> Result<Self, RoomError> {
         let Some(lifetime) = self.lifetime() else { return Ok(self.clone()) };
         let Some(series) = &self.slot.series else { return Ok(self.clone()) };
-        self.usable()?;
+        self.check_usable()?;
         if self.is_clock_off(series, lifetime).await {
             let why = "this computer's clock differs too much from those of the others for disappearing messages: set the \
                  wrong one";
@@ -151,11 +152,12 @@ impl Room {
             Some(RoomPart { earlier: Some(earlier), .. }) if role.is_revision() => {
                 Err(PostError::TargetInEarlierRoom { room: earlier.name.clone() }.into())
             }
-            // In a period, the hide could expire before its line.
+            // A hide goes to the successor itself, or to its anchor: in a period, it could expire before its line.
             Some(RoomPart { earlier: Some(_), .. }) if matches!(role, KindRole::Hide) => Ok(self.clone()),
             Some(RoomPart { earlier: None, period: Some(period), .. }) => {
                 self.period_if_open(*period).ok_or_else(expired)
             }
+            // No part shows the line. In a room that forgets, that counts as expired.
             None if self.slot.access.is_anchor() => Err(expired()),
             // This includes reactions and pins for the lines of earlier rooms.
             _ => self.current_part().await,

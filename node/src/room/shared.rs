@@ -63,7 +63,7 @@ pub(crate) struct RoomContext {
     /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
     pub(crate) relay_work: Arc<Notify>,
     pub(crate) changed_files: ChangedRooms<super::FileChange>,
-    /// The rooms in which others have written.
+    /// The rooms in which others have written since the inbox last looked.
     pub(crate) arrived: Arc<ChangedRooms<()>>,
     pub(crate) presence: Presence,
     /// Set once the node has started.
@@ -156,6 +156,7 @@ impl RoomContext {
             // The node was started with this name. The first post writes it into the room, and from then on the last
             // posted name holds.
             Some(configured) if !has_own_posts => Some(configured.as_str()),
+            // The user has chosen a name since they last posted one here.
             None if is_chosen_since_post => stored.state.nick.as_deref(),
             _ => None,
         };

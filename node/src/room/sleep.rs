@@ -134,7 +134,7 @@ impl SleepState {
     }
 
     /// Whether the room is asleep, and some peer has confirmed that it has everything written here since the start.
-    pub(super) fn sleeps_delivered(&self) -> bool {
+    pub(super) fn is_asleep_and_delivered(&self) -> bool {
         matches!(&*self.phase(), SleepPhase::Asleep(Asleep { delivered: true, .. }))
     }
 
@@ -161,6 +161,7 @@ impl RoomWaker for SleepState {
         matches!(*self.phase(), SleepPhase::Awake(_))
     }
 
+    /// Wakes the room if it is asleep. Returns `false` only while it is being opened.
     fn ring(&self) -> bool {
         let mut phase = self.phase();
         match &mut *phase {
@@ -177,6 +178,7 @@ impl RoomWaker for SleepState {
         }
     }
 
+    /// Answers for a sleeping room. `None` if the request needs the room's task.
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
         let phase = self.phase();
         let SleepPhase::Asleep(asleep) = &*phase else { return None };
@@ -207,7 +209,9 @@ impl RoomWaker for SleepState {
 pub(crate) struct Wakes {
     to_wake: Mutex<VecDeque<Arc<Slot>>>,
     requested: Notify,
+    /// How many rooms have a task.
     awake: AtomicUsize,
+    /// [`KEPT_AWAKE`], except in tests.
     kept_awake: AtomicUsize,
     rhythm: u64,
     /// How often a room was woken.

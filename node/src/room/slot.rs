@@ -123,6 +123,7 @@ pub(crate) struct Unannounced {
     pub(crate) frontier: Frontier,
     /// The authors whose keys turned out to be used in two places.
     pub(crate) forked: Vec<AuthorId>,
+    /// Set by the store's thread once the commit is on disk.
     pub(crate) durable: AtomicBool,
 }
 
@@ -338,6 +339,7 @@ impl Slot {
     /// Joins the network. An error is ignored: it means that the network's task has ended for good, and users have been
     /// told so. The room then works offline.
     pub(crate) async fn join(&self, network: &Network) {
+        // A thinned room stays offline, or peers would bring the deleted messages back.
         let joined = if self.access.is_thinned {
             Ok(NO_HANDLE)
         } else if self.access.partner().is_some() {
@@ -352,7 +354,7 @@ impl Slot {
         }
     }
 
-    /// What decides who may enter. A private room outside a team needs only its secret.
+    /// What decides who may enter. `None` for a private room outside a team: its secret is enough.
     fn guard(&self) -> Option<Guard> {
         if self.access.is_replaced {
             Some(Guard::Earlier)
@@ -407,7 +409,7 @@ impl Slot {
     }
 
     /// Wakes those who wait for a receipt.
-    pub(super) fn note_receipt(&self) {
+    pub(super) fn wake_receipt_waiters(&self) {
         let anchor = self.anchor();
         let whole_room = anchor.as_deref().unwrap_or(self);
         whole_room.receipts.send_modify(|receipts| *receipts += 1);
@@ -469,7 +471,7 @@ impl Slot {
     }
 
     /// Remembers that an author's node has everything written here up to this message.
-    pub(super) fn confirmed(&self, author: AuthorId, through: Key) {
+    pub(super) fn note_confirmed(&self, author: AuthorId, through: Key) {
         self.handover().own_posts.confirmed.insert(author, through);
     }
 
@@ -484,7 +486,7 @@ impl Slot {
     }
 
     /// Remembers that a commit is on its way to the disk.
-    pub(super) fn committing(
+    pub(super) fn add_unannounced(
         &self,
         commit: Arc<Commit>,
         arrived_ms: u64,
@@ -498,7 +500,7 @@ impl Slot {
     }
 
     /// The oldest commit that was not reported to users yet.
-    pub(super) fn to_announce(&self) -> Option<Arc<Unannounced>> {
+    pub(super) fn oldest_unannounced(&self) -> Option<Arc<Unannounced>> {
         self.handover().unannounced.front().cloned()
     }
 
@@ -508,7 +510,7 @@ impl Slot {
     }
 
     /// Notes that the oldest commit was reported to users.
-    pub(super) fn announced(&self, newest_shown: Key) {
+    pub(super) fn note_announced(&self, newest_shown: Key) {
         let mut handover = self.handover();
         handover.unannounced.pop_front();
         handover.newest_shown = Some(newest_shown);
@@ -516,7 +518,7 @@ impl Slot {
 
     /// The newest message that users were shown. The first task sets it to `stored`, the newest in the store. For later
     /// tasks `stored` is ignored, because a crashed task may have stored messages without reporting them.
-    pub(super) fn newest_shown(&self, stored: Key) -> Key {
+    pub(super) fn newest_shown_or_init(&self, stored: Key) -> Key {
         *self.handover().newest_shown.get_or_insert(stored)
     }
 

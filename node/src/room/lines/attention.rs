@@ -19,7 +19,7 @@ use crate::{
     store::{StoreError, threads::Forest},
 };
 
-/// The lines must have their quotes already. `targets` has the keys of those that may have replies.
+/// The lines must have their quotes already. `targets` has the keys of the lines that may have replies.
 ///
 /// `view` has the names in the reader's slot. Without it, they are read from the store.
 pub(super) async fn fold(
@@ -58,6 +58,7 @@ pub(super) async fn fold(
         }
         let first_own_in_thread = line.thread.and_then(|root| first_own_lines.get(&root));
         let follows_own_line = first_own_in_thread.is_some_and(|own| *own < line.key);
+        // Sets whether the line concerns the user.
         user.judge(line, follows_own_line);
     }
     Ok(())

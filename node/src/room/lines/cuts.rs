@@ -48,7 +48,7 @@ impl Cuts {
     pub(in crate::room) async fn read(store: &Store, earlier: &[Earlier]) -> Result<Self, StoreError> {
         let mut cuts = Self::default();
         for Earlier { successor, .. } in earlier {
-            // If the members have moved on from the successor too, it is in the list, and has been read already.
+            // Whoever has followed a later move has followed this one, too. Later moves come first in `earlier`.
             let successor_as_earlier = earlier.iter().find(|room| room.full_name == *successor);
             let followed_later = successor_as_earlier.and_then(|room| cuts.followed.get(&room.successor.topic));
             let mut followed = followed_later.cloned().unwrap_or_default();

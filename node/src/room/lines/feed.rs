@@ -65,10 +65,10 @@ impl Feed {
         let messages = self.shown_messages(slot, commit);
         let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
         self.newest_referred_key = self.newest_referred_key.max(targets(&messages, KindRole::has_target).pop_last());
-        let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
+        let retires_key = self.view.vouched.take_in(slot, shared, &messages).await?;
         let membership = RosterView::of(slot, shared);
         let has_non_member = messages.iter().any(|message| !membership.has(message.author()));
-        // A hide also changes quotes in other parts, lists and counts. It is rare, so all of them are read again.
+        // Each of these may change what is shown anywhere in the room. They are rare, so subscribers just reload.
         let needs_reload = has_hide(&messages)
             || has_non_member
             || retires_key
@@ -77,8 +77,10 @@ impl Feed {
 
         // A non-member's message can be read, but is not reported, so that no bot acts on it and nobody is notified.
         // Their names are reported, because their lines are shown under these.
-        let is_reported =
-            |message: &&Message| !has_non_member || membership.has(message.author()) || message.kind() == kind::NICK;
+        let is_reported = |message: &&Message| {
+            let is_by_non_member = has_non_member && !membership.has(message.author());
+            !is_by_non_member || message.kind() == kind::NICK
+        };
         let new = self.take_in(reader, commit, messages.iter().copied().filter(is_reported));
         let mut report = CommitReport { new, has_non_member, retires_key, ..CommitReport::default() };
 
@@ -88,6 +90,7 @@ impl Feed {
         let revised = &targets(&messages, KindRole::is_revision) | &possible_targets;
         report.revisions = reader.revise(&self.view, &mut report.new.lines, revised.clone()).await?;
         report.revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
+        // A former member's revision is not reported either, but its deletion must still remove a file's copy.
         report.has_deletion = report.revisions.iter().any(|revision| revision.deleted);
         report.revisions.retain(|revision| membership.has(revision.author));
 
@@ -106,7 +109,7 @@ impl Feed {
             report.roots = Box::pin(self.changes(reader, newest_grown)).await?;
         }
 
-        // From here on nothing can panic.
+        // Nothing below can fail or panic, so the commit is reported whole.
         report.wake_services(reader, &messages);
         report.tell_whole_room(reader, &messages);
         report.emit(reader);
@@ -127,10 +130,10 @@ impl Feed {
         for message in messages {
             let is_plain_text = message.kind() == kind::TEXT && !self.may_be_target(message.key());
             if is_plain_text && !readers_exist {
-                // No service follows plain texts, so nobody needs the line.
-                self.view.passed(message.key(), horizon);
+                // No front end is listening, and the node's services ignore plain texts. So the line is not built.
+                self.view.note_shown(message.key(), horizon);
             } else if KindRole::of(message.kind()).is_line() {
-                new.lines.push(self.view.arrived(message, commit, horizon));
+                new.lines.push(self.view.show_new(message, commit, horizon));
             } else if let Some(update) = update_of(&slot.name, &mut self.view, message) {
                 new.others.push((new.lines.len(), update));
             }
@@ -158,7 +161,7 @@ impl Feed {
         messages
     }
 
-    /// Reads lines that have changed.
+    /// Reads lines that have changed. One that is no longer shown is reported as removed.
     pub(in crate::room) async fn changes(
         &self,
         reader: &LineReader<'_>,
@@ -175,6 +178,7 @@ impl Feed {
         if lines.len() < keys.len()
             && let Some(span) = reader.span().await?
         {
+            // A period may be erased during this read, which must not fail the report.
             let Ok(all) = Box::pin(span.page(&page, Detail::Full, lines)).await else {
                 return Ok(vec![Change::Reload]);
             };
@@ -193,13 +197,11 @@ impl CommitReport {
     /// Wakes each service that may have work because of these messages.
     fn wake_services(&self, reader: &LineReader<'_>, messages: &[&Message]) {
         let LineReader { slot, shared, .. } = *reader;
+        // `new.lines` lacks a non-member's file, and one that an admin shows again.
+        let may_have_unlisted_file = self.has_non_member || has_hide(messages);
         if self.has_deletion {
             shared.changed_files.mark(slot.id.topic(), FileChange::Any);
-        } else if self.has_non_member
-            || has_hide(messages)
-            || self.new.lines.iter().any(|line| matches!(line.body, Body::File(_)))
-        {
-            // A non-member's file is not among the reported lines, nor is one that is shown again.
+        } else if may_have_unlisted_file || self.new.lines.iter().any(|line| matches!(line.body, Body::File(_))) {
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
         }
         if slot.access.partner().is_some()
@@ -232,6 +234,7 @@ impl CommitReport {
             None => slot.id,
         };
         let changes_lines = || !self.new.lines.is_empty() || !targets(messages, KindRole::has_target).is_empty();
+        // A successor shows this room's lines, and may have copies of its files.
         if self.has_deletion || (slot.access.is_replaced && changes_lines()) {
             for successor in shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default() {
                 if self.has_deletion {
@@ -293,6 +296,7 @@ fn targets(messages: &[&Message], wanted: fn(KindRole) -> bool) -> BTreeSet<Key>
     chosen.filter_map(|message| kinds::target(message)).collect()
 }
 
+/// Whether one of the messages is a *hide*, by which an admin hides a line or shows it again.
 fn has_hide(messages: &[&Message]) -> bool {
     messages.iter().any(|message| message.kind() == kinds::HIDE)
 }
@@ -321,7 +325,7 @@ fn has_expired(message: &Message, expired_through: Key) -> bool {
     if matches!(role, KindRole::Name | KindRole::Title | KindRole::Mail | KindRole::Retirement) {
         return false;
     }
-    // An anchor has the hides for the lines of earlier rooms.
+    // A hide may be stored in the anchor and be about an earlier room's line, to which `expired_through` does not apply.
     if matches!(role, KindRole::Hide) {
         return false;
     }
@@ -367,7 +371,7 @@ pub(in crate::room) fn update_of(room: &RoomName, view: &mut View, message: &Mes
     let body = message.body();
     Some(match KindRole::of(message.kind()) {
         KindRole::Name => {
-            let nick = view.renamed(author, key, body);
+            let nick = view.rename(author, key, body);
             Event::Named { room, author, from: key, nick }.into()
         }
         KindRole::Topic => {

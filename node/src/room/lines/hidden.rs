@@ -1,4 +1,4 @@
-//! Which lines a team's admins have hidden.
+//! Which lines a team's admins have hidden. A *hide* is a message that hides a line, or shows it again. The last one holds.
 //!
 //! The invariant: the result depends only on the messages, the roster and the horizon. A later roster can change it, so it
 //! is decided at each read, and nothing is erased: neither words in the search index, nor copies of files.
@@ -25,14 +25,15 @@ use crate::{
     util::time::now_ms,
 };
 
-/// The hidden ones among some lines. Each has its admin, with the name from the roster.
+/// The hidden ones among some lines. Each has the admin who hid it, under their name in the roster.
 #[derive(Default)]
 pub(crate) struct HiddenLines(BTreeMap<Key, Person>);
 
 impl HiddenLines {
     pub(crate) async fn in_slot(slot: &Slot, shared: &RoomContext, keys: &BTreeSet<Key>) -> Result<Self, StoreError> {
-        // A public room goes on unchanged after a team has taken its history.
-        if keys.is_empty() || !slot.name.is_alias() {
+        // Nothing is hidden in a public room, even if a team's room shows its history and hides lines of it there.
+        let is_public = !slot.name.is_alias();
+        if keys.is_empty() || is_public {
             return Ok(Self::default());
         }
         Box::pin(Self::in_room(slot.access.lineage.topic, shared, keys)).await
@@ -48,6 +49,7 @@ impl HiddenLines {
         let mut sources = sources_of(entry.name.expose(), shared).await?;
         for earlier in account.rooms.earlier(entry) {
             let name = earlier.full_name.expose();
+            // Hides are posted only in a team's rooms.
             if name.team_id().is_some() {
                 sources.extend(sources_of(name, shared).await?);
             }
@@ -56,11 +58,12 @@ impl HiddenLines {
         let horizon = Clocks::default().read(shared.now()).horizon;
         let mut hides: Vec<Annotation> = Vec::new();
         for Source { store, number, topic, period } in sources {
+            // `counts` runs on the store's thread, so it cannot borrow `team`, and looks it up again.
             let account = account.clone();
             let counts = move |hide: &Annotation<&[u8]>| {
                 let Some(team) = account.teams.state(team_id) else { return false };
-                team.vouches_for(topic, hide.author, hide.key.time, hide.seq)
-                    && may_hide(team, hide.author, hide.key.time)
+                let was_member = team.vouches_for(topic, hide.author, hide.key.time, hide.seq);
+                was_member && may_hide(team, hide.author, hide.key.time)
             };
             match store.last_about(number, HIDE, keys.clone(), horizon, counts).await {
                 Ok(found) => hides.extend(found),
@@ -69,11 +72,11 @@ impl HiddenLines {
                 Err(error) => return Err(error),
             }
         }
-        Ok(Self::after(hides, team))
+        Ok(Self::from_hides(hides, team))
     }
 
     /// Applies hides that count, in the room's order.
-    fn after(mut hides: Vec<Annotation>, team: &Team) -> Self {
+    fn from_hides(mut hides: Vec<Annotation>, team: &Team) -> Self {
         hides.sort_by_key(|hide| hide.key);
         let mut hidden = BTreeMap::new();
         for Annotation { author, to, text, .. } in hides {
@@ -96,6 +99,7 @@ impl HiddenLines {
         for line in lines.iter_mut().filter(|line| !line.body.is_deleted()) {
             let Some(mut admin) = self.0.get(&line.key).cloned() else { continue };
             let (nick_in_room, _) = view.nick_now(&admin.author);
+            // An author without a name is shown by the digits of their key.
             let has_name_in_room = nick_in_room != admin.author.short();
             if has_name_in_room {
                 admin.nick = Some(nick_in_room);
@@ -131,15 +135,16 @@ async fn sources_of(full_name: &RoomName, shared: &RoomContext) -> Result<Vec<So
     Ok(sources)
 }
 
-/// Whether somebody is an admin, or has lost that right no earlier than `time`.
+/// Whether an author's hide of this time counts. All those of a present admin do. Those of a former admin count up to the
+/// time when they lost that right.
 fn may_hide(team: &Team, author: AuthorId, time: Timestamp) -> bool {
-    if team.role(author) >= Some(Role::Admin) {
+    if team.role(author).is_some_and(|role| role >= Role::Admin) {
         return true;
     }
     admin_until_ms(team, author).is_some_and(|until_ms| time.millis() <= until_ms)
 }
 
-/// Returns when somebody last ceased to be an admin. An owner who hands the team over stays one.
+/// Returns when somebody last ceased to be an admin. An owner who hands the team over stays an admin.
 fn admin_until_ms(team: &Team, author: AuthorId) -> Option<u64> {
     let mut is_admin = false;
     let mut until_ms = None;
@@ -166,10 +171,11 @@ impl Room {
         Ok(HiddenLines::in_slot(&self.slot, &self.shared, lines).await?)
     }
 
-    /// Refuses a hide by a user who is no admin. It would take effect as soon as they became one.
+    /// Refuses a hide by a user who is no admin. If it were posted, it would begin to count when they are made one.
     pub(in crate::room) fn check_may_hide(&self) -> Result<(), RoomError> {
         let account = self.shared.account();
         let role = account.teams.state(self.slot.access.team()).and_then(|team| team.role(account.me));
-        if role >= Some(Role::Admin) { Ok(()) } else { Err(PostError::MayNotHide.into()) }
+        let is_admin = role.is_some_and(|role| role >= Role::Admin);
+        if is_admin { Ok(()) } else { Err(PostError::MayNotHide.into()) }
     }
 }

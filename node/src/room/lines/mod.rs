@@ -42,8 +42,8 @@ pub(crate) trait Overlay: Send + Sync {
     /// Returns the open rooms that show lines of this one, as an earlier room.
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>>;
 
-    /// Saves an input in the account, such as the revocations that an import names. Its effects are not carried out, so
-    /// it must not be one that changes open rooms.
+    /// Saves an input in the account, such as the revocations that an import names. Open rooms are not
+    /// updated, so the input must not be one that changes them.
     fn note(&self, input: crate::account::AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;
 }
 
@@ -116,7 +116,7 @@ impl Room {
         for (line, receipt) in lines.iter_mut().filter(|line| line.own).zip(receipts) {
             line.delivery = Some(match receipt {
                 Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&line.key) => Delivery::Carried,
-                // Peers may have confirmed it before the node started.
+                // It was posted before the node started, and any receipts from then are forgotten.
                 Some(Receipt { on, said_before: true, .. }) if on.is_empty() => Delivery::Unknown,
                 Some(Receipt { on, of, .. }) => Delivery::Stored { on: on.len(), of },
                 None => Delivery::Unknown,
@@ -183,6 +183,7 @@ impl Room {
             let membership = team::RosterView::of(&slot, &self.shared);
             let wanted_len = stored.len().saturating_add(limit);
             let mut next = Some(after.max(slot.access.expired_through()));
+            // Some records are left out, so further pages are read until this slot has given `limit`.
             while let Some(after) = next
                 && stored.len() < wanted_len
             {
@@ -190,7 +191,7 @@ impl Room {
                 let may_have_more = page.len() == limit;
                 next = if may_have_more { page.last().map(|last| last.key) } else { None };
                 let admitted = page.into_iter().filter(|record| slot.access.admits(&record.author));
-                stored.extend(admitted.filter(|record| membership.vouches_for(record.author, record.key, record.seq)));
+                stored.extend(admitted.filter(|record| membership.is_by_member(record.author, record.key, record.seq)));
             }
         }
         stored.sort_by_key(|stored| stored.key);
@@ -246,7 +247,7 @@ impl Room {
     }
 
     pub(crate) async fn span(&self) -> Result<Span<'_>, RoomError> {
-        self.usable()?;
+        self.check_usable()?;
         Ok(Box::pin(Span::of(&self.slot, &self.shared, self.info().horizon)).await?)
     }
 
@@ -261,8 +262,7 @@ impl Room {
         if !self.name().is_private() {
             return Ok(Vec::new());
         }
-        // A message is deposited if it waits in no period's outbox. So each period strikes out those that wait in its
-        // own.
+        // Each period has an outbox of its own, and reports the keys of other periods as deposited. So all must agree.
         let mut keys = own.to_vec();
         for slot in self.message_slots()? {
             let are_deposited = slot.store.are_deposited(slot.number, keys.clone()).await?;
@@ -278,6 +278,7 @@ impl Room {
         let standing = || self.slot.access.standing();
         let is_answered = standing() == Standing::Request
             && !self.shared.store.outbox(self.slot.number, Stage::Waiting..=Stage::Carried, 1).await?.is_empty();
+        // The standing is read again, because it may have changed during the query.
         Ok(is_answered || standing() == Standing::Accepted)
     }
 }

@@ -44,7 +44,7 @@ impl<'a> LineReader<'a> {
             self.complete(view, &mut lines, &keys).await?;
         }
         if only_pinned {
-            // The store lists all keys with a pin, also those of deleted lines.
+            // The store also lists pinned lines that were deleted since. These do not count as pinned.
             lines.retain(|line| line.pinned);
         }
         Ok(lines)
@@ -62,7 +62,7 @@ impl<'a> LineReader<'a> {
     }
 
     /// Reads the revisions and hides that hold for these keys, and applies them to the lines. Returns the revisions, except
-    /// for the edits of hidden lines.
+    /// for the edits of hidden lines, which would reveal their text.
     pub(super) async fn revise(
         &self,
         view: &View,

@@ -28,7 +28,7 @@ pub(crate) struct Span<'a> {
     horizon: Timestamp,
     now_ms: u64,
     parts: Vec<RoomPart>,
-    /// The number of the successor or anchor in the profile's history. Whoever has written there is a member.
+    /// The number of the successor or anchor in the profile's history, if it is stored. Whoever has written there is a member.
     number: Option<RoomNo>,
 }
 
@@ -79,7 +79,7 @@ impl<'a> Span<'a> {
         Ok(trim_to_page(page, lines))
     }
 
-    /// Returns these lines of the other parts, with only their edits.
+    /// Returns these lines of the other parts, with only their edits, retractions and hides.
     pub(super) async fn elsewhere(&self, keys: Vec<Key>) -> Result<Vec<Line>, StoreError> {
         self.bare_lines(&Page::These(keys), &[], |part| part.topic != self.slot.id.topic()).await
     }
@@ -99,6 +99,7 @@ impl<'a> Span<'a> {
         let mut files = Vec::new();
         for part in &self.parts {
             let selection = match (selection, &part.earlier) {
+                // Files from after the move are not shown, and must not use up `count`.
                 (Selection::Before(key, count), Some(_)) => {
                     let last = part.last_place();
                     let before = key.unwrap_or(last).min(last);
@@ -139,7 +140,8 @@ impl<'a> Span<'a> {
         Ok(found)
     }
 
-    /// Returns the lines of the chosen parts, in order, that remain on the page once they are merged with `others`.
+    /// Reads a page from the chosen parts, with only edits, retractions and hides. `others` are lines that the caller has
+    /// already: they take up space on the page, but are not returned.
     async fn bare_lines(
         &self,
         page: &Page,
@@ -152,11 +154,11 @@ impl<'a> Span<'a> {
         }
         let stored = found.iter().flat_map(|(_, stored)| stored).map(|stored| stored.key);
         let keys: BTreeSet<Key> = stored.chain(others.iter().map(|line| line.key)).collect();
-        let keys: Vec<Key> = trim_to_page(page, keys.into_iter().collect());
+        let keys_on_page: Vec<Key> = trim_to_page(page, keys.into_iter().collect());
 
         let mut lines = Vec::new();
         for (part, mut stored) in found {
-            stored.retain(|stored| keys.binary_search(&stored.key).is_ok());
+            stored.retain(|stored| keys_on_page.binary_search(&stored.key).is_ok());
             if !stored.is_empty() {
                 lines.extend(self.fold(part, &stored).await?);
             }
@@ -238,7 +240,7 @@ impl<'a> Span<'a> {
     async fn fold(&self, part: &RoomPart, stored: &[StoredMessage]) -> Result<Vec<Line>, StoreError> {
         let RoomPart { store, number, .. } = part;
         let mut nicks = store.nicks(*number).await?;
-        // With the anchor's names, a name is marked as shared even if its other user has not written in this period.
+        // A name that two members use is marked, even if one of them has not written in this period. The anchor has all names.
         let is_period_of_this_room = part.period.is_some() && part.earlier.is_none();
         if is_period_of_this_room && let Some(room) = self.number {
             nicks.extend(self.shared.store.nicks(room).await?);

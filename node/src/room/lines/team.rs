@@ -11,7 +11,7 @@ use crate::{
     store::teams::Filter,
 };
 
-/// The roster of a room or period as of one moment. Without one, everybody counts.
+/// The roster of a room or period as of one moment. Outside a team, everybody counts as a member.
 pub(in crate::room) struct RosterView {
     account: Arc<Account>,
     team: Option<TeamId>,
@@ -31,8 +31,8 @@ impl RosterView {
         self.account.teams.state(self.team).is_none_or(|team| team.members.contains_key(&author))
     }
 
-    /// Whether a message is by a member, or from before its author's membership ended.
-    pub(super) fn vouches_for(&self, author: AuthorId, key: Key, seq: u64) -> bool {
+    /// Whether the author is a member, or still was one when they wrote this message.
+    pub(super) fn is_by_member(&self, author: AuthorId, key: Key, seq: u64) -> bool {
         self.account.teams.state(self.team).is_none_or(|team| team.vouches_for(self.room, author, key.time, seq))
     }
 
@@ -40,7 +40,7 @@ impl RosterView {
     pub(super) fn mark_outsiders(&self, lines: &mut [Line]) {
         for line in lines {
             line.non_member = !self.has(line.author);
-            line.after_removal = line.earlier.is_none() && !self.vouches_for(line.author, line.key, line.seq);
+            line.after_removal = line.earlier.is_none() && !self.is_by_member(line.author, line.key, line.seq);
         }
     }
 
@@ -54,6 +54,7 @@ impl RosterView {
                 .iter()
                 .any(|(other, other_nick)| *other_nick == nick && *other != author && self.has(*other));
             match members.iter_mut().find(|member| member.author == author) {
+                // A member without a name is listed by the digits of their key.
                 Some(member) if member.nick == author.short() => {
                     member.nick = nick;
                     member.nick_shared = nick_shared;
@@ -75,7 +76,7 @@ impl RosterView {
     }
 }
 
-/// Returns [`RosterView::vouches_for`] for the store's threads, with the roster of the moment of each call.
+/// Returns [`RosterView::is_by_member`] for the store's threads, with the roster of the moment of each call.
 pub(crate) fn filter(slot: &Slot, shared: &RoomContext) -> Option<Filter> {
     let team = slot.access.team()?;
     let room = slot.id.topic();

@@ -19,8 +19,9 @@ use crate::{
     util::time::now_ms,
 };
 
-/// How many replies are followed to count those of a line, and to show a thread.
+/// Up to how many replies of a line are counted.
 pub(super) const MAX_COUNTED: usize = 1_000;
+/// How many replies of a thread can be shown.
 const MAX_SHOWN: usize = 10_000;
 
 /// Returns an edge for a [`Forest`]: the line's key, and that of the line that it quotes, or else its own again.
@@ -50,7 +51,7 @@ pub(super) async fn walk(
     let parts = slot.parts(shared).await?;
     let pair = slot.access.partner().map(|partner| [partner, shared.signer.author()]);
     for direction in [Direction::ToRoots, Direction::ToReplies] {
-        // A thread may run through all parts. A round that finds anything follows it into at least one more.
+        // A thread may run through all parts. Each round follows it into at least one more part, or is the last.
         for _round in 0..parts.len() {
             let before = forest.clone();
             for part in &parts {

@@ -117,7 +117,7 @@ impl View {
     }
 
     /// Notes that an author has a new name from this place on, and returns it.
-    pub(in crate::room) fn renamed(&mut self, author: AuthorId, key: Key, body: &[u8]) -> String {
+    pub(in crate::room) fn rename(&mut self, author: AuthorId, key: Key, body: &[u8]) -> String {
         let names = self.names.entry(author).or_default();
         let before = names.last_key_value().map(|(_, name)| name.look.clone());
         let name = Name::new(body, &author);
@@ -153,7 +153,10 @@ impl View {
 
     /// Returns the names of authors who have announced one to their peers but posted none, and whether each may be
     /// mistaken for another author's.
-    pub(in crate::room) fn announced(&self, nicks: &BTreeMap<AuthorId, &[u8]>) -> BTreeMap<AuthorId, (String, bool)> {
+    pub(in crate::room) fn unposted_names(
+        &self,
+        nicks: &BTreeMap<AuthorId, &[u8]>,
+    ) -> BTreeMap<AuthorId, (String, bool)> {
         let unwritten = nicks.iter().filter(|(author, _)| !self.names.contains_key(author));
         let names: Vec<(AuthorId, Name)> = unwritten.map(|(author, nick)| (*author, Name::new(nick, author))).collect();
         let mut users: BTreeMap<&str, usize> = BTreeMap::new();
@@ -207,15 +210,15 @@ impl View {
         self.withheld.contains(key)
     }
 
-    /// Shows a line that has just become part of the room.
-    pub(in crate::room) fn arrived(
+    /// Returns the line for a message that has just become part of the room, and counts it as shown.
+    pub(in crate::room) fn show_new(
         &mut self,
         message: &distchat_crdt::Message,
         commit: &Unannounced,
         horizon: Timestamp,
     ) -> Line {
         let key = message.key();
-        // `delay` goes by the frontier, so a catch-up sets none. `late` says only that the line is reported out of order.
+        // Only a line before the frontier gets a delay. The frontier stands still while a catch-up brings missed lines.
         let delay = (key < commit.frontier.key).then(|| delay(key, commit.arrived_ms));
         let raw = RawLine {
             key,
@@ -226,13 +229,14 @@ impl View {
             delay,
         };
         let mut shown = self.show(raw, horizon);
+        // This flag is also set during a catch-up: it says only that a newer line was reported first.
         shown.late = !shown.future && key < self.newest_shown;
-        self.passed(key, horizon);
+        self.note_shown(key, horizon);
         shown
     }
 
-    /// Notes that a line has become part of the room.
-    pub(in crate::room) fn passed(&mut self, key: Key, horizon: Timestamp) {
+    /// Counts a line as shown, unless it is future-dated.
+    pub(in crate::room) fn note_shown(&mut self, key: Key, horizon: Timestamp) {
         if key.time <= horizon {
             self.newest_shown = self.newest_shown.max(key);
         }
@@ -321,7 +325,7 @@ mod tests {
     fn shared_nick_is_marked_until_no_longer_shared() {
         let mut view = view(&[(A, 10, "sam"), (B, 11, "sam")]);
         assert!(view.show(raw(12, A, b"hi"), Timestamp::MAX).nick_shared);
-        view.renamed(B, key(13), b"pat");
+        view.rename(B, key(13), b"pat");
         assert!(!view.show(raw(14, A, b"hi"), Timestamp::MAX).nick_shared);
         assert!(view.show(raw(12, B, b"hi"), Timestamp::MAX).nick_shared, "then it was");
     }
@@ -330,9 +334,9 @@ mod tests {
     fn repeated_renames_take_bounded_memory() {
         let mut view = view(&[(A, 10, "sam")]);
         for time in 0..1000 {
-            view.renamed(B, key(100 + time), format!("name {time}").as_bytes());
+            view.rename(B, key(100 + time), format!("name {time}").as_bytes());
         }
-        view.renamed(B, key(11), b"an old one");
+        view.rename(B, key(11), b"an old one");
         assert!(view.names.values().all(|names| names.len() < 50));
         assert_eq!(view.nick(&B, &key(1098)).0, "name 998");
         assert_eq!(view.nick(&B, &key(300)).0, "bbbbbbbb", "its name then is not known any more");
@@ -344,7 +348,7 @@ mod tests {
     fn lookalike_nick_is_marked() {
         for (name, shared) in [("sаm", true), ("SAM·aaaa", true), ("aaaaaaaa", true), ("samuel", false)] {
             let mut view = view(&[(A, 10, "sam")]);
-            view.renamed(B, key(11), name.as_bytes());
+            view.rename(B, key(11), name.as_bytes());
             assert_eq!(view.show(raw(12, B, b"hi"), Timestamp::MAX).nick_shared, shared, "{name}");
         }
         let posing = view(&[(A, 10, "bbbbbbbb")]);

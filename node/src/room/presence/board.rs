@@ -31,10 +31,18 @@ struct Lease {
 }
 
 impl Lease {
+    fn is_typing(&self, now: Instant) -> bool {
+        self.typing.is_some_and(|until| now < until)
+    }
+
+    fn is_online(&self, now: Instant) -> bool {
+        self.online.is_some_and(|until| now < until)
+    }
+
     fn activity(&self, now: Instant) -> Activity {
-        if self.typing > Some(now) {
+        if self.is_typing(now) {
             Activity::Typing
-        } else if self.online > Some(now) {
+        } else if self.is_online(now) {
             Activity::Online
         } else {
             Activity::Away
@@ -114,7 +122,7 @@ impl Board {
     }
 
     /// Ends the typing of a peer's author or guest, whose line has arrived.
-    pub(super) fn has_written(&mut self, author: &AuthorId) {
+    pub(super) fn end_typing(&mut self, author: &AuthorId) {
         for authors in self.heard.values_mut() {
             if let Some(lease) = authors.get_mut(author) {
                 lease.typing = None;
@@ -122,7 +130,8 @@ impl Board {
         }
     }
 
-    /// Forgets what has ended, and returns two groups of peers, each with the signs to send them. `peers` are all in the room.
+    /// Forgets what has ended, and returns two groups of peers, each with the signs to send them.
+    /// `peers` lists every peer in the room.
     pub(super) fn step(&mut self, now: Instant, peers: BTreeSet<PeerId>) -> [(Vec<PeerId>, Vec<Sign>); 2] {
         for authors in self.heard.values_mut() {
             authors.retain(|_, lease| lease.activity(now) != Activity::Away);
@@ -160,11 +169,11 @@ impl Board {
     }
 
     pub(super) fn typing(&self, now: Instant) -> BTreeSet<AuthorId> {
-        self.leases().filter(|(_, lease)| lease.typing > Some(now)).map(|(author, _)| *author).collect()
+        self.leases().filter(|(_, lease)| lease.is_typing(now)).map(|(author, _)| *author).collect()
     }
 
     pub(super) fn guests(&self, now: Instant) -> BTreeSet<AuthorId> {
-        self.leases().filter(|(_, lease)| lease.online > Some(now)).map(|(author, _)| *author).collect()
+        self.leases().filter(|(_, lease)| lease.is_online(now)).map(|(author, _)| *author).collect()
     }
 
     /// For how many authors peers speak.

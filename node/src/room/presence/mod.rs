@@ -31,8 +31,8 @@ use crate::{
 /// The shortest time between two rounds, in which changes gather, and the longest while there is a board.
 const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(200);
 const MAX_ROUND_INTERVAL: Duration = Duration::from_secs(1);
-/// For how many authors peers may speak, in all rooms together. They are counted only between frames, so one frame may
-/// exceed this.
+/// For how many authors peers may speak, in all rooms together. They are counted once for each batch of signs that
+/// arrives, so one batch may exceed this.
 const MAX_HEARD: usize = 16_384;
 /// How many typists an update lists.
 const MAX_TYPISTS: usize = 64;
@@ -83,7 +83,7 @@ impl Presence {
     pub(super) fn have_written(&self, room: &RoomId, authors: impl Iterator<Item = AuthorId>) {
         if let Some(active) = self.rooms().get_mut(room) {
             for author in authors {
-                active.board.has_written(&author);
+                active.board.end_typing(&author);
             }
             self.changed.notify_one();
         }
@@ -117,9 +117,9 @@ pub(crate) async fn run(
                 due = if rooms.is_empty() { None } else { Some(last_round + MAX_ROUND_INTERVAL) };
             }
             () = shared.presence.changed.notified() => due = Some(last_round + MIN_ROUND_INTERVAL),
-            Some(heard) = heard.recv() => {
-                let all_taken = match slot_of(heard.handle) {
-                    Some(slot) => hear(shared, &slot, &heard),
+            Some(received) = heard.recv() => {
+                let all_taken = match slot_of(received.handle) {
+                    Some(slot) => hear(shared, &slot, &received),
                     None => false,
                 };
                 if !all_taken {
@@ -174,9 +174,9 @@ impl ActiveRoom {
             self.board.report(now, own, Report::Typing(false), || None);
         }
         let peers = self.slot.status.borrow().peers.iter().map(|known| known.peer).collect();
-        for (peers, signs) in self.board.step(now, peers) {
-            if !peers.is_empty() && !signs.is_empty() {
-                shared.network.send_signs(self.slot.handle(), peers, List::cut(signs));
+        for (recipients, signs) in self.board.step(now, peers) {
+            if !recipients.is_empty() && !signs.is_empty() {
+                shared.network.send_signs(self.slot.handle(), recipients, List::cut(signs));
             }
         }
 
@@ -235,7 +235,7 @@ impl Room {
 
     /// `guest` returns a guest's signature for this node, or `None` for the user.
     fn report(&self, author: AuthorId, report: Report, guest: impl FnOnce() -> Option<Guest>) -> Result<(), RoomError> {
-        self.usable()?;
+        self.check_usable()?;
         let fits = self.shared.presence.edit(&self.slot, |board| board.report(Instant::now(), author, report, guest));
         if fits {
             Ok(())

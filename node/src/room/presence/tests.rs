@@ -92,7 +92,7 @@ fn heard_signs_end_with_a_line_with_their_peer_and_by_themselves() {
     let counts = |board: &Board, second| [Board::typing, Board::guests].map(|of| of(board, after(start, second)).len());
     board.hear(start, peer(1), ANN, &sign);
     assert_eq!([7, 8, 45].map(|second| counts(&board, second)), [[1, 1], [0, 1], [0, 0]]);
-    board.has_written(&ANN);
+    board.end_typing(&ANN);
     assert_eq!(counts(&board, 0), [0, 1]);
     assert!(sent(&mut board, start, &[2]).is_empty() && board.is_empty());
 }

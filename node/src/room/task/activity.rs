@@ -26,19 +26,20 @@ impl Activity {
         Self { stored: None, heard: Instant::now(), watched: None }
     }
 
-    pub(super) fn stored(&mut self) {
+    pub(super) fn note_commit(&mut self) {
         self.stored = Some(Instant::now());
     }
 
-    pub(super) fn heard(&mut self) {
+    pub(super) fn note_input(&mut self) {
         self.heard = Instant::now();
     }
 
-    pub(super) fn watched(&mut self) {
+    pub(super) fn note_delivery_check(&mut self) {
         self.watched = Some(Instant::now());
     }
 
-    /// When the room falls asleep. That is sooner if too many rooms are awake.
+    /// When the room falls asleep. That is sooner if too many rooms are awake. `delivered` says whether a peer has
+    /// confirmed all own posts.
     pub(super) fn sleeps_at(&self, are_too_many_awake: bool, delivered: bool) -> Instant {
         let idle_time = if are_too_many_awake { SLEEP_AFTER_READ / TOO_MANY_AWAKE_DIVISOR } else { SLEEP_AFTER_READ };
         let earliest = self.heard + idle_time;

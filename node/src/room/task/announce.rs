@@ -11,11 +11,11 @@ use crate::{
 impl RoomTask {
     /// Reports the messages of the oldest commit, which is on disk, to users.
     pub(super) async fn announce(&mut self) -> Result<(), RoomFailure> {
-        let Some(unannounced) = self.slot.to_announce() else { return Ok(()) };
+        let Some(unannounced) = self.slot.oldest_unannounced() else { return Ok(()) };
         self.report(&unannounced).await?;
         for message in &unannounced.commit.messages {
             // The replica gossips only what it has signed itself, so a guest's message is published here.
-            let is_by_guest = self.posts.note_stored(message.key());
+            let is_by_guest = self.posts.remove_guest_message(message.key());
             if is_by_guest {
                 self.publish(message.bytes());
             }
@@ -31,9 +31,9 @@ impl RoomTask {
     /// Reports to users and peers what the previous task had stored but not reported.
     pub(super) async fn announce_left_over(&mut self) -> Result<(), RoomFailure> {
         self.slot.forget_failed();
-        self.feed.view.newest_shown = self.slot.newest_shown(self.feed.view.newest_shown);
+        self.feed.view.newest_shown = self.slot.newest_shown_or_init(self.feed.view.newest_shown);
         let own = self.shared.signer.author();
-        while let Some(unannounced) = self.slot.to_announce() {
+        while let Some(unannounced) = self.slot.oldest_unannounced() {
             self.report(&unannounced).await?;
             // Anti-entropy would bring these messages to peers, but gossip is faster.
             for message in unannounced.commit.messages.iter().filter(|message| message.author() == own) {
@@ -53,7 +53,7 @@ impl RoomTask {
                 self.shared.events.emit(Event::Forked { room: self.slot.name.clone(), author });
             }
         }
-        self.slot.announced(self.feed.view.newest_shown);
+        self.slot.note_announced(self.feed.view.newest_shown);
         Ok(())
     }
 

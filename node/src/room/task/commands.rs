@@ -21,13 +21,13 @@ use crate::{
 
 impl RoomTask {
     pub(super) async fn handle_command(&mut self, command: RoomCommand) -> Result<(), RoomFailure> {
-        self.activity.heard();
+        self.activity.note_input();
         self.update_pause().await?;
 
         // A retry gets the messages of its first attempt, even in a paused room.
         if let RoomCommand::Post { poster, .. } | RoomCommand::PostAs { poster, .. } = &command
             && let Some(token) = poster.token
-            && let Some(messages) = self.posted_with(token, poster.count).await?
+            && let Some(messages) = self.register_token(token, poster.count).await?
         {
             // Matched again, this time by value, because answering consumes the poster.
             if let RoomCommand::Post { poster, .. } | RoomCommand::PostAs { poster, .. } = command {
@@ -58,6 +58,7 @@ impl RoomTask {
                 let clock = self.replica.clock(self.shared.now());
                 match self.replica.room().sign_after(prev, &*signer, &clock, kind, body) {
                     Ok(message) => self.take_from_guest(&message, poster).await?,
+                    // The length was checked before, so the remaining cause is a clock that is out of range.
                     Err(_) => {
                         poster.reply.send(Err(RoomError::Clock)).ok();
                     }
@@ -96,8 +97,8 @@ impl RoomTask {
                 reply.send(Ok(())).ok();
             }
             RoomCommand::Delivered { reply } => {
-                self.activity.watched();
-                // Makes the replica ask for receipts. It always includes the messages written here since the start.
+                self.activity.note_delivery_check();
+                // Even with an empty list, the replica asks for receipts of the messages written here since the start.
                 self.give_to_replica(Input::WatchReceipts { of: Vec::new() }).await?;
                 reply.send(Ok(self.is_delivered())).ok();
             }
@@ -124,6 +125,7 @@ impl RoomTask {
 
     /// The receipt of a message: who has it on disk, of all who could. `None` if it is not here.
     fn receipt_of(&self, key: Key) -> Option<Receipt> {
+        // The user's other devices count only in the own room.
         let counts_as_holder =
             |author: &AuthorId| *author != self.shared.signer.author() || self.slot.access.is_own_room();
         let holders = self.replica.holders(key)?;
@@ -149,7 +151,7 @@ impl RoomTask {
         // A catch-up usually ends when a peer is found equal. Members who meet only through a relay's mailbox never
         // compare, so there the next mail ends it.
         if is_new_mail && self.slot.status.borrow().peers.is_empty() {
-            self.caught_up();
+            self.end_catch_up();
         }
         // An import counts as catching up, like an offer from a peer. This ends when the room is found equal to a
         // peer's.

@@ -33,10 +33,10 @@ impl RoomTask {
     ) -> Result<(), RoomFailure> {
         let own = self.shared.signer.author();
         let is_posted_here = posters.is_some();
-        // A guest's message is posted here under another key, and another device's has this key but is not posted here.
+        // Both must hold: a guest posts here under another key, and another device posts elsewhere under this key.
         let is_own = is_posted_here && commit.messages.first().is_some_and(|first| first.author() == own);
         let arrived_ms = self.shared.now().wall_ms;
-        self.activity.stored();
+        self.activity.note_commit();
         let commit = Arc::new(commit);
         self.pause.add_size(&commit.messages, own);
 
@@ -49,7 +49,7 @@ impl RoomTask {
 
         let frontier = self.frontier;
         let forked = self.commits.note_forks(&commit);
-        let unannounced = self.slot.committing(commit.clone(), arrived_ms, frontier, forked);
+        let unannounced = self.slot.add_unannounced(commit.clone(), arrived_ms, frontier, forked);
         let tell_task = self.commits.submit(number);
         let slot = self.slot.clone();
         // The store's thread calls this when the transaction has ended.

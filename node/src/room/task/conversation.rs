@@ -28,7 +28,7 @@ impl RoomTask {
         }
 
         let mut peers = self.shared.own_peers.devices();
-        let may_greet_partner = !access.is_own_room() && !self.is_cut_off(&partner);
+        let may_greet_partner = !access.is_own_room() && !self.is_retired_partner(&partner);
         let has_messages = !self.replica.room().index().is_empty();
         if may_greet_partner && (when == GreetPartner::Always || has_messages) {
             peers.extend(self.shared.pins.peers_of(partner));
@@ -40,15 +40,15 @@ impl RoomTask {
     }
 
     /// Whether this is the other author of a conversation, and has retired their key.
-    fn is_cut_off(&self, author: &AuthorId) -> bool {
+    fn is_retired_partner(&self, author: &AuthorId) -> bool {
         let access = &self.slot.access;
         access.partner() == Some(*author) && !access.is_own_room() && self.shared.retirements.has(author)
     }
 
     /// Ends the exchange with the peers of a key that was retired after they had entered.
     pub(super) async fn drop_retired(&mut self) -> Result<(), RoomFailure> {
-        if self.slot.access.partner().is_some_and(|partner| self.is_cut_off(&partner)) {
-            let retired = self.replica.peers().filter(|(_, author)| self.is_cut_off(author));
+        if self.slot.access.partner().is_some_and(|partner| self.is_retired_partner(&partner)) {
+            let retired = self.replica.peers().filter(|(_, author)| self.is_retired_partner(author));
             for peer in retired.filter_map(|(peer, _)| peer_id(peer)).collect::<Vec<_>>() {
                 let gone = self.forget_peer(&peer);
                 self.give_to_replica(gone).await?;
@@ -69,7 +69,7 @@ impl RoomTask {
         let has_own_key = access.partner().is_some() && enter.author == self.shared.signer.author();
         // Refusing a real device does no harm: once this node has recognised it, `greet` contacts it.
         let may_be_clone = has_own_key && !self.shared.own_peers.is_device(peer);
-        if may_be_clone || self.is_cut_off(&enter.author) {
+        if may_be_clone || self.is_retired_partner(&enter.author) {
             return Some(Response::Refused(Refusal::Unknown));
         }
         if access.standing() == Standing::Blocked {
@@ -95,6 +95,7 @@ impl RoomTask {
         if self.slot.access.partner().is_some() {
             let is_accepted = self.slot.access.standing() == Standing::Accepted;
             network.entered_directly(handle, peer, is_accepted.then_some(author));
+            // Waiting direct messages may be deliverable now.
             self.shared.mail.notify_one();
             return;
         }
@@ -103,6 +104,7 @@ impl RoomTask {
             gate.entered(&peer, self.slot.id.topic(), author);
         }
         if self.slot.name.is_private() && self.slot.access.team().is_none() {
+            // The peer may be a new member, so the account's plan is made again.
             self.shared.observed.notify_one();
         }
         network.entered(handle, peer, author);

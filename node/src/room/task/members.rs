@@ -36,7 +36,7 @@ impl RoomTask {
         if let (Some(partner), Some(nick)) = (self.slot.access.partner(), &self.slot.access.partner_nick) {
             announced.entry(partner).or_insert(nick.as_bytes());
         }
-        let mut unposted_names = self.feed.view.announced(&announced);
+        let mut unposted_names = self.feed.view.unposted_names(&announced);
 
         let mut members = Vec::new();
         for MemberCandidate { author, messages, forked } in self.rank_authors(&here, at_most) {

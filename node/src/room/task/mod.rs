@@ -207,8 +207,10 @@ impl RoomTask {
                 Output::Synced { peer, received, sent, fingerprint } => {
                     self.report_synced(&peer, received, sent, fingerprint)
                 }
+                // A peer has stored the own posts up to one of them.
                 Output::Receipt { author, through } => self.report_receipt(author, through),
-                Output::Holds { .. } => self.slot.note_receipt(),
+                // A peer has stored messages that a caller has asked about. There is no event for these.
+                Output::Holds { .. } => self.slot.wake_receipt_waiters(),
                 Output::Imported { ticket, imported, .. } => self.answer_import(ticket, imported),
                 // Those who have posted get their answer through `posters` instead.
                 Output::Said { .. } => {}

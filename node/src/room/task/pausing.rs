@@ -86,11 +86,11 @@ impl RoomTask {
 
     /// Whether the room takes nothing in, even on a working disk.
     fn is_full(&self) -> bool {
-        self.pause.bytes >= self.shared.room_limit || self.is_full_request() || self.slot.access.is_thinned
+        self.pause.bytes >= self.shared.room_limit || self.is_full_contact_request() || self.slot.access.is_thinned
     }
 
     /// Whether this is a conversation that has taken in all that it may before the user accepts it.
-    fn is_full_request(&self) -> bool {
+    fn is_full_contact_request(&self) -> bool {
         self.pause.bytes >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
     }
 
@@ -115,6 +115,7 @@ impl RoomTask {
         }
 
         if self.pause.own_bytes.is_none() {
+            // Waits for the commits under way, so that the store counts them, too.
             self.slot.store.settle().await?;
             let shares = self.slot.store.shares(self.slot.number).await?;
             let own_shares = shares.iter().filter(|share| share.author == own);
@@ -143,7 +144,7 @@ impl RoomTask {
                  of it first";
             return Some(self.slot.refusal_error(why.into()));
         }
-        if self.is_full_request() {
+        if self.is_full_contact_request() {
             let why = "it is waiting for your approval, and has reached the limit for a request; `accept` lets more in";
             return Some(self.slot.refusal_error(why.into()));
         }

@@ -15,7 +15,7 @@ use crate::{
 impl RoomTask {
     /// Passes an input from the network to the replica, unless the room must refuse it.
     pub(super) async fn handle_peer_input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
-        self.activity.heard();
+        self.activity.note_input();
         self.update_pause().await?;
         self.drop_retired().await?;
         let brings_messages = input.message_bytes() > 0;
@@ -51,6 +51,7 @@ impl RoomTask {
             // If a peer enters and disconnects at once, it may be gone before this room has heard that it connected.
             // Then the network reports neither, and only this response shows that the peer is gone.
             NetInput::Response { peer, response: Err(RequestError::Gone), .. } => self.forget_peer(&peer),
+            // A third author has no place in a conversation.
             NetInput::Response { peer, response: Ok(Response::Entered(entered)), .. }
                 if !self.slot.access.admits(&entered.author) =>
             {

@@ -19,7 +19,7 @@ type KindAndBody = (u32, Vec<u8>);
 #[derive(Default)]
 pub(super) struct PostQueue {
     queued: Vec<QueuedPost>,
-    /// The tokens that may have been used here. They are read for the first post that has one.
+    /// The tokens that may have been used here. `None` until a post with a token makes the task read them.
     tokens: Option<HashSet<PostToken>>,
     /// The messages of guests that are on their way to the disk.
     of_guests: BTreeSet<Key>,
@@ -63,17 +63,17 @@ impl PostQueue {
         (posts, posters)
     }
 
-    /// Notes that a message is on disk. Returns whether a guest of this node wrote it.
-    pub(super) fn note_stored(&mut self, key: Key) -> bool {
+    /// Forgets a guest's message, which is on disk now. Returns `false` if no guest of this node wrote it.
+    pub(super) fn remove_guest_message(&mut self, key: Key) -> bool {
         self.of_guests.remove(&key)
     }
 }
 
 impl RoomTask {
-    /// Queues a caller's posts, behind the user's display name if the room lacks it.
+    /// Queues a caller's posts, after the user's display name if the room lacks it.
     pub(super) fn queue_posts(&mut self, kind: u32, bodies: Vec<Vec<u8>>, poster: Poster) {
-        let named_ms = self.shared.state.read().named_ms;
-        let name_may_be_new = self.introduction.note_choice(named_ms);
+        let name_chosen_at_ms = self.shared.state.read().named_ms;
+        let name_may_be_new = self.introduction.take_name_change(name_chosen_at_ms);
         let posts_name = matches!(KindRole::of(kind), KindRole::Name);
         if name_may_be_new && !posts_name {
             self.queue_own_nick();
@@ -92,11 +92,12 @@ impl RoomTask {
         }
     }
 
-    /// Notes a token. Returns the messages that were posted with it before, if there are any.
-    pub(super) async fn posted_with(
+    /// Remembers a post's token. If it was used before, returns the messages of that first attempt. This may commit the
+    /// queued posts.
+    pub(super) async fn register_token(
         &mut self,
         token: PostToken,
-        count: usize,
+        messages_in_post: usize,
     ) -> Result<Option<Vec<Message>>, RoomFailure> {
         // The store keeps only the newest tokens, so reading them again bounds the set.
         let must_read = self.posts.tokens.as_ref().is_none_or(|tokens| tokens.len() > 2 * MAX_TOKENS);
@@ -112,13 +113,13 @@ impl RoomTask {
 
         // The first attempt may still be queued. If it was refused, the store finds nothing, and the post is made anew.
         self.post_queued().await?;
-        let messages = self.slot.store.posted_with(self.slot.number, token, count).await?;
+        let messages = self.slot.store.posted_with(self.slot.number, token, messages_in_post).await?;
         if messages.is_empty() { Ok(None) } else { Ok(Some(messages)) }
     }
 
     /// Merges a guest's message like an import. It is published once it is on disk.
     pub(super) async fn take_from_guest(&mut self, message: &Message, poster: Poster) -> Result<(), RoomFailure> {
-        // No team's clearance is awaited, because guests write only in public rooms.
+        // Unlike other posts, this need not wait until peers confirm a team's roster: guests write only in public rooms.
         self.posts.of_guests.insert(message.key());
         let import = Input::Import { ticket: self.tickets.next(), messages: vec![message.bytes().to_vec()] };
         let outputs = self.replica.handle(self.shared.now(), import);

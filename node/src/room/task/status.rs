@@ -22,17 +22,18 @@ const MAX_MEMBERS_SEARCHED: usize = 1_000;
 #[derive(Default)]
 pub(super) struct Introduction {
     /// When the user chose their name, as of this task's last post.
-    named_ms: Option<u64>,
-    /// Whether this task has set the node's member record, which tells peers that the user is online, and the name in it.
+    name_chosen_at_ms: Option<u64>,
+    /// Whether this task has set the node's *member record*, which tells peers that the user is online.
     has_announced: bool,
+    /// The name in that record.
     announced_nick: Option<String>,
 }
 
 impl Introduction {
-    /// Notes when the user last chose a name. Returns whether that choice is new to this task.
-    pub(super) fn note_choice(&mut self, named_ms: u64) -> bool {
-        let previous = self.named_ms.replace(named_ms);
-        previous != Some(named_ms)
+    /// Whether the user has chosen a name since the last call. True at the first call, too.
+    pub(super) fn take_name_change(&mut self, name_chosen_at_ms: u64) -> bool {
+        let previous = self.name_chosen_at_ms.replace(name_chosen_at_ms);
+        previous != Some(name_chosen_at_ms)
     }
 }
 
@@ -107,7 +108,7 @@ impl RoomTask {
 
     /// Ends a catch-up, and reports that a peer holds the same messages.
     pub(super) fn report_synced(&mut self, peer: &Peer, received: u64, sent: u64, mut fingerprint: Fingerprint) {
-        self.caught_up();
+        self.end_catch_up();
         let previous = self.synced.insert(peer.clone(), fingerprint);
         // Sync rounds never end, so users are only told what is new.
         let is_news = received + sent > 0 || previous != Some(fingerprint);
@@ -118,6 +119,7 @@ impl RoomTask {
 
         // Users see all periods of a room that forgets as one room.
         if self.slot.access.lineage.lifetime.is_some() {
+            // Brings this part's status up to date, because `info` adds up those of all parts.
             self.show_status();
             let whole = self.slot.anchor().as_ref().unwrap_or(&self.slot).info();
             if received + sent == 0 && whole.sync != SyncState::InSync {
@@ -130,19 +132,19 @@ impl RoomTask {
 
     /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the
     /// frontier that they arrived with.
-    pub(super) fn caught_up(&mut self) {
+    pub(super) fn end_catch_up(&mut self) {
         self.frontier = Frontier { key: self.feed.view.newest_shown, is_catching_up: false };
     }
 
     /// Reports that another author has on disk what was written here, up to and including one message.
     pub(super) fn report_receipt(&self, author: AuthorId, through: Key) {
-        self.slot.confirmed(author, through);
+        self.slot.note_confirmed(author, through);
         if author == self.shared.signer.author() && !self.slot.access.is_own_room() {
             // The receipt is from the user's own key, for example on another device. It is not reported, because it does
             // not mean that anybody else has the messages.
             return;
         }
-        self.slot.note_receipt();
+        self.slot.wake_receipt_waiters();
         self.shared.events.emit(Event::Receipt { room: self.slot.name.clone(), author, through });
     }
 
