@@ -65,10 +65,11 @@ impl Store {
         let Some(&last) = keys.last() else { return Ok(Vec::new()) };
         self.read_room(room, move |reader| {
             let mut found: Vec<Annotation> = Vec::new();
-            // Without a limit on rows, or messages that do not count could bury the one that does.
+            // Rows are not limited: otherwise many messages that do not count could push out the one that does.
             let scan = Scan { kind, keys: first..=last, horizon, max_bytes: EMOJI_BYTES, max_rows: None };
             scan.run(reader, |message| {
                 let Annotation { key, author, seq, to, text } = message;
+                // The messages about a key come together, newest first. So the first one that counts decides.
                 let is_decided = found.last().is_some_and(|newer| newer.to == to);
                 if is_decided || !keys.contains(&to) || !counts(&message) {
                     return Ok(());
@@ -121,7 +122,7 @@ pub(super) fn key_in(row: &rusqlite::Row<'_>) -> Option<Key> {
     row.get(0).ok().map(|bytes| Key::from_bytes(&bytes))
 }
 
-/// The one query for messages of a kind about a range of keys: by key, and then newest first.
+/// The query for messages of a kind about a range of keys: by descending target, and then newest first.
 ///
 /// `?1` is how many bytes of each text are needed. The fifth column has the whole message, so that its hash can be checked,
 /// or NULL if the message is much longer than that.
@@ -148,7 +149,7 @@ pub(super) struct Scan {
 }
 
 impl Scan {
-    /// Visits the intact messages, by key and then newest first. The text is what follows the key in the body.
+    /// Visits the intact messages, by descending target and then newest first. The text is what follows the target.
     pub(super) fn run(
         &self,
         reader: &RoomReader<'_>,

@@ -1,4 +1,4 @@
-//! Applying commits to the tables.
+//! Applying commits to the tables. A *claim* records that an author refers to a message that is not held.
 
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
@@ -56,6 +56,7 @@ pub(super) struct Row<'a> {
     pub(super) own: bool,
     pub(super) arrived_ms: u64,
     pub(super) late: bool,
+    /// Whether it was written here in a conversation, and so goes into the outbox.
     pub(super) is_outgoing: bool,
 }
 
@@ -84,7 +85,7 @@ impl Row<'_> {
     }
 }
 
-/// How many rows one statement inserts. It opens the table and all its indexes only once.
+/// How many rows one statement inserts. That is faster than one each: the table and its indexes are opened only once.
 const ROWS_PER_INSERT: usize = 64;
 
 /// Inserts rows, and returns those that are new.
@@ -93,15 +94,15 @@ fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<
         format!("INSERT INTO message VALUES {}", vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; ROWS_PER_INSERT].join(", "))
     });
     let mut new = Vec::with_capacity(rows.len());
-    for rows in rows.chunks(ROWS_PER_INSERT) {
-        if rows.len() == ROWS_PER_INSERT {
+    for chunk in rows.chunks(ROWS_PER_INSERT) {
+        if chunk.len() == ROWS_PER_INSERT {
             let mut statement = conn.prepare_cached(&INSERT_ALL)?;
-            for (nth, row) in rows.iter().enumerate() {
+            for (nth, row) in chunk.iter().enumerate() {
                 row.bind(&mut statement, nth)?;
             }
             match statement.raw_execute() {
                 Ok(_) => {
-                    new.extend(rows);
+                    new.extend(chunk);
                     continue;
                 }
                 // One of them is there already, so the statement has inserted none. They are inserted one by one below.
@@ -110,7 +111,7 @@ fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<
             }
         }
         let mut statement = conn.prepare_cached(Row::INSERT)?;
-        for row in rows {
+        for row in chunk {
             let is_new = row.insert(&mut statement)?;
             if is_new {
                 new.push(row);
@@ -178,7 +179,7 @@ impl<'a> MergedCommits<'a> {
 
 /// Queues the new messages that have yet to be delivered, and the envelopes that have yet to be opened.
 fn enqueue_mail(conn: &Connection, inserted: &[&Row<'_>]) -> Result<(), StoreError> {
-    let recent_since = mail::relay::recent();
+    let recent_since = mail::relay::recent_since();
     // Whether each room has a mailbox at a relay. It is looked up for the room's first own message.
     let mut has_mailbox = BTreeMap::new();
     for &Row { room, message, own, is_outgoing, .. } in inserted.iter().copied() {
@@ -267,10 +268,10 @@ fn write_authors(
     merged: &MergedCommits<'_>,
     changes: &mut ChecksumChanges,
 ) -> Result<(), StoreError> {
-    let mut new = merged.new_numbers();
+    let mut new_by_author = merged.new_numbers();
     for ((room, author), log) in &merged.authors {
         let sums = changes.entry(*room).or_default();
-        let new = new.remove(&(*room, *author)).unwrap_or_default();
+        let new = new_by_author.remove(&(*room, *author)).unwrap_or_default();
         authors::write(conn, *room, author, log, &new, sums)?;
     }
     Ok(())

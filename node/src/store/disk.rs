@@ -32,7 +32,7 @@ const READER_TIMEOUT: Duration = Duration::from_millis(200);
 pub(super) type Disk = watch::Sender<Option<StoreError>>;
 
 /// Marks the disk as failing, unless it is marked already.
-pub(super) fn refused(disk: &Disk, error: &StoreError) {
+pub(super) fn mark_failing(disk: &Disk, error: &StoreError) {
     disk.send_if_modified(|failing| {
         let is_first_failure = failing.is_none();
         if is_first_failure {

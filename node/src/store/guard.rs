@@ -51,7 +51,7 @@ impl DamageRetry {
 }
 
 /// Runs a job. If it panics, its unfinished transaction is rolled back.
-pub(super) fn guarded<T>(
+pub(super) fn roll_back_on_panic<T>(
     conn: &Connection,
     work: impl FnOnce(&Connection) -> Result<T, StoreError>,
 ) -> Result<T, StoreError> {

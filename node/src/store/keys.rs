@@ -15,7 +15,7 @@ use super::{
     rows::{at, collect, read_key},
 };
 
-/// How many keys a page holds at most. Four such rows fill a database page, and none needs an overflow page. The
+/// How many keys a page holds at most. Four such rows fill one of SQLite's own pages, and none overflows. The
 /// releases up to 0.5 wrote up to 48.
 const MAX_KEYS: usize = 23;
 
@@ -138,7 +138,7 @@ pub(super) fn each(conn: &Connection, room: RoomNo, mut take: impl FnMut(Key)) -
     Ok(())
 }
 
-/// How many pages [`below`] and [`from`] read at once. Without pages, `below` reads as many keys.
+/// How many pages [`below`] and [`at_or_above`] read at once. Without pages, `below` reads the keys that would fill them.
 const PAGES_PER_READ: usize = if cfg!(test) { 1 } else { 32 };
 
 /// A room's pages below a key, and, for a room without pages, its keys below a key.
@@ -175,7 +175,7 @@ const FROM: &str = "SELECT time, id, keys FROM key_page
     WHERE room = ? AND (time, id) >= (?, ?) ORDER BY time, id LIMIT ?";
 
 /// Returns some of the room's keys, ascending, from a page's begin on, and the begin of the next page, if there is one.
-pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Key>, Option<Key>), StoreError> {
+pub(super) fn at_or_above(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Key>, Option<Key>), StoreError> {
     let mut statement = conn.prepare_cached(FROM)?;
     // One more page is read, only for its begin.
     let limit = PAGES_PER_READ as i64 + 1;
@@ -214,8 +214,8 @@ fn add(conn: &Connection, room: RoomNo, page: KeyPage, new: &[Key]) -> Result<()
     if all.len() == held {
         return Ok(());
     }
-    // If the room grows at one end, leave the pages behind that end full: they will not grow any more.
-    let grows_up = new.first() > last_held.as_ref();
+    // If the room grows at one end, fill all pages but the one at that end: the others will not grow any more.
+    let grows_up = new.first().is_some_and(|first| last_held.is_none_or(|last| *first > last));
     let grows_down = first_held.is_some_and(|first| new.last().is_some_and(|last| *last < first));
     let pieces: Vec<&[Key]> = if grows_up {
         all.chunks(MAX_KEYS).collect()

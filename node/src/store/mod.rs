@@ -176,6 +176,7 @@ struct SharedStore {
     period_cache: Option<Arc<periods::Cache>>,
     /// One permit for each KiB of commits that may wait for the writer.
     queue_space: Arc<Semaphore>,
+    /// Held while a room is loaded.
     loading: tokio::sync::Mutex<()>,
     search: search::Search,
     disk: Arc<disk::Disk>,
@@ -259,7 +260,7 @@ impl Store {
         let Some(path) = self.shared.path.clone() else { return };
         if self.shared.has_reports.swap(false, Ordering::Relaxed) {
             let forget = Box::new(move |_: &Connection| repair::salvage::clear_reports(&path));
-            // If the writer's queue is full, the next delivery removes them, or the next start repeats them.
+            // If the writer's queue is full, the next call removes them, or the next start repeats them.
             let is_queued = self.shared.writer.try_send(writer::WriterTask::Run(forget)).is_ok();
             self.shared.has_reports.store(!is_queued, Ordering::Relaxed);
         }
@@ -291,6 +292,7 @@ impl Store {
         // One load at a time: a long history takes a while, and meanwhile the other reader serves everybody else.
         let _loading = self.shared.loading.lock().await;
         let mut loaded = if self.shared.suspects.contains(room) { None } else { self.try_load(room, own).await? };
+        // Own messages are not marked as such if they arrived while the profile had another key.
         if loaded.as_ref().is_some_and(|loaded| query::misses_own(&loaded.snapshot, own)) {
             self.on_writer(move |conn| query::mark_own(conn, room, own)).await?;
             // If own messages are still missing, they are lost, and the room must be judged.
@@ -305,8 +307,8 @@ impl Store {
     /// Validates all of the room's messages again, rewrites the data derived from them, and loads the result.
     async fn repair_and_load(&self, room: RoomNo, own: AuthorId) -> Result<LoadedRoom, StoreError> {
         let judged = self.on_reader(move |conn| repair::mend::judge(conn, room, own)).await?;
-        let lacking = self.on_reader(move |conn| repair::indexes::lacking(conn, room, None)).await?;
-        for index in lacking {
+        let damaged_indexes = self.on_reader(move |conn| repair::indexes::lacking(conn, room, None)).await?;
+        for index in damaged_indexes {
             // Rebuilding reads the messages of all rooms. Each index is a job of its own, so that other rooms can commit in
             // between.
             self.on_writer(move |conn| repair::indexes::rebuild(conn, index)).await?;
@@ -516,6 +518,7 @@ impl Store {
     pub(crate) async fn close(&self) {
         let mut threads = self.shared.threads.lock().await;
         // The writer ends last, because it moves the log into the file.
+        // At a second call, and in a period, there is no thread.
         let writer_count = 1.min(threads.len());
         let others = threads.split_off(writer_count);
         if let Some(readers) = &self.shared.readers {
@@ -618,9 +621,9 @@ impl Store {
         let path = self.shared.path.clone();
         let job = Box::new(move |conn: &Connection| {
             if !sender.is_closed() {
-                let result = guard::guarded(conn, work).map_err(|error| error.at(path.as_deref()));
+                let result = guard::roll_back_on_panic(conn, work).map_err(|error| error.at(path.as_deref()));
                 if let (Err(error), Some(path)) = (&result, &path) {
-                    repair::salvage::note(path, error);
+                    repair::salvage::note_damage(path, error);
                 }
                 // The caller may have stopped waiting.
                 let _ = sender.send(result);

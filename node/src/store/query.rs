@@ -1,4 +1,4 @@
-//! Reading from the tables.
+//! Reading from the tables. [`super`] defines *claim* and *to judge*.
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
@@ -389,6 +389,7 @@ fn page(
     horizon: Timestamp,
 ) -> Result<Vec<StoredMessage>, StoreError> {
     let mut messages = Vec::new();
+    // Appends to `messages` until that has `count` in all.
     let mut read = |place: &str, key: &Key, count: usize| -> Result<(), StoreError> {
         let mut statement = reader.conn.prepare_cached(&select(kinds, place))?;
         let mut rows = statement.query(at(reader.room, &MAX_KEY.min(*key)))?;
@@ -479,6 +480,7 @@ fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic
 fn nicks(reader: &RoomReader<'_>) -> Result<Vec<StoredNick>, StoreError> {
     let mut named = reader.conn.prepare_cached(&NAMED)?;
     let mut nicks = Vec::new();
+    // The previous author's key. The empty blob sorts before all keys.
     let mut last = Vec::new();
     let read = |row: &Row<'_>| Ok(row.get_ref(0)?.as_blob().unwrap_or_default().to_vec());
     while let Some(next) = named.query_row(params![reader.room.0, last], read).optional()? {

@@ -64,10 +64,11 @@ fn read_within(
     let author_query = format!("SELECT {AUTHOR} FROM message WHERE room = ? AND time = ? AND id = ? AND {}", *IS_LINE);
     let mut author_of = reader.conn.prepare_cached(&author_query)?;
     for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (EDIT, horizon)] {
-        // Without a limit on rows, or others could bury an author's retraction.
+        // Rows are not limited: otherwise many revisions by others could push out the author's own.
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
         scan.run(reader, |revision @ Annotation { key, author, to, text, .. }| {
-            // Rows come newest first. So a retraction replaces the one found before, and an edit replaces nothing.
+            // Rows come newest first. The oldest retraction holds, so each replaces the one found before. The newest edit
+            // holds, so an edit is ignored once anything was found.
             let deleted = kind == kind::RETRACTION;
             let text = if deleted {
                 Some("")

@@ -47,8 +47,8 @@ const SIZES: &str = "SELECT name, coalesce(
         (SELECT count(*) FROM message WHERE message.room = no))
     FROM room ORDER BY name";
 
-/// The number of lines of each author: all their messages, less one for each that is no line. Those are all in indexes,
-/// so this need not read the whole room.
+/// The number of lines of each author: all their messages, less one for each that is no line. The latter are all in
+/// indexes, so this need not read the whole room.
 static LINES: LazyLock<String> = LazyLock::new(|| {
     let is_line = &*IS_LINE;
     format!("WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR name = ?1)
@@ -245,7 +245,7 @@ impl Store {
     }
 
     /// Deletes an author's messages in a room, which must not be open, and frees their space. Returns how many they were.
-    /// The first retirements stay, or the key would count as good again.
+    /// The first retirements stay, because without them the author's key would no longer count as retired.
     pub(crate) async fn thin(&self, room: RoomNo, author: AuthorId, own: AuthorId) -> Result<u64, StoreError> {
         let delete = format!(
             "DELETE FROM message WHERE room = ?1 AND {AUTHOR} = ?2 AND id NOT IN (SELECT id FROM message

@@ -33,7 +33,8 @@ pub(super) fn collect<T, C: FromIterator<T>>(
     Ok(conn.prepare_cached(query)?.query_map(params, read)?.collect::<Result<_, _>>()?)
 }
 
-/// Reads the messages of a room. One whose bytes do not match its key is left out, and makes the room suspect.
+/// Reads the messages of a room. One whose bytes do not match its key is left out, and makes the room *suspect*:
+/// it is then checked and repaired.
 pub(super) struct RoomReader<'a> {
     pub(super) conn: &'a Connection,
     pub(super) room: RoomNo,
@@ -42,7 +43,7 @@ pub(super) struct RoomReader<'a> {
 }
 
 impl RoomReader<'_> {
-    /// Whether an edit, a retraction, a reaction, a pin or a topic counts. In a team's room, that of a non-member does
+    /// Whether an edit, a retraction, a reaction, a pin, a hide or a topic counts. In a team's room, that of a non-member does
     /// not.
     pub(super) fn has_effect(&self, author: distchat_crdt::AuthorId, key: Key, seq: u64) -> bool {
         self.filter.as_ref().is_none_or(|filter| filter(author, key.time, seq))

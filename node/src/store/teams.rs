@@ -50,7 +50,7 @@ impl std::fmt::Debug for Filters {
 }
 
 impl Store {
-    /// Says which edits, retractions, reactions, pins and topics count in a room. Without a filter, all do.
+    /// Says which edits, retractions, reactions, pins, hides and topics count in a room. Without a filter, all do.
     pub(crate) fn set_filter(&self, room: RoomNo, filter: Option<Filter>) {
         self.shared.filters.set(room, filter);
     }
@@ -134,9 +134,9 @@ impl Store {
     }
 }
 
-/// Returns the last valid title for which the roster vouches. It is empty if the room has none.
+/// Returns the last valid title that somebody has set while they were a member. It is empty if the room has none.
 fn last_title(reader: &RoomReader<'_>, roster: &Roster, room: Topic, horizon: Timestamp) -> Result<String, StoreError> {
-    // The index is in the order of the bodies, so all of the room's titles are compared.
+    // The index sorts by body, not by time, so all of the room's titles are read to find the last.
     let query = format!(
         "SELECT time, id, bytes FROM message INDEXED BY message_kind WHERE {IN_KIND_INDEX} AND kind = {TITLE}
         AND room = ? AND time <= ? AND length(bytes) - {TRAILER_LEN} - body_at <= {MAX_TITLE_BYTES}"
@@ -147,8 +147,8 @@ fn last_title(reader: &RoomReader<'_>, roster: &Roster, room: Topic, horizon: Ti
     let mut last = String::new();
     while let Some(row) = rows.next()? {
         let Some(message) = reader.message(row, 2) else { continue };
-        let counts = roster.team().vouches_for(room, message.author(), message.time(), message.seq());
-        if counts
+        let is_by_member = roster.team().vouches_for(room, message.author(), message.time(), message.seq());
+        if is_by_member
             && message.key() > last_key
             && let Some(title) = titles::decode(message.body())
         {

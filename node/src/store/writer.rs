@@ -15,7 +15,7 @@ use super::{
     CommitJob, Job, RoomNo, apply,
     disk::{self, Disk},
     error::StoreError,
-    guard::{DamageRetry, catch_panic, guarded},
+    guard::{DamageRetry, catch_panic, roll_back_on_panic},
     repair::{file_watch::FileWatch, salvage},
     search::Search,
 };
@@ -23,7 +23,7 @@ use super::{
 /// A transaction takes no more commits once it has this many bytes of messages. Larger ones gain nothing, and make the
 /// first caller wait longer.
 pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
-/// A commit of this many live messages is part of a burst. The writer waits for more, because each transaction
+/// A commit of this many messages is part of a burst. The writer waits for more, because each transaction
 /// rewrites the same few pages. During a catch-up, or after a larger commit, waiting gains nothing.
 const BURST: std::ops::Range<usize> = 48..512;
 /// How long the writer waits for more commits of a burst.
@@ -67,7 +67,7 @@ pub(super) struct StoreWriter {
     /// Rooms with a failed commit, and the error that their later commits get. Those build on the failed one: if they
     /// were written without it, the room would come back with messages whose predecessors it never asks for. So nothing
     /// of the room is written until it is loaded again.
-    stale: HashMap<RoomNo, StoreError>,
+    failed_rooms: HashMap<RoomNo, StoreError>,
     disk: Arc<Disk>,
     file_watch: Arc<FileWatch>,
     retry: DamageRetry,
@@ -84,7 +84,7 @@ impl StoreWriter {
         retry: DamageRetry,
         search: Search,
     ) -> Self {
-        Self { conn, path: path.map(Path::to_owned), stale: HashMap::new(), disk, file_watch, retry, search }
+        Self { conn, path: path.map(Path::to_owned), failed_rooms: HashMap::new(), disk, file_watch, retry, search }
     }
 
     /// Works until the queue is closed and empty.
@@ -125,7 +125,7 @@ impl StoreWriter {
     fn run_task(&mut self, task: WriterTask, queue: &mut mpsc::Receiver<WriterTask>) {
         match task {
             WriterTask::Reload(room, done) => {
-                self.stale.remove(&room);
+                self.failed_rooms.remove(&room);
                 // The caller may have stopped waiting.
                 let _ = done.send(());
             }
@@ -145,14 +145,14 @@ impl StoreWriter {
 
     /// Returns and forgets the error of a room's failed commit. The caller must then refuse the later commits itself.
     pub(super) fn take_failure(&mut self, room: RoomNo) -> Option<StoreError> {
-        self.stale.remove(&room)
+        self.failed_rooms.remove(&room)
     }
 
     pub(super) fn commit(&mut self, group: Vec<Queued>) {
         let (refused, group): (Vec<_>, Vec<_>) =
-            group.into_iter().partition(|queued| self.stale.contains_key(&queued.job.room));
+            group.into_iter().partition(|queued| self.failed_rooms.contains_key(&queued.job.room));
         for queued in refused {
-            let why = self.stale.get(&queued.job.room).cloned().unwrap_or(StoreError::Stale);
+            let why = self.failed_rooms.get(&queued.job.room).cloned().unwrap_or(StoreError::Stale);
             queued.finish(Err(why));
         }
         if group.is_empty() {
@@ -173,9 +173,9 @@ impl StoreWriter {
     fn fail(&mut self, group: Vec<Queued>, error: &StoreError) {
         tracing::warn!(jobs = group.len(), %error, "the disk refused a transaction");
         // Mark the disk as failing before the callers learn of the failure, so that they can find out why.
-        disk::refused(&self.disk, error);
+        disk::mark_failing(&self.disk, error);
         for queued in group {
-            self.stale.insert(queued.job.room, error.clone());
+            self.failed_rooms.insert(queued.job.room, error.clone());
             queued.finish(Err(error.clone()));
         }
     }
@@ -184,12 +184,12 @@ impl StoreWriter {
     fn commit_each(&mut self, group: Vec<Queued>, error: StoreError) {
         tracing::warn!(jobs = group.len(), %error, "a transaction failed");
         if let Some(path) = &self.path {
-            salvage::note(path, &error);
+            salvage::note_damage(path, &error);
         }
         let is_only_commit = group.len() == 1;
         for queued in group {
             let room = queued.job.room;
-            let result = if let Some(why) = self.stale.get(&room) {
+            let result = if let Some(why) = self.failed_rooms.get(&room) {
                 Err(why.clone())
             } else if is_only_commit {
                 Err(error.clone())
@@ -199,11 +199,13 @@ impl StoreWriter {
             if let Err(error) = &result {
                 let of_disk = error.is_of_disk();
                 if of_disk {
-                    disk::refused(&self.disk, error);
+                    disk::mark_failing(&self.disk, error);
                 }
                 // A failing disk also explains why the room's later commits fail. Any other error concerns only this
                 // one.
-                self.stale.entry(room).or_insert_with(|| if of_disk { error.clone() } else { StoreError::Stale });
+                self.failed_rooms
+                    .entry(room)
+                    .or_insert_with(|| if of_disk { error.clone() } else { StoreError::Stale });
             }
             queued.finish(result);
         }
@@ -216,7 +218,7 @@ impl StoreWriter {
             Ok(tx.commit()?)
         };
         self.file_watch.check(&self.conn)?;
-        guarded(&self.conn, write).map_err(|error| error.at(self.path.as_deref()))?;
+        roll_back_on_panic(&self.conn, write).map_err(|error| error.at(self.path.as_deref()))?;
         match self.file_watch.check(&self.conn) {
             // The files were moved during the transaction. The rescue copy was made afterwards, so the commits are safe.
             Err(StoreError::Displaced { copy: Ok(_), .. }) => {}
@@ -234,8 +236,8 @@ impl StoreWriter {
         if let Err(error) = self.file_watch.check_at_close(&self.conn) {
             tracing::warn!(%error, "the history is closed");
             if matches!(error, StoreError::Displaced { copy: Err(_), .. }) && self.file_watch.is_history_displaced() {
-                // The log may still be in the directory. A checkpoint would move its messages into a file that has
-                // lost its name.
+                // The log may still be in the directory. A checkpoint would move its messages into a file that was
+                // deleted or replaced.
                 return;
             }
         }

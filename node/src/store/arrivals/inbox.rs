@@ -13,7 +13,7 @@ use crate::store::{
 
 /// How many entries a room keeps: the newest.
 pub(crate) const MAX_ENTRIES: usize = 1000;
-/// How many pending entries a room keeps in addition.
+/// How many [pending](Mark::Pending) entries a room keeps in addition.
 pub(crate) const MAX_PENDING: usize = 128;
 
 /// Whether an entry is read. The column `mark` has these numbers.
@@ -39,6 +39,7 @@ pub(crate) struct InboxEntry {
 }
 
 impl InboxEntry {
+    /// `position` is the room's reading position. Without one, an unmarked entry counts as read.
     pub(crate) fn is_unread(&self, position: Option<Key>) -> bool {
         match self.mark {
             Mark::None => position.is_some_and(|read| self.key > read),

@@ -86,8 +86,8 @@ pub(super) fn append(conn: &Connection, new: &[&apply::Row<'_>]) -> Result<(), S
     for rows in new.chunk_by(|a, b| a.room == b.room) {
         let Some(apply::Row { room, arrived_ms, .. }) = rows.first() else { continue };
         let mut number = last_number(conn, *room)?;
-        for rows in rows.chunks(ENTRIES_PER_ROW) {
-            let entries: Vec<KeyPrefix> = rows.iter().map(|row| entry_of(row.message.key())).collect();
+        for chunk in rows.chunks(ENTRIES_PER_ROW) {
+            let entries: Vec<KeyPrefix> = chunk.iter().map(|row| entry_of(row.message.key())).collect();
             number += entries.len() as i64;
             insert.execute(params![room.0, number, arrived_ms.cast_signed(), entries.as_flattened()])?;
         }
@@ -114,7 +114,7 @@ impl Store {
         .await
     }
 
-    /// Returns what `choose` makes of the next `count` messages that arrived after a position, or `None` if that is stale.
+    /// Returns what `choose` makes of the next `count` messages that arrived after a position, or `None` if the position is stale.
     pub(crate) async fn arrivals<T: Send + 'static>(
         &self,
         room: RoomNo,
@@ -197,7 +197,7 @@ fn entry_at(conn: &Connection, room: RoomNo, number: i64) -> Result<Option<(KeyP
     Ok(next.pop().filter(|(_, position)| position.number == number))
 }
 
-/// Returns the entries after a position's number, and whether its stamp matches.
+/// Returns up to `count` entries after a position's number, and whether the position is one of this log.
 fn entries(
     conn: &Connection,
     room: RoomNo,

@@ -42,8 +42,8 @@ pub(super) fn write(
     sums: &mut Checksums,
 ) -> Result<(), StoreError> {
     let fits_in_row = log.range_count() <= MAX_RANGES_IN_ROW;
-    let mut before = conn.prepare_cached("SELECT forked, count, ranges FROM author WHERE room = ? AND author = ?")?;
-    let before = before.query_row(params![room.0, author.0], |row| {
+    let mut select = conn.prepare_cached("SELECT forked, count, ranges FROM author WHERE room = ? AND author = ?")?;
+    let before = select.query_row(params![room.0, author.0], |row| {
         Ok((row.get::<_, bool>(0)?, row.get::<_, i64>(1)?, row.get::<_, Vec<u8>>(2)?))
     });
     let mut was_in_pages = false;
@@ -66,7 +66,7 @@ pub(super) fn write(
     } else if was_in_pages {
         add(conn, room, author, new, sums)
     } else {
-        // The ranges move from the row into pages. Left-over pages are not in the checksums.
+        // The ranges move from the row into pages. Left-over pages are not in the checksums, so they are just deleted.
         let mut delete = conn.prepare_cached("DELETE FROM author_page WHERE room = ? AND author = ?")?;
         delete.execute(params![room.0, author.0])?;
         let all: Vec<(u64, u64)> = log.ranges().collect();
@@ -107,8 +107,8 @@ fn add(
         let page = at.query_row(params![room.0, author.0, first.cast_signed()], |row| {
             Ok((row.get::<_, i64>(0)?, row.get::<_, Vec<u8>>(1)?))
         });
-        let (begin, held) = page.optional()?.ok_or_else(|| StoreError::row("an author's ranges are missing"))?;
-        sums.page(RowChange::Removed, author, begin, &held);
+        let (begin, encoded) = page.optional()?.ok_or_else(|| StoreError::row("an author's ranges are missing"))?;
+        sums.page(RowChange::Removed, author, begin, &encoded);
         let end: Option<i64> = next_page.query_row(params![room.0, author.0, begin], |row| row.get(0)).optional()?;
         let count_in_page = match end {
             Some(end) => new.partition_point(|number| *number < end.cast_unsigned()),
@@ -116,7 +116,7 @@ fn add(
         };
         let (numbers, rest) = new.split_at(count_in_page);
         new = rest;
-        let mut held = ranges::decode(&held).ok_or_else(|| StoreError::row("an author's ranges cannot be read"))?;
+        let mut held = ranges::decode(&encoded).ok_or_else(|| StoreError::row("an author's ranges cannot be read"))?;
         let grows_up = end.is_none() && held.last().is_some_and(|(_, high)| high < first);
         held.extend(numbers.iter().map(|number| (*number, *number)));
         held.sort_unstable();
@@ -126,7 +126,7 @@ fn add(
         // equal shares.
         let size = if grows_up { MAX_RANGES_IN_PAGE } else { held.len().div_ceil(page_count) };
         write_pages(conn, room, author, begin, held.chunks(size), sums)?;
-        // Only damaged pages lead here. The loop would never end.
+        // No number was used up, which only damaged pages cause. Going on would loop for ever.
         if count_in_page == 0 {
             break;
         }

@@ -52,7 +52,7 @@ pub(super) fn enqueue(conn: &Connection, table: &str, (room, key): MessageLocati
     Ok(())
 }
 
-/// Runs a statement for each place, in one transaction. `values` are its parameters before those of the place.
+/// Runs `change` on the row of each message, in one transaction. `values` are the parameters of `change`.
 fn execute_at_each(
     conn: &Connection,
     change: &str,

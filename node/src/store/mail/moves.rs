@@ -23,7 +23,7 @@ use crate::{
 /// How many of a room's newest invitations, moves or vias are read. The user's own have this limit to themselves, so
 /// that others cannot push them out.
 const MAX_NEWEST: usize = 64;
-/// How many envelopes of a room are deposited again: the first ones after the move.
+/// How many envelopes of a room are sent to the relay again: the first ones after the move.
 const MAX_RENEWED: usize = 2048;
 
 /// Returns the first intact messages of a kind in the index `message_kind`.
@@ -58,8 +58,8 @@ impl Store {
                 );
                 for (room, _) in rooms(conn, &format!("{condition} AND EXISTS ({has_any})"))? {
                     let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
-                    for side in ["AND own ORDER BY time DESC", "AND NOT own ORDER BY time DESC"] {
-                        found.extend(of_kind(&reader, kind, side, MAX_NEWEST)?);
+                    for own_or_others in ["AND own ORDER BY time DESC", "AND NOT own ORDER BY time DESC"] {
+                        found.extend(of_kind(&reader, kind, own_or_others, MAX_NEWEST)?);
                     }
                 }
             }

@@ -1,7 +1,7 @@
-//! How far a room has come with a relay's mailbox.
+//! How far a room has come with a relay's mailbox. To *deposit* a message is to put it there.
 //!
 //! The invariant: once a room has a row in `mailbox`, each own message of the last 30 days is in that mailbox or in `outbox`.
-//! Both tables are in the history, so they cannot be ahead of it after a restore, a repair or `forget`.
+//! Both tables are in the history, so after a restore, a repair or `forget` they never skip messages that it lacks.
 
 use distchat_crdt::{Key, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
@@ -16,7 +16,7 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 const RECENT_MS: u64 = 30 * DAY_MS;
 
 /// Returns the time from which a message counts as recent. Older messages are not deposited.
-pub(in crate::store) fn recent() -> Timestamp {
+pub(in crate::store) fn recent_since() -> Timestamp {
     Timestamp::from_millis(now_ms().saturating_sub(RECENT_MS))
 }
 
@@ -61,7 +61,7 @@ impl Store {
         .await
     }
 
-    /// Returns the position after which to fetch from this mailbox, if it is the room's.
+    /// Returns the position after which to fetch from the mailbox with this id. `None` if the room has another one, or none.
     pub(crate) async fn cursor(&self, room: RoomNo, mailbox: u64) -> Result<Option<u64>, StoreError> {
         match self.mail_state(room).await?.mailbox {
             Some(row) if row.id.cast_unsigned() == mailbox => Ok(Some(row.position.cast_unsigned())),
@@ -78,7 +78,7 @@ impl Store {
             tx.execute(begin, [mailbox.cast_signed(), now_ms().cast_signed(), room.0])?;
             let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
                 INDEXED BY message_own WHERE room = ? AND own = 1 AND (time >= ? OR kind = ?)";
-            tx.execute(enqueue, params![room.0, recent().0.cast_signed(), kind::NICK])?;
+            tx.execute(enqueue, params![room.0, recent_since().0.cast_signed(), kind::NICK])?;
             Ok(tx.commit()?)
         })
         .await
@@ -98,8 +98,8 @@ impl Store {
         .await
     }
 
-    /// Puts the newest own nick into the outbox once a day, so that the relay does not drop it before the lines under
-    /// that name. Returns whether that was due.
+    /// Puts the newest own nick into the outbox once a day, so that it does not expire at the relay before the lines
+    /// under that name do. Returns whether that was due.
     pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<bool, StoreError> {
         let now = now_ms().cast_signed();
         let mailbox = self.mail_state(room).await?.mailbox;
@@ -132,7 +132,7 @@ impl Store {
     pub(crate) async fn are_deposited(&self, room: RoomNo, keys: Vec<Key>) -> Result<Vec<bool>, StoreError> {
         self.on_reader(move |conn| {
             let has_mailbox = has_mailbox(conn, room)?;
-            let recent = recent();
+            let recent = recent_since();
             let mut in_outbox = conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ? AND time = ? AND id = ?")?;
             keys.iter().map(|key| Ok(has_mailbox && key.time >= recent && !in_outbox.exists(at(room, key))?)).collect()
         })

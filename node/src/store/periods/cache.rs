@@ -35,7 +35,8 @@ impl Cache {
 }
 
 impl Store {
-    /// Like [`Self::on_reader`], for a query that depends only on the room. A period has just one room, and so can cache the answer.
+    /// Like [`Self::on_reader`], but a period caches the answer. `work` may capture nothing but the room's number, which
+    /// is always the same in a period.
     pub(in crate::store) async fn cached<T: Clone + Send + 'static>(
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
@@ -63,7 +64,7 @@ impl Store {
         .await
     }
 
-    /// Returns the key of the first line after a place, or the last place if there is none.
+    /// Returns the key of the first line after a key, or the greatest possible key if there is none.
     pub(crate) async fn next_line(&self, room: RoomNo, after: Key) -> Result<Key, StoreError> {
         let find = move |conn: &Connection| {
             let query = format!(

@@ -1,6 +1,6 @@
 //! The task that works off a period's queue. It creates the history for the first change, opens it for a job, and closes it when idle.
 //!
-//! An open history takes one of the [`Pool`]'s *places*.
+//! An open history takes a *place*: one of the [`Pool`]'s permits, which bound the number of open files.
 //!
 //! The invariant: a history that has changed while it was closed is checked for damage as at the node's start, and its
 //! room is loaded again before it commits.
@@ -56,8 +56,8 @@ pub(super) struct Driver {
     pub(super) name: RoomName,
     pub(super) own: AuthorId,
     pub(super) state: HistoryState,
-    /// The error of a failed commit, until the room is loaded again.
-    pub(super) stale: Option<StoreError>,
+    /// The error that all commits get until the room is loaded again.
+    pub(super) commit_failure: Option<StoreError>,
     pub(super) pool: Arc<Pool>,
     pub(super) cache: Arc<Cache>,
     pub(super) disk: Arc<Disk>,
@@ -103,7 +103,7 @@ impl Driver {
                     continue;
                 }
                 WriterTask::Reload(_, done) => {
-                    self.stale = None;
+                    self.commit_failure = None;
                     done.send(()).ok();
                     continue;
                 }
@@ -125,7 +125,7 @@ impl Driver {
                     idle_timeout = IDLE_AFTER_COMMIT;
                     self = self.blocking(|driver| driver.commit(group)).await?;
                 }
-                // This takes microseconds, and so needs no thread.
+                // A query on the pool's empty history takes microseconds, and so needs no thread.
                 task if reads_blank && pool.has_blank() => self.work(task),
                 task => self = self.blocking(|driver| driver.work(task)).await?,
             }
@@ -172,17 +172,17 @@ impl Driver {
         self.cache.lock().answers.clear();
         if let Err(error) = self.open() {
             if error.is_of_disk() {
-                disk::refused(&self.disk, &error);
+                disk::mark_failing(&self.disk, &error);
             }
-            self.stale = Some(error);
+            self.commit_failure = Some(error);
         }
-        match (&mut self.state, self.stale.clone()) {
+        match (&mut self.state, self.commit_failure.clone()) {
             (HistoryState::Open(writer), None) => {
                 writer.commit(group);
-                self.stale = writer.take_failure(ROOM);
+                self.commit_failure = writer.take_failure(ROOM);
             }
-            (_, why) => {
-                let error = why.unwrap_or(StoreError::Stale);
+            (_, failure) => {
+                let error = failure.unwrap_or(StoreError::Stale);
                 for queued in group {
                     queued.finish(Err(error.clone()));
                 }
@@ -194,6 +194,7 @@ impl Driver {
         let path = self.path.as_deref();
         let conn = match (&self.state, path) {
             (HistoryState::Open(_), _) => return Ok(()),
+            // The file is as this process has left it, and needs no check.
             (HistoryState::Closed(Some(at_close)), Some(path)) if stamp(path) == Some(*at_close) => {
                 schema::reopen(path)
             }
@@ -209,7 +210,7 @@ impl Driver {
                 if has_changed_while_closed {
                     self.cache.lock().answers.clear();
                     self.suspects.add(ROOM, None);
-                    self.stale = Some(StoreError::Stale);
+                    self.commit_failure = Some(StoreError::Stale);
                 }
                 self.connect()
             }
@@ -253,7 +254,7 @@ impl Driver {
     }
 }
 
-/// Returns the commits at the front of the queue, and the task behind them.
+/// Returns the commits at the front of the queue, and the task after them.
 fn gather(first: Queued, queue: &mut mpsc::Receiver<WriterTask>) -> (Vec<Queued>, Option<WriterTask>) {
     let mut weight = first.weight;
     let mut group = vec![first];

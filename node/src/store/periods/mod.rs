@@ -164,7 +164,7 @@ impl PeriodStores {
             name,
             own: self.own,
             state,
-            stale: None,
+            commit_failure: None,
             pool: self.pool.clone(),
             cache,
             disk,

@@ -1,4 +1,4 @@
-//! A read-only check of a history from outside.
+//! A read-only check of a history's file, without a store.
 
 use std::{
     path::Path,
@@ -27,7 +27,7 @@ pub(crate) fn check(path: &Path, time_limit: Duration) -> Result<bool, StoreErro
 fn quick_check(path: &Path, time_limit: Duration) -> Result<bool, StoreError> {
     match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
         creation::FileState::Empty => return Ok(true),
-        creation::FileState::Held => {}
+        creation::FileState::HasContent => {}
         creation::FileState::Lost(detail) => return Err(StoreError::damaged(detail)),
     }
     let conn = open_reader(path)?;

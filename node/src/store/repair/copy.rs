@@ -33,7 +33,9 @@ pub(super) fn write(conn: &Connection, to: &Path) -> io::Result<()> {
     File::options().write(true).open(to)?.sync_all()
 }
 
-/// Copies a history from outside: see [`crate::inspect::copy_history`].
+/// Copies a history's file, without a store: see [`crate::inspect::copy_history`]. Returns `false` if there is no history.
+///
+/// `should_continue` gets the bytes written so far, and the history's size.
 pub(crate) fn copy(
     path: &Path,
     to: &Path,
@@ -44,7 +46,7 @@ pub(crate) fn copy(
     }
     match creation::state(path)? {
         creation::FileState::Empty => return Ok(false),
-        creation::FileState::Held => {}
+        creation::FileState::HasContent => {}
         creation::FileState::Lost(detail) => return Err(io::Error::new(ErrorKind::InvalidData, detail)),
     }
     let (conn, size) = open(path).map_err(|error| match error.at(Some(path)) {

@@ -1,13 +1,13 @@
 //! Noticing that the history's files were replaced, deleted, moved or overwritten while they are open.
 //!
-//! SQLite goes on writing to a file that has lost its name, and everything in that file is gone when the process ends.
+//! SQLite goes on writing to a file that was deleted or replaced, and everything in that file is gone when the process ends.
 //!
 //! The invariant: a commit is acknowledged only if, after it is durable, the next start would find it. Either the names
 //! still lead to the open files, or a [rescue copy](super::salvage::rescue) has it. While a file is out of place, nothing
 //! is written, so the copy stays complete.
 //!
-//! If the history's file shrinks other than by [`FileWatch::shrinking`], somebody has written an older one into it.
-//! SQLite could not find new pages from the older ones, so the file then counts as out of place, too.
+//! If the history's file shrinks other than by [`FileWatch::shrinking`], somebody has overwritten it with an older version.
+//! The older pages do not lead to those that SQLite adds, so the file then counts as out of place, too.
 
 use std::{
     fs,
@@ -78,7 +78,7 @@ impl FileWatch {
 
     /// Returns the first file that is out of place, and what has happened to it.
     fn displaced(&self) -> Option<(&Path, Displacement)> {
-        // Read first, because the writer may raise it at any time.
+        // Read before the file's length. Otherwise the writer could grow both in between, and the file would seem too short.
         let min_length = self.min_length.load(Ordering::SeqCst);
         self.files.iter().enumerate().find_map(|(number, (path, open))| {
             let is_history = number == 0;
@@ -100,7 +100,7 @@ impl FileWatch {
         found.is_ok_and(|found| own.is_none_or(|own| identity(&own) == identity(&found)))
     }
 
-    /// Follows the growth of the history's file. Pages behind the end of the database do not count, because a checkpoint
+    /// Follows the growth of the history's file. Pages past the end of the database do not count, because a checkpoint
     /// cuts them off.
     fn raise_min_length(&self, conn: &Connection) {
         let Some(Ok(file)) = self.files.first().map(|(history, _)| fs::metadata(history)) else { return };

@@ -34,7 +34,8 @@ pub(super) const BETWEEN: &str = "SELECT time, id, bytes, kind, seq, body_at, ar
 /// Checks some of a room's messages, from a key on.
 pub(crate) fn step(conn: &Connection, room: RoomNo, own: AuthorId, from: Key) -> Result<Step, StoreError> {
     let tx = conn.unchecked_transaction()?;
-    let (listed, next) = keys::from(&tx, room, from)?;
+    // The keys that the room should have, according to its key pages.
+    let (listed, next) = keys::at_or_above(&tx, room, from)?;
     let end = next.unwrap_or(MAX_KEY);
     let mut statement = tx.prepare_cached(BETWEEN)?;
     let at = |key: Key| (key.time.0.cast_signed(), key.id.0);

@@ -36,18 +36,19 @@ pub(super) fn find(
     let mut is_scanning = question.has_prefix();
     let mut scanned = 0;
     let (first, last) = question.places;
+    // The place in the index from which the search goes back in time. `None` once it has reached `first`.
     let mut from = Some(last);
     while let Some(place) = from
         && hits.len() < limit
     {
         is_scanning &= scanned <= MAX_LINES_PER_HIT * hits.len();
-        let round = if is_scanning { ENTRIES_PER_ROUND } else { (limit - hits.len()).min(ENTRIES_PER_ROUND) };
+        let round_size = if is_scanning { ENTRIES_PER_ROUND } else { (limit - hits.len()).min(ENTRIES_PER_ROUND) };
         let prefixes = if is_scanning { Prefixes::Omitted } else { Prefixes::Included };
         let terms: Vec<String> = question.terms(prefixes).chain(filters.iter().cloned()).collect();
-        let entries = index.find(&terms.join(" AND "), (first, place), round)?;
+        let entries = index.find(&terms.join(" AND "), (first, place), round_size)?;
         // Continue below the last entry, if there may be more.
-        from = entries.get(round - 1).and_then(|last| last.place.checked_sub(1));
-        scanned += round;
+        from = entries.get(round_size - 1).and_then(|oldest| oldest.place.checked_sub(1));
+        scanned += round_size;
         for entry in entries.into_iter().filter(|entry| question.before.is_none_or(|before| entry.key < before)) {
             let missed = unreadable.entry(entry.room).or_default();
             if hits.len() == limit

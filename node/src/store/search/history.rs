@@ -93,7 +93,7 @@ pub(in crate::store) enum HistoryConnection {
 }
 
 impl History {
-    /// Runs a query. If the history is in memory, it runs on the writer's thread, between other jobs, so it should be
+    /// Runs a query. In memory and in a period, it runs on the writer's thread, between other jobs, so it should be
     /// short.
     fn read<T: Send + 'static>(
         &self,
@@ -129,7 +129,7 @@ impl History {
                     tracing::warn!(room = room.0, %error, "part of a room cannot be searched");
                     self.suspects.add(room, None);
                     if let Some(path) = &self.path {
-                        salvage::note(path, &error);
+                        salvage::note_damage(path, &error);
                     }
                 }
                 Ok(None)

@@ -91,8 +91,8 @@ pub(super) struct IndexEntry {
 pub(super) struct Index {
     conn: Connection,
     runs: Runs,
-    /// Whether the write-ahead log may have words that were erased.
-    is_log_stale: bool,
+    /// The log is SQLite's write-ahead log.
+    log_may_have_erased_words: bool,
 }
 
 impl Index {
@@ -114,7 +114,7 @@ impl Index {
             })?,
         };
         // The last run may have been killed after it had erased words.
-        Ok(Self { conn, runs: Runs::default(), is_log_stale: true })
+        Ok(Self { conn, runs: Runs::default(), log_may_have_erased_words: true })
     }
 
     /// Returns the number, the name and the tally of each room in the index.
@@ -125,7 +125,7 @@ impl Index {
 
     /// Returns those of the keys that have not been taken in, in the same order.
     pub(super) fn missing(&self, room: RoomNo, keys: impl IntoIterator<Item = Key>) -> rusqlite::Result<Vec<Key>> {
-        // Otherwise each lookup locks and unlocks the file.
+        // Without a transaction, each lookup locks and unlocks the file.
         let _reading = self.conn.unchecked_transaction()?;
         let mut at = self.conn.prepare_cached(AT)?;
         let mut moved = self.conn.prepare_cached(MOVED)?;
@@ -139,9 +139,10 @@ impl Index {
                 Ok(entry_room == room && entry_id == key.id && !was_moved_here)
             };
             let taken_in = match at.query_row([time], is_this_message).optional()? {
-                // Its place is free, so it cannot have been moved either.
+                // Its place is free. A message is moved elsewhere only if its place is taken.
                 None => false,
                 Some(true) => true,
+                // Another message has its place.
                 Some(false) => moved.exists(params![room.0, time, key.id.0])?,
             };
             if !taken_in {
@@ -200,7 +201,7 @@ impl Index {
 
     /// Removes the words at a place. FTS5 stores no texts, so it needs the document again. The entry stays.
     pub(super) fn erase(&mut self, place: i64, document: &str) -> rusqlite::Result<()> {
-        self.is_log_stale = true;
+        self.log_may_have_erased_words = true;
         let document = self.without_name(place, document)?.unwrap_or(document);
         self.conn.prepare_cached(DELETE)?.execute(params![place, document]).map(drop)
     }
@@ -223,9 +224,10 @@ impl Index {
 
     /// Empties the write-ahead log, if it may have words that were erased.
     pub(super) fn clear_log(&mut self) -> rusqlite::Result<()> {
-        if self.is_log_stale {
+        if self.log_may_have_erased_words {
             // The first column says whether a reader has prevented it.
-            self.is_log_stale = self.conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
+            self.log_may_have_erased_words =
+                self.conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The indexer's thread. It does the tasks in its queue and, in between and at its own pace, takes in missing messages.
 //!
 //! A room is *marked* if it has commits that the indexer was not told of. A *walk* through its keys then finds what is
-//! missing, in short *steps*: see [`super::work`].
+//! missing, in short *steps*. It ends when index and history have the same *tally* of messages: see [`super::work`].
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -295,12 +295,13 @@ impl Indexer {
             return false;
         }
         self.close_index();
+        // The store is shutting down, which needs no warning.
         if matches!(trouble, IndexError::History(StoreError::Closed)) {
             self.pause_until = Some(Instant::now() + PAUSE);
             return false;
         }
-        let damage = trouble.is_damage();
-        if damage {
+        let is_damaged = trouble.is_damage();
+        if is_damaged {
             tracing::warn!(%trouble, "the search index is damaged and is being rebuilt");
             if let Some(path) = &self.path {
                 index::remove(path);
@@ -309,9 +310,9 @@ impl Indexer {
         } else {
             tracing::warn!(%trouble, "the search index could not be read or written: trying again in a minute");
         }
-        let pause = !damage || self.discarded_indexes > 1;
-        self.pause_until = pause.then(|| Instant::now() + PAUSE);
-        damage
+        let must_pause = !is_damaged || self.discarded_indexes > 1;
+        self.pause_until = must_pause.then(|| Instant::now() + PAUSE);
+        is_damaged
     }
 }
 

@@ -101,8 +101,8 @@ enum IndexerMode {
 
 /// What the indexer learns without using up space in its queue.
 struct Marks {
-    epoch: Instant,
-    /// When the last commit was written, in milliseconds since `epoch`.
+    started: Instant,
+    /// When the last commit was written, in milliseconds since `started`.
     last_commit: AtomicU64,
     /// Rooms with messages that the indexer was not told of.
     rooms: Mutex<BTreeSet<RoomNo>>,
@@ -110,7 +110,7 @@ struct Marks {
 
 impl Marks {
     fn new() -> Self {
-        Self { epoch: Instant::now(), last_commit: AtomicU64::new(0), rooms: Mutex::default() }
+        Self { started: Instant::now(), last_commit: AtomicU64::new(0), rooms: Mutex::default() }
     }
 
     /// The lock is only held briefly, and nothing can panic meanwhile. So the data is intact even if the lock is
@@ -124,7 +124,7 @@ impl Marks {
     }
 
     fn last_commit(&self) -> Instant {
-        self.epoch + Duration::from_millis(self.last_commit.load(Ordering::Relaxed))
+        self.started + Duration::from_millis(self.last_commit.load(Ordering::Relaxed))
     }
 }
 
@@ -154,7 +154,7 @@ impl Search {
 
     /// Tells the indexer of a room's messages that are on disk. Does not block.
     pub(super) fn committed(&self, room: RoomNo, messages: &[Message]) {
-        let at = u64::try_from(self.marks.epoch.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let at = u64::try_from(self.marks.started.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.marks.last_commit.store(at, Ordering::Relaxed);
         if messages.is_empty() {
             return;

@@ -26,7 +26,7 @@ impl Runs {
             self.remember(low, above);
             return Ok(above);
         }
-        // There is always a free place: the numbers never run out.
+        // All places up to `i64::MAX` are taken, so go down. That cannot fail: no index has 2^64 entries.
         let below = first_free_place(conn, DOWN, low, -1)?.unwrap_or(i64::MIN);
         self.remember(below, i64::MAX);
         Ok(below)
@@ -53,7 +53,7 @@ impl Runs {
     }
 }
 
-/// Returns the first free place in the direction of `step`. The place `start` is taken.
+/// Returns the first free place in the direction of `step`, or `None` if the numbers end first. The place `start` is taken.
 fn first_free_place(conn: &Connection, query: &str, start: i64, step: i64) -> rusqlite::Result<Option<i64>> {
     let mut statement = conn.prepare_cached(query)?;
     let mut rows = statement.query([start])?;

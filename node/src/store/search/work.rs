@@ -35,7 +35,7 @@ pub(super) enum IndexError {
     History(#[from] StoreError),
     /// It has taken in messages that are not in the history, or its tally is wrong.
     #[error("it does not match the history")]
-    Misfit,
+    Mismatch,
 }
 
 impl IndexError {
@@ -46,7 +46,7 @@ impl IndexError {
 
     /// Whether the index is damaged and has to be deleted. A failing disk is no damage.
     pub(super) fn is_damage(&self) -> bool {
-        let Self::Index(error) = self else { return matches!(self, Self::Misfit) };
+        let Self::Index(error) = self else { return matches!(self, Self::Mismatch) };
         let damage = [
             ErrorCode::DatabaseCorrupt,
             ErrorCode::NotADatabase,
@@ -84,8 +84,9 @@ struct Walk {
     missing: Vec<Key>,
     /// Once this many messages were taken in, the room may be complete.
     enough: u64,
-    /// How many messages the walk has taken in, and how many are not in the history although their keys are.
+    /// How many messages the walk has taken in.
     taken_in: u64,
+    /// How many messages it could not read, although the history lists their keys.
     absent: u64,
     /// Whether messages were committed during the walk. Then the tallies must be compared again.
     needs_recount: bool,
@@ -118,14 +119,14 @@ impl IndexBuilder {
         for (number, name) in history.rooms()? {
             let taken_in = match indexed.remove(&number) {
                 Some((known, tally)) if known == name => tally,
-                Some(_) => return Err(IndexError::Misfit),
+                Some(_) => return Err(IndexError::Mismatch),
                 None => Tally::default(),
             };
             work.rooms.insert(number, RoomProgress::new(name, taken_in));
             work.recount(history, number)?;
         }
         // A room that is left over is in the index, but not in the history.
-        if indexed.is_empty() { Ok(work) } else { Err(IndexError::Misfit) }
+        if indexed.is_empty() { Ok(work) } else { Err(IndexError::Mismatch) }
     }
 
     /// Handles a room with commits that the indexer was not told of.
@@ -237,7 +238,7 @@ impl IndexBuilder {
         Ok(match self.rooms.entry(number) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
-                let name = history.rooms()?.remove(&number).ok_or(IndexError::Misfit)?;
+                let name = history.rooms()?.remove(&number).ok_or(IndexError::Mismatch)?;
                 entry.insert(RoomProgress::new(name, Tally::default()))
             }
         })
@@ -263,7 +264,7 @@ impl IndexBuilder {
         // Messages are only taken in from the history, so the index cannot have more, unless it is damaged or belongs
         // to another history.
         if tally.count <= room.taken_in.count {
-            return Err(IndexError::Misfit);
+            return Err(IndexError::Mismatch);
         }
         let walk = room.walk.get_or_insert_with(|| Walk::new(tally.count));
         walk.enough = tally.count;
@@ -297,7 +298,7 @@ impl IndexBuilder {
     fn finish(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         let Some(room) = self.rooms.get_mut(&number) else { return Ok(()) };
         let Some(walked) = room.walk.take() else { return Ok(()) };
-        let unreadable = room.unreadable;
+        let was_unreadable = room.unreadable;
         self.recount(history, number)?;
         let Some(room) = self.rooms.get_mut(&number) else { return Ok(()) };
         // If messages are still missing, the recount has begun another walk.
@@ -306,14 +307,14 @@ impl IndexBuilder {
         if !is_walking_again || may_find_more {
             return Ok(());
         }
-        // All keys have entries, but the tally is smaller.
+        // The walk found nothing missing, and yet the index's tally is too small: so that tally is wrong.
         if walked.absent == 0 {
-            return Err(IndexError::Misfit);
+            return Err(IndexError::Mismatch);
         }
         tracing::warn!(room = number.0, absent = walked.absent, "the history lists messages that it does not contain");
         room.walk = None;
-        // If these messages exist but are unreadable, the room will be repaired, or has been.
-        room.unreadable = unreadable || history.is_suspect(number);
+        // If damage is the cause, this flag has the room counted again after its repair.
+        room.unreadable = was_unreadable || history.is_suspect(number);
         Ok(())
     }
 

@@ -1,6 +1,7 @@
 //! Walks along replies: up to the first line of a thread, and down to all that lead there.
 //!
-//! A thread may lie in several stores. So a [`Forest`] is given to each of them in turn, until none adds to it.
+//! That first line is the thread's *root*. A thread may run through several parts of a room. So a [`Forest`] is given to each
+//! part in turn, until none adds to it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -155,7 +156,7 @@ impl Store {
     }
 }
 
-/// Reads the key and the author from a row of [`LINE`] or [`REPLIES`]. Returns `None` if it is hidden or damaged.
+/// Reads the key and the author from a row of [`LINE`] or [`REPLIES`]. Returns `None` if it is damaged, or not `shown`.
 /// A bot's line has no author here: the line does not make the bot's owner a participant of the thread.
 fn line(row: &Row<'_>, shown: &Shown) -> Option<(Key, Option<AuthorId>)> {
     let key = read_key(row).ok()?;

@@ -1,6 +1,8 @@
 //! Comparing the data derived from a room's messages with the stored data.
 //!
 //! If a message is bad or missing, everything derived from it differs as well. Then only the message is reported.
+//!
+//! A *claim* records that an author refers to a message that is not held. `self.room` has what follows from the messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,7 +93,7 @@ impl Walk {
         let forgotten = self.room.claims_forgotten() > 0;
         let holes: BTreeSet<Claim> = self.room.holes().collect();
         for claim in holes.symmetric_difference(stored) {
-            // A difference is no fault if the claim may have been forgotten. A claim that vouches for a message never is.
+            // A difference is no fault if the claim may have been forgotten. One that vouches for a message is never forgotten.
             if claim.vouched_seq.is_some() || !forgotten {
                 self.report(Some(claim.key), Fault::Claim);
             }

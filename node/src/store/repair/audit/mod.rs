@@ -83,6 +83,7 @@ impl Store {
 }
 
 impl Audit {
+    /// Does the next piece of work. Returns `None` once all rooms are judged.
     pub(crate) async fn step(&mut self) -> Result<Option<Verified>, VerifyError> {
         let mut state = self.state.take().ok_or(VerifyError::Interrupted)?;
         let (state, verified) = match &mut self.source {
@@ -143,7 +144,7 @@ impl Auditor {
         check_integrity(conn, &mut report)?;
         let numbers = self.list_rooms(conn, &mut report)?;
         report_orphans(conn, &numbers, &mut report)?;
-        if let Err(error) = report_hidden(conn, &mut problems) {
+        if let Err(error) = report_set_aside_and_withheld(conn, &mut problems) {
             problems.push(Problem { at: None, fault: Fault::Row(error.to_string()) });
         }
         problems.truncate(MAX_PROBLEMS);
@@ -204,11 +205,12 @@ fn report_orphans(conn: &Connection, numbers: &[i64], report: &mut impl FnMut(Fa
     let mut last = i64::MIN;
     loop {
         match statement.query_row([last], |row| row.get::<_, Option<i64>>(0)) {
-            Ok(Some(no)) if !numbers.contains(&no) => {
-                report(Fault::NoRoom(no));
+            Ok(Some(no)) => {
+                if !numbers.contains(&no) {
+                    report(Fault::NoRoom(no));
+                }
                 last = no;
             }
-            Ok(Some(no)) => last = no,
             Ok(None) => break,
             Err(error) => {
                 report(Fault::Row(error.to_string()));
@@ -220,7 +222,7 @@ fn report_orphans(conn: &Connection, numbers: &[i64], report: &mut impl FnMut(Fa
 }
 
 /// Reports messages that were set aside and have not come back, and messages that are not shown.
-fn report_hidden(conn: &Connection, problems: &mut Vec<Problem>) -> Result<(), StoreError> {
+fn report_set_aside_and_withheld(conn: &Connection, problems: &mut Vec<Problem>) -> Result<(), StoreError> {
     let mut statement = conn.prepare(
         "SELECT a.time, a.id, a.why, room.name FROM set_aside AS a JOIN room ON room.no = a.room
         WHERE NOT EXISTS (SELECT 1 FROM message AS m WHERE m.room = a.room AND m.time = a.time AND m.id = a.id)

@@ -1,4 +1,4 @@
-//! Judging a room's messages, newest first.
+//! *Judging* a room's stored messages: merging them, newest first, into an empty room, as if a peer had sent them.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -168,7 +168,7 @@ impl Walk {
                 }
             }
         }
-        // If the row's key is not that of its message, either of them was changed. The merge tells which: it refuses a
+        // If the row's key is not that of its message, one of the two was changed. The merge tells which: it refuses a
         // changed message, whose signature is wrong, and for which nobody vouches.
         let all_authentic = self.room.merge(candidates).unauthentic == 0;
         for (row_key, key, wrong_column) in rows {

@@ -15,7 +15,7 @@
 //! found.
 //!
 //! The log may have many copies of an overflow page. Which of them belongs to a row does not follow from their order,
-//! because pages of transactions that were rolled back are left behind the newest ones. So all copies are tried until
+//! because pages of transactions that were rolled back remain after the newest ones. So all copies are tried until
 //! one gives a message that can be taken.
 
 use std::{
@@ -131,14 +131,15 @@ impl UnreliableFile {
                     .filter(|at| begins_page(&disk.read(*at, LEAF_HEADER), size))
                     .count()
             });
-            if small > large + large / 8 { PAGE } else { OLD_PAGE }
+            let finds_clearly_more = small > large + large / 8;
+            if finds_clearly_more { PAGE } else { OLD_PAGE }
         });
         // Losses are counted when whole pages are read.
         disk.lost.clear();
         Ok(disk)
     }
 
-    /// Reads `length` bytes. Whatever the disk does not return, or is behind the end of the file, is zero.
+    /// Reads `length` bytes. Whatever the disk does not return, or is past the end of the file, is zero.
     fn read(&mut self, offset: u64, length: usize) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(length);
         let begun = self.file.seek(SeekFrom::Start(offset));
@@ -332,8 +333,8 @@ fn in_row(pages: &mut Pages, row: &[u8], length: usize, next: u32) -> Option<Car
         && let Some(page) = pages.copy(next, nth)
     {
         // An overflow page begins with the number of the next one.
-        let (next, rest) = page.split_first_chunk::<4>()?;
-        found = in_row(pages, &[row, rest].concat(), length, u32::from_be_bytes(*next)).or(found);
+        let (following, rest) = page.split_first_chunk::<4>()?;
+        found = in_row(pages, &[row, rest].concat(), length, u32::from_be_bytes(*following)).or(found);
         nth += 1;
     }
     found

@@ -37,7 +37,7 @@ pub(in crate::store) enum FileState {
     /// The history does not exist, or has nothing but the remains of its interrupted first transaction.
     Empty,
     /// The history has contents.
-    Held,
+    HasContent,
     /// The history had contents that are gone, or that opening it would destroy.
     Lost(String),
 }
@@ -54,6 +54,7 @@ pub(in crate::store) fn state(path: &Path) -> io::Result<FileState> {
         Ok(pages_before) => pages_before,
         Err(error) => return unreadable(error).map(|what| FileState::Lost(format!("its journal: {what}"))),
     };
+    // SQLite takes a file of one byte for an empty one. `pages_before` is `None` without a journal.
     match (file_len, pages_before) {
         (0 | 1, _) if log_len > 0 => lost("it is missing or empty, but its log exists"),
         (0 | 1, Some(1..)) => lost("it is missing or empty, but its journal exists"),
@@ -63,7 +64,7 @@ pub(in crate::store) fn state(path: &Path) -> io::Result<FileState> {
             lost("the journal beside it belongs to another file")
         }
         (_, Some(0)) => Ok(FileState::Empty),
-        _ => Ok(FileState::Held),
+        _ => Ok(FileState::HasContent),
     }
 }
 

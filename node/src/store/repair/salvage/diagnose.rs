@@ -39,7 +39,7 @@ pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Reason>, Store
     }
 }
 
-/// Checks a history, and returns its owner.
+/// Checks a history, and returns its owner, if it had one.
 ///
 /// The files are checked first, because SQLite removes the evidence when it opens them. Reports for the user, and the
 /// messages of a last change in doubt, are saved at that point. Then SQLite checks a small history. With `check_all`, it
@@ -64,7 +64,7 @@ fn examine(path: &Path, own: AuthorId, check_all: bool) -> Result<Option<AuthorI
             path.display()
         ))?,
         creation::FileState::Empty => {}
-        creation::FileState::Held => check_header(path)?,
+        creation::FileState::HasContent => check_header(path)?,
         creation::FileState::Lost(detail) => return Err(StoreError::damaged(detail)),
     }
     if let log::LogState::Doubtful { sound, in_one_place } = state {
@@ -92,11 +92,11 @@ fn examine(path: &Path, own: AuthorId, check_all: bool) -> Result<Option<AuthorI
             mend::judge(&conn, room, own)?;
         }
     }
-    owner(&conn, own)
+    read_or_set_owner(&conn, own)
 }
 
-/// Describes the damage if the disk does not return a part of a file. If the disk returns nothing at all, salvaging
-/// reports that.
+/// Describes a read fault as damage, and returns any other error as it is. If the whole disk is unreadable, the attempt
+/// to recover the messages fails later.
 pub(super) fn unreadable(error: io::Error) -> io::Result<String> {
     // EIO, and ERROR_CRC.
     const READ_FAULT: i32 = if cfg!(windows) { 23 } else { 5 };
@@ -160,8 +160,8 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Returns the history's owner. If none is known yet, `own` becomes the owner.
-fn owner(conn: &Connection, own: AuthorId) -> Result<Option<AuthorId>, StoreError> {
+/// Returns the history's owner. If it has none yet, records `own` as the owner, and returns `None`.
+fn read_or_set_owner(conn: &Connection, own: AuthorId) -> Result<Option<AuthorId>, StoreError> {
     let kept = conn.query_row("SELECT author FROM owner", [], |row| row.get(0).map(AuthorId));
     if let Some(owner) = kept.optional()? {
         return Ok(Some(owner));

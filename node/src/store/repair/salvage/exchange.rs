@@ -57,7 +57,7 @@ impl Moving {
         path.with_extension("moving")
     }
 
-    /// Chooses an unused name with this word in it, and records that with the report, which is given the name.
+    /// Chooses an unused name with `word` in it, and writes the `.moving` note. `report` words the report for that name.
     fn record(path: &Path, word: &str, report: impl FnOnce(&Path) -> String) -> io::Result<Self> {
         let aside = unused_name(path, word)?;
         let name = aside.file_name().unwrap_or_default().to_string_lossy();
@@ -119,8 +119,8 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
         moving = record_another_name(path, &moving.aside)?;
         reports::add(path, &moving.report)?;
     }
-    for (name, aside) in FILES {
-        match fs::rename(beside(path, name), beside(&moving.aside, aside)) {
+    for (old_suffix, new_suffix) in FILES {
+        match fs::rename(beside(path, old_suffix), beside(&moving.aside, new_suffix)) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
         }
@@ -137,8 +137,8 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
 /// aside already, or if the main file is, which is moved last.
 fn came_since(path: &Path, aside: &Path) -> io::Result<bool> {
     let all_moved = is_there(aside)?;
-    for (name, moved) in FILES {
-        if is_there(&beside(path, name))? && (all_moved || is_there(&beside(aside, moved))?) {
+    for (old_suffix, new_suffix) in FILES {
+        if is_there(&beside(path, old_suffix))? && (all_moved || is_there(&beside(aside, new_suffix))?) {
             return Ok(true);
         }
     }

@@ -61,11 +61,11 @@ pub(super) fn restore(path: &Path, own: AuthorId) -> Result<(), StoreError> {
     }
     let conn = schema::open_writer(Some(path))?;
     let mut importer = Importer::new(&conn, own);
-    let mut newest = BTreeMap::new();
+    let mut newest_own_by_room = BTreeMap::new();
     for message in kept {
         let room = importer.room(message.room())?;
         if message.author() == own {
-            let newest = match newest.entry(room) {
+            let newest = match newest_own_by_room.entry(room) {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => entry.insert(newest_own(&conn, room, own)?),
             };

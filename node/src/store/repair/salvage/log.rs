@@ -9,9 +9,9 @@
 //! once, and the log was changed. Only for the last transaction this cannot be known. But if the power fails, whole pages
 //! of it are usually missing, or several are torn. Damage is in one place.
 //!
-//! A transaction that was rolled back, because the disk was full or failed, leaves its pages behind the end of the log.
-//! The next transactions overwrite them from the beginning. The rest still belongs to this log, but continues checksums
-//! that are gone. So it does not show that anything was complete.
+//! A transaction that was rolled back, because the disk was full or failed, leaves its pages past the end of the log.
+//! The next transactions overwrite them from the beginning. Its remaining pages still belong to this log, but continue
+//! checksums that were overwritten. So they do not show that anything was complete.
 //!
 //! The format is that of sqlite.org/fileformat2.html, "The Write-Ahead Log".
 

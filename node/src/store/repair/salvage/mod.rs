@@ -56,7 +56,7 @@ pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), S
     Ok((Store::open(Some(path))?, reports::read(path)))
 }
 
-/// Leaves a history of this author with the newest schema at the path. Blocks.
+/// Creates, migrates or replaces the history, so that it is this author's and has the newest schema. Blocks.
 pub(in crate::store) fn prepare(path: &Path, own: AuthorId) -> Result<(), StoreError> {
     let failed = |error: io::Error| StoreError::io(path, &error);
     exchange::finish(path).map_err(failed)?;
@@ -80,7 +80,7 @@ pub(in crate::store) fn prepare(path: &Path, own: AuthorId) -> Result<(), StoreE
         Err(error) if error.is_damage() => {
             // Once a later start has replaced the history, it adds the messages.
             tracing::warn!(%error, "messages of the last change cannot be added to the history yet");
-            note(path, &error);
+            note_damage(path, &error);
         }
         restored => restored?,
     }
@@ -100,7 +100,7 @@ pub(crate) fn clear_reports(path: &Path) {
 }
 
 /// Records that a history looked damaged while in use, so that the next start checks all of it.
-pub(crate) fn note(path: &Path, error: &StoreError) {
+pub(crate) fn note_damage(path: &Path, error: &StoreError) {
     if let StoreError::Damaged { detail, .. } = error {
         let mut options = OpenOptions::new();
         let noted = private::open(options.write(true).create(true).truncate(true), &damage_note(path))
@@ -325,6 +325,7 @@ impl<'a> Importer<'a> {
     }
 }
 
+/// The path is a placeholder, which [`StoreError::at`] replaces.
 impl From<io::Error> for StoreError {
     fn from(error: io::Error) -> Self {
         Self::io(Path::new("-"), &error)

@@ -1,6 +1,7 @@
-//! The copy that a node makes of its open history when the files have lost their names.
+//! The copy that a node makes of its open history when the files were deleted, moved, replaced or overwritten.
 //!
-//! The invariant: a file with the name of a copy is complete, and is removed only once the history has its messages.
+//! The invariant: a file with the name of a copy is complete, or else an [empty marker](write_empty_marker). It is removed
+//! only once the history has its messages.
 //!
 //! A copy is `history-rescued-<when>.sqlite3` in the profile's directory. If the directory is gone or replaced, the copy
 //! goes into its parent, as `<profile>.history-rescued-<when>.sqlite3`. The directory is not created again, because it would
@@ -66,11 +67,11 @@ impl RescueFolder {
 pub(in crate::store) fn save(
     conn: &Connection,
     history: &Path,
-    is_in_profile: bool,
+    is_profile_dir_intact: bool,
     what: Displacement,
 ) -> io::Result<PathBuf> {
     let folder = match RescueFolder::outside(history) {
-        Some(outside) if !is_in_profile => outside,
+        Some(outside) if !is_profile_dir_intact => outside,
         _ => RescueFolder::inside(history),
     };
     let file = folder.file(&format!("{}{}{SUFFIX}", folder.prefix, now_ms()));
@@ -78,8 +79,7 @@ pub(in crate::store) fn save(
     let clear = || durable::remove(&beside(&part, "-journal")).and(durable::remove(&part));
     clear()?;
     let written = match copy::write(conn, &part) {
-        // An overwritten file and its log are still in place. Any copy, even an empty one, makes the next start search them.
-        Err(_) if what == Displacement::Overwritten => clear().and_then(|()| schema::create_private(&part)),
+        Err(_) if what == Displacement::Overwritten => clear().and_then(|()| write_empty_marker(&part)),
         written => written,
     };
     if let Err(error) = written.and_then(|()| fs::rename(&part, &file)) {
@@ -89,6 +89,12 @@ pub(in crate::store) fn save(
     }
     durable::sync_dir(&folder.dir)?;
     Ok(file)
+}
+
+/// Stands in for the copy of an overwritten history that cannot be copied. Its file and log are still in place, and any
+/// copy, even an empty one, makes the next start recover the messages that are left in them.
+fn write_empty_marker(path: &Path) -> io::Result<()> {
+    schema::create_private(path)
 }
 
 /// Returns the copies in the profile's directory.
