@@ -10,7 +10,6 @@ pub mod command;
 pub mod counts;
 pub mod devices;
 pub mod emoji;
-mod enumeration;
 pub mod escape;
 pub mod execute;
 pub mod exit;

@@ -1,5 +1,6 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
+pub(crate) mod enumeration;
 pub(super) mod fold;
 pub mod inbox;
 mod network;

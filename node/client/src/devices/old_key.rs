@@ -5,18 +5,15 @@
 use std::fs;
 use std::path::Path;
 
-use distchat_node::RoomName;
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
-use crate::question::alert::Alert;
 use crate::rpc::Client;
 
 /// The file in the new profile that says what `retire` has yet to do.
 pub const RETIRING_FILE: &str = "retiring.json";
-/// The longest name of a profile. A name is cut so that it fits with its ending.
+/// The longest name of a profile. `retire` shortens PROFILE so that `PROFILE-retired` fits.
 const MAX_PROFILE_NAME: usize = 64;
-const ALERT_TITLE: &str = "your old key";
 
 /// The part of [`RETIRING_FILE`] of which the user is reminded.
 #[derive(Deserialize)]
@@ -55,35 +52,8 @@ pub async fn messages_hint(node: &Client) -> Option<String> {
     ))
 }
 
-/// Returns the alerts for a user who is in the room `current`.
-pub(crate) async fn alerts(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
-    let mut alerts = Vec::new();
-    if let Some(reminder) = teams_reminder(node).await {
-        alerts.push(alert(None, "your old key is still in a team", &reminder, "quit, and run `distchat retire` again"));
-    }
-    let is_empty_conversation =
-        |room: &RoomName| room.is_conversation() && node.room_info(room).is_some_and(|info| info.messages == 0);
-    if current.is_some_and(is_empty_conversation)
-        && let Some(hint) = messages_hint(node).await
-    {
-        alerts.push(alert(current, "any earlier messages are with your old key", &hint, "/search says where"));
-    }
-    alerts
-}
-
-fn alert(room: Option<&RoomName>, summary: &str, text: &str, hint: &'static str) -> Alert {
-    Alert {
-        title: ALERT_TITLE,
-        room: room.cloned(),
-        summary: summary.to_owned(),
-        text: format!("{text}."),
-        hint,
-        answers: Vec::new(),
-        is_new: false,
-    }
-}
-
-/// Returns the names of the profiles that `retire` has set aside next to this one. Blocks.
+/// Returns the names of the profiles that `retire` has set aside next to this one, or `None` if that folder cannot be
+/// read. Blocks.
 fn retired_profiles(directory: &Path) -> Option<Vec<String>> {
     let profile = directory.file_name()?.to_str()?;
     let siblings = fs::read_dir(directory.parent()?).ok()?.flatten();
@@ -97,8 +67,8 @@ fn retired_profiles(directory: &Path) -> Option<Vec<String>> {
 fn is_retired_from(name: &str, profile: &str) -> bool {
     let Some((stem, ending)) = name.rsplit_once("-retired") else { return false };
     let is_numbered = ending.strip_prefix('-').is_some_and(|number| number.parse::<u32>().is_ok());
-    let is_cut = name.chars().count() == MAX_PROFILE_NAME && profile.starts_with(stem) && name != profile;
-    (ending.is_empty() || is_numbered) && (stem == profile || is_cut)
+    let is_shortened = name.chars().count() == MAX_PROFILE_NAME && profile.starts_with(stem) && name != profile;
+    (ending.is_empty() || is_numbered) && (stem == profile || is_shortened)
 }
 
 #[cfg(test)]

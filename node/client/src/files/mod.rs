@@ -33,7 +33,7 @@ use distchat_node::FileState;
 use self::plan::SharePlan;
 use self::report::FileReport;
 use super::rpc::{Problem, Room};
-pub use crate::enumeration::join_first;
+pub use crate::text::enumeration::join_first;
 
 /// How many members are looked at for the names of senders.
 const MEMBERS: usize = 1_000;

@@ -9,9 +9,8 @@ use distchat_node::{
     AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, Homes, LinkState, Move, RelayProposal, RoomName,
 };
 
-use super::Question;
+use super::{Question, former, old_key};
 use crate::command::Command;
-use crate::devices::old_key;
 use crate::devices::report::asking;
 use crate::homes;
 use crate::homes::report::{networks, who};
@@ -95,7 +94,7 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
         && !alerts.iter().any(|alert| alert.room.as_ref() == Some(room))
     {
         alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
-        alerts.extend(super::former::alert(node, room).await);
+        alerts.extend(former::alert(node, room).await);
     }
     if let Some(room) = current
         && let Some(twins) = titles::twins_of(node, room).await

@@ -5,6 +5,7 @@ pub mod alert;
 pub(crate) mod choices;
 pub(crate) mod departure;
 pub(crate) mod former;
+mod old_key;
 pub mod readers;
 pub mod room_name;
 pub(crate) mod successor;

@@ -10,8 +10,8 @@ use distchat_node::{
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::enumeration::join_first;
 use crate::rpc::{Client, Problem};
+use crate::text::enumeration::join_first;
 
 /// How long listing the files, and asking who holds them, may take together.
 const SURVEY_TIME: Duration = Duration::from_secs(3);
