@@ -171,9 +171,10 @@ impl Outbox {
             };
         }
         let mut finished = self.finished.pop_front()?;
-        self.check_mentions(&finished);
+        self.queue_mention_check(&finished);
+        // A front end with dialogs shows an alert about former colleagues instead.
         if !self.policy.has_dialogs() {
-            self.check_readers(&finished);
+            self.queue_reader_check(&finished);
         }
         if matches!(finished, Finished::Post { .. }) {
             self.started_posts -= 1;
@@ -192,7 +193,7 @@ impl Outbox {
         Some(finished)
     }
 
-    fn check_mentions(&mut self, finished: &Finished) {
+    fn queue_mention_check(&mut self, finished: &Finished) {
         match finished {
             Finished::Post { room, result: Ok(Some(line)), .. } => self.mentions.add(room, line.key),
             Finished::Command { from: Some(room), outcome: Outcome { posted: Some(key), .. } } => {
@@ -202,13 +203,16 @@ impl Outbox {
         }
     }
 
-    /// Checks the rooms that the user has gone to, or has written in.
-    fn check_readers(&mut self, finished: &Finished) {
+    /// The check is whether a former colleague can read a room that the user has gone to, or has written in.
+    fn queue_reader_check(&mut self, finished: &Finished) {
         match finished {
             Finished::Post { room, result: Ok(_), .. } => self.readers.add(room),
             Finished::Command { from, outcome } => {
-                let uses_current = outcome.current != *from || outcome.posted.is_some() || outcome.transfer.is_some();
-                if uses_current && let Some(current) = &outcome.current {
+                let has_switched = outcome.current != *from;
+                let has_acted = outcome.posted.is_some() || outcome.transfer.is_some();
+                if (has_switched || has_acted)
+                    && let Some(current) = &outcome.current
+                {
                     self.readers.add(current);
                 }
                 if let Some(conversation) = &outcome.written_to {

@@ -152,7 +152,8 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
     Ok(Report::Notice(notice))
 }
 
-/// Returns the members with this name, or else those whose key begins with these digits.
+/// Returns the members with this name, or else those whose key begins with these digits. Unlike in `people::resolve`,
+/// a name wins over a key, and must match exactly.
 fn called(members: &[Member], who: &str) -> BTreeSet<AuthorId> {
     let by_name: BTreeSet<AuthorId> =
         members.iter().filter(|member| member.nick == who).map(|member| member.author).collect();

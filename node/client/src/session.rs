@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{ProfileState, RoomInfo, RoomName};
+use distchat_node::{ProfileState, RoomInfo, RoomName, RoomRelay};
 
 use super::execute::{self, Outcome};
 use super::private::via::mailbox;
@@ -46,7 +46,9 @@ impl SessionOptions {
     }
 }
 
-/// Opens rooms. The first one becomes the current room. `nick` is used in all open rooms, and a person's in later ones, too.
+/// Opens rooms. The first one becomes the current room.
+///
+/// `nick` is posted in all open rooms. If the user `is_person`, and not a script, it is also saved in the profile.
 pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
     let mut outcome = Outcome::default();
     for name in rooms {
@@ -125,6 +127,8 @@ pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl
 }
 
 /// Opens the first rooms of a chat, and reports the requests and invitations that wait.
+///
+/// For a person, the node also receives again the rooms of their teams that were left, so that mentions there arrive.
 pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
     let mut outcome = open(node.clone(), rooms, nick, is_person).await;
     if is_person {
@@ -140,20 +144,29 @@ pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_
 
 /// Whether `keeper` has all messages that were written here.
 async fn is_kept(node: &Client, keeper: Keeper) -> bool {
-    let relays = if keeper == Keeper::Peer { Vec::new() } else { node.relays().await.unwrap_or_default() };
-    let is_at_relay = |info: &RoomInfo| {
-        let has_it = relays.iter().any(|relay| relay.room == info.name && relay.is_deposited);
-        has_it && info.peers == 0 && keeper == Keeper::MemberOrRelay
+    let relays = match keeper {
+        Keeper::Peer => return is_delivered(node, node.rooms()).await,
+        Keeper::Member | Keeper::MemberOrRelay => node.relays().await.unwrap_or_default(),
     };
-    let needing_member = node.rooms().into_iter().filter(|info| !is_at_relay(info)).collect();
+    let mut rooms = node.rooms();
+    if keeper == Keeper::MemberOrRelay {
+        rooms.retain(|room| !relay_suffices(room, &relays));
+    }
     // Only its author deposits a message, so a member who has it does not replace the relay.
-    is_delivered(node, needing_member).await && !relays.iter().any(mailbox::is_depositing)
+    is_delivered(node, rooms).await && !relays.iter().any(mailbox::is_depositing)
+}
+
+/// Whether a room's relay has the messages, and no member is connected who could take them.
+fn relay_suffices(room: &RoomInfo, relays: &[RoomRelay]) -> bool {
+    let is_deposited = relays.iter().any(|relay| relay.room == room.name && relay.is_deposited);
+    is_deposited && room.peers == 0
 }
 
 /// Whether others have the messages that were written in these rooms. Makes the rooms ask their peers for receipts.
 pub async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
     let mut all = true;
-    // Asking the rooms one by one would wake a thread for each. But through a socket, a batch would hold up other requests.
+    // The runtime's threads fall asleep between single questions, and a batch wakes them only once. Another process's
+    // node is still asked room by room, because a batch would hold up this program's other requests on the socket.
     let batch_size = if node.is_attached() { 1 } else { ASKED_AT_ONCE };
     // There is no early exit, so that every room asks for its receipts.
     for batch in rooms.chunks(batch_size) {

@@ -84,10 +84,10 @@ impl TextView {
     pub fn tick(&mut self, now_millis: u64) -> Vec<OutputLine> {
         let mut lines = Vec::new();
         let now_for_others = now_millis.saturating_add_signed(self.ahead_ms.saturating_neg());
-        for (room, line) in self.future.due(now_for_others) {
+        for (room, line) in self.future.take_due(now_for_others) {
             self.show_once(&room, &line, &mut lines);
         }
-        lines.extend(self.future.news().into_iter().map(|news| notice(&news)));
+        lines.extend(self.future.take_news().into_iter().map(|news| notice(&news)));
         lines
     }
 
@@ -543,7 +543,7 @@ pub fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Option<St
     }
 }
 
-/// Returns what stands behind the text of a line.
+/// Returns what stands after the text of a line.
 pub fn marks(line: &Line, wording: Wording) -> String {
     [
         (line.edited, " (edited)"),

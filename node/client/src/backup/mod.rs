@@ -25,16 +25,18 @@ pub fn save_to_downloads(service: &Service) -> Result<PathBuf, Problem> {
     Err(failed(reason.unwrap_or("it was interrupted")))
 }
 
-/// Without a folder for downloads, this is the home folder. The current one might be shared, or under version control.
+/// Returns the folder for downloads, or else the home folder.
 fn destination() -> Result<PathBuf, Problem> {
     let folder = downloads::folder();
+    // A relative path is the fallback to the current folder, which might be shared, or under version control.
     if folder.is_absolute() {
         return Ok(folder);
     }
     std::env::home_dir().ok_or_else(|| failed("you have no home folder, so run `distchat backup FILE`"))
 }
 
-/// The name has no date. So a second attempt gets the same one, and removes what a killed attempt has left.
+/// The name has no date, so that the attempt after a killed one uses the same name. `distchat backup` then removes the
+/// temporary files that were left for that name.
 fn unused_path(folder: &Path, profile: &str) -> PathBuf {
     let mut path = folder.join(format!("distchat-{profile}.backup"));
     let mut number = 1_u64;

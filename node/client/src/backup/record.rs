@@ -1,4 +1,5 @@
-//! Which teams the newest backup leads back into. Everything here blocks.
+//! Records which of the user's teams the newest backup has, so that the page knows when to remind them of a new one.
+//! Everything here blocks.
 
 use std::fs;
 use std::io::{self, Write};
@@ -12,7 +13,7 @@ use crate::system::owner_only;
 /// The record's name in the profile.
 pub const FILE: &str = "backed-up.json";
 
-/// The key and the teams in a backup. One from before a team, or of a replaced key, does not give that team back.
+/// The key and the teams in a backup. A backup restores a membership only if it has both the team and today's key.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct BackupRecord {
     author: AuthorId,

@@ -39,13 +39,13 @@ pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem
     if left.is_empty() {
         return Ok(None);
     }
-    // A visit ends with this program, while `open_room` joins for good. That is left out in two cases:
+    // A visit ends with this program, while `open_room` joins for good. In two cases, the rooms are only visited:
     // - A linked device would join, too, and fetch a room that the person may have forgotten there.
     // - A node in another process decides for itself which rooms it keeps.
     let has_linked_devices = node.devices().await?.iter().any(|device| device.kind == DeviceKind::Linked);
     let joins_for_good = !has_linked_devices && !node.is_attached();
     for room in &left {
-        match visit_closed(node, room).await {
+        match mark_closed_and_visit(node, room).await {
             Err(problem) if problem.code == "node-too-old" => return Ok(Some(left_notice(&left))),
             visited => visited?,
         }
@@ -60,12 +60,12 @@ pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem
 /// has left is not joined again.
 pub async fn visit_left_rooms(node: &Client) -> Result<(), Problem> {
     for room in left_rooms(node).await? {
-        visit_closed(node, &room).await?;
+        mark_closed_and_visit(node, &room).await?;
     }
     Ok(())
 }
 
-async fn visit_closed(node: &Client, room: &RoomName) -> Result<(), Problem> {
+async fn mark_closed_and_visit(node: &Client, room: &RoomName) -> Result<(), Problem> {
     node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await?;
     node.visit_room(room).await?;
     Ok(())

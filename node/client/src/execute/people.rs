@@ -17,9 +17,9 @@ pub(super) async fn members(run: &mut Run) -> Result<(), Problem> {
     let members = room.members(MAX_LISTED_MEMBERS).await?;
     let authors: Vec<AuthorId> = members.iter().map(|member| member.author).collect();
     run.tell(Report::Members { room: room.name().clone(), members }).await;
-    // A guest must not learn of the host's teams.
+    // A guest must not learn of the host's teams, and a former colleague cannot read their team's rooms.
     if run.context.guest.is_none() && room.name().team().is_none() {
-        run.mark_former(&authors).await;
+        run.warn_of_former_colleagues(&authors).await;
     }
     Ok(())
 }

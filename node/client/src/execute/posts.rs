@@ -61,6 +61,7 @@ async fn warn_of_new_name(run: &mut Run, room: Room) -> Result<(), Problem> {
 
 pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
     let room = run.room()?;
+    // Unlike the other posts, hiding needs an admin, and has no default target.
     if let Post::Hide { to, hidden } = post {
         let selected = if to == KEY_CHOSEN_LATER { None } else { Some(to) };
         let notice = hiding::selected(&room, selected, hidden, run.context.token).await?;
@@ -150,7 +151,7 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     }
     room.post(Post::text(text)).await?;
     run.outcome.written_to = Some(room.name().clone());
-    // The page stays in its room, and so does not show the conversation's alert.
+    // A conversation with a former colleague has an alert. The page stays in its room, so it needs a warning instead.
     if run.policy().has_buttons() {
         let departures = former::warnings(&node, &name).await;
         run.tell_private(departures).await;

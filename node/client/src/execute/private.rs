@@ -132,24 +132,25 @@ async fn fetch_proposals(run: &Run, room: &RoomName, choice: &Via) -> Result<(),
     Ok(())
 }
 
+/// Sends the current room's invitation to these people. Without `who`, only shows it.
 async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     let room = require_private(run.context.current.as_ref())?;
+    // Words may be one name or several. Where this does not ask which, `invitees::resolve` refuses them below.
     if let Some(Invitees::Typed(text)) = &who
         && run.policy().asks_in_doubt()
         && let Some(question) = addressee::check_invitees(&node, &room, text).await
-        // Without the question, `invitees::resolve` refuses the doubtful names.
         && !was_asked_about_move(run, &room).await
     {
         return run.ask(question).await;
     }
     waiting.fetch_mail(&node).await;
-    let who = match who {
+    let resolved = match who {
         Some(who) => Some(invitees::resolve(&node, who).await?),
         None => None,
     };
-    let named = who.as_deref().unwrap_or_default();
+    let named = resolved.as_deref().unwrap_or_default();
     let by_keys = |keys| Command::Private(PrivateAction::Invite(Some(Invitees::Listed(keys))));
     if let Some(question) = question::former::before_inviting(&node, run.policy(), named, by_keys).await
         && !was_asked_about_move(run, &room).await
@@ -157,14 +158,14 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
         return run.ask(question).await;
     }
     let authors: Vec<AuthorId> = named.iter().map(|invitee| invitee.author).collect();
-    let is_sent = who.is_some();
+    let is_sent = resolved.is_some();
     if is_sent {
         people::name_before_writing(run).await?;
     }
-    let reports = private::invite(&node, &room, who).await?;
+    let reports = private::invite(&node, &room, resolved).await?;
     conclude(run, reports).await?;
     if is_sent {
-        run.mark_former(&authors).await;
+        run.warn_of_former_colleagues(&authors).await;
         waiting.linger(&node).await;
     }
     Ok(())
@@ -324,6 +325,6 @@ async fn contacts(run: &mut Run) -> Result<(), Problem> {
     }
     reports.extend(roll::awaited(&node).await);
     run.tell_private(reports).await;
-    run.mark_former(&authors).await;
+    run.warn_of_former_colleagues(&authors).await;
     Ok(())
 }

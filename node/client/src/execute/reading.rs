@@ -51,7 +51,7 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
         run.notice(hint.to_owned()).await;
     }
     if room.name().is_conversation() {
-        point_to_old_messages(run).await;
+        point_to_old_key(run).await;
     }
     run.outcome.current = Some(room.name().clone());
     match listing {
@@ -119,11 +119,12 @@ async fn print(run: &mut Run, room: &Room, lines: Vec<Line>) {
 pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> {
     let found = search::run(&run.node(), &words).await?;
     run.tell(Report::Found(found)).await;
-    point_to_old_messages(run).await;
+    point_to_old_key(run).await;
     Ok(())
 }
 
-async fn point_to_old_messages(run: &mut Run) {
+/// Says where the direct messages from before the user replaced their key are, if there are any.
+async fn point_to_old_key(run: &mut Run) {
     if run.context.guest.is_none() {
         let node = run.node();
         let hint = old_key::messages_hint(&node).await;
@@ -140,7 +141,7 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
         run.notice(format!("only the newest {MAX_FOUND} are shown: add words to find others")).await;
     }
     if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
-        point_to_old_messages(run).await;
+        point_to_old_key(run).await;
     }
     match hits {
         0 if is_complete => Err(Problem::already_told("nothing-found")),

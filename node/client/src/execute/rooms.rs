@@ -21,6 +21,7 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     let name = resolve(run, typed).await?;
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let already_open = node.room_info(&name);
+    // This comes before entering, since it warns only of a room that is not open yet.
     let public_warning = public_warning(run, &name);
     // Opening a conversation sends nothing, not even a name.
     let takes_nick = already_open.is_none() && !name.is_conversation();
@@ -34,6 +35,7 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     if let Some(info) = already_open {
         run.tell(Report::Switched(info)).await;
     }
+    // A public room may be mistaken for one with fewer readers. Only the most specific warning is given.
     if let Some(notice) = namesake_notice(&node, &name) {
         run.tell(notice).await;
     } else if let Some(titled) = titles::namesake(&node, &name).await {
@@ -106,6 +108,7 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
     let node = run.node();
     let name = run.named_or_current(named)?;
     let is_current = run.context.current.as_ref() == Some(&name);
+    // A person only closes a team's room: it leaves their list, but the node goes on receiving it.
     let can_close = name.team().is_some() && run.policy().is_person_in_chat() && node.room_info(&name).is_some();
     let keeps_receiving = if can_close { closed::close(run, &name).await? } else { false };
     if !keeps_receiving {
@@ -150,20 +153,20 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
     run.policy().waiting.find_peers(&node).await;
     let open: BTreeMap<RoomName, Row> = node.rooms().iter().map(|info| (info.name.clone(), info.into())).collect();
-    let closed = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed" };
+    let not_open = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed" };
     let mut rows = Vec::new();
     for stored in node.stored_rooms().await? {
         rows.push(match open.get(&stored.name) {
-            // The next loop counts the peers, in the same way for open and closed rooms.
+            // The next loop counts the peers, whether or not the room is open.
             Some(open) => Row { peers: 0, ..open.clone() },
-            None => Row { room: Some(stored.name), messages: stored.messages, ..closed.clone() },
+            None => Row { room: Some(stored.name), messages: stored.messages, ..not_open.clone() },
         });
     }
     for seen in node.seen_rooms(MAX_SEEN_ROOMS).await? {
         let stored_row = rows.iter_mut().find(|row| row.room.is_some() && row.room == seen.name);
         match stored_row {
             Some(row) => row.peers = seen.peers,
-            None => rows.push(Row { room: seen.name, topic: Some(seen.topic), peers: seen.peers, ..closed.clone() }),
+            None => rows.push(Row { room: seen.name, topic: Some(seen.topic), peers: seen.peers, ..not_open.clone() }),
         }
     }
     run.tell(Report::Catalogue { rooms: rows }).await;

@@ -33,7 +33,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
             return Err(problem);
         }
     };
-    run.mark_former(&roll.authors()).await;
+    run.warn_of_former_colleagues(&roll.authors()).await;
     if confirmed {
         return replace(run, roll).await;
     }
@@ -65,7 +65,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
     run.notices(behind).await;
     tell_alerts(run, &room).await;
     let roll = moving.roll(&node, &room).await?;
-    run.mark_former(&roll.authors()).await;
+    run.warn_of_former_colleagues(&roll.authors()).await;
     let label = moving.label;
     if moving.confirmed {
         return move_with(run, label, roll).await;

@@ -47,7 +47,8 @@ impl DefaultTarget {
         match post {
             Post::Edit { .. } | Post::Retraction { .. } => Self {
                 looks_further: true,
-                // A hidden line fits, or an author who is slower than the admin would delete the line before it.
+                // A line that an admin has hidden still fits. Its author may be deleting it just then, and must not hit the
+                // line before it instead.
                 fits: |line| line.is_by_user() && !line.is_retracted(),
                 wanted: "message of yours that is not deleted",
                 error_code: "nothing-to-change",
@@ -103,9 +104,9 @@ async fn newest_that_fits(
     hides_muted: bool,
 ) -> Result<Option<Line>, Problem> {
     let is_meant = |line: &&Line| {
-        let is_hidden = hides_muted && line.muted;
+        let is_muted = hides_muted && line.muted;
         let has_id = id.is_none_or(|id| line.key.id.to_string().starts_with(id));
-        (target.fits)(line) && !is_hidden && has_id
+        (target.fits)(line) && !is_muted && has_id
     };
     let mut page = room.lines(target.among.clone()).await?;
     loop {

@@ -16,7 +16,7 @@ use crate::private::report::PrivateReport;
 use crate::private::via;
 use crate::report::Report;
 use crate::rpc::Problem;
-use crate::team::{self, TeamAction, TeamOutcome, TeamReport, files, sync};
+use crate::team::{self, TeamAction, TeamOutcome, TeamReport, sync};
 use crate::{catch_up, question};
 
 /// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
@@ -36,8 +36,9 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     let is_removal = matches!(action, TeamAction::Remove { .. });
     let goes_unasked = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
     if action.is_confirmed() || goes_unasked {
-        let mixes_lifetimes = matches!(action, TeamAction::Room { keep: Some(_), from: Some(_), .. });
-        if run.policy().is_shell() || mixes_lifetimes {
+        // After `--yes`, a chat shows only one warning: that `--keep` does not apply to the history from `--from`.
+        let brings_history_with_keep = matches!(action, TeamAction::Room { keep: Some(_), from: Some(_), .. });
+        if run.policy().is_shell() || brings_history_with_keep {
             run.notice(question.text).await;
         }
         return perform(run, action).await;
@@ -63,7 +64,7 @@ async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem
     let authors: Vec<_> = named.iter().map(|invitee| invitee.author).collect();
     let keys = authors.iter().map(ToString::to_string).collect();
     Box::pin(perform(run, TeamAction::Invite { team: team.to_owned(), who: keys })).await?;
-    run.mark_former(&authors).await;
+    run.warn_of_former_colleagues(&authors).await;
     Ok(())
 }
 
@@ -101,12 +102,15 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
     Ok(())
 }
 
+/// Fetches the newest roster and, before somebody goes, their last messages.
 async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     let is_in_sync = sync::catch_up(&node, team, waiting.for_members()).await?;
     let ends_membership = matches!(action, TeamAction::Remove { .. } | TeamAction::Leave { .. });
-    if !is_in_sync || !ends_membership || node.is_attached() {
+    // Another process's node has been receiving all along. Without the roster in sync, there is nobody to fetch from.
+    let can_fetch_more = is_in_sync && !node.is_attached();
+    if !ends_membership || !can_fetch_more {
         return Ok(());
     }
     // The departing member's messages are fetched first. Any that come later are marked as written after the departure.
@@ -118,10 +122,10 @@ async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(),
     Ok(())
 }
 
-/// Says so if the node is of a release that has only the latest changes.
+/// Says so if the node can list only the latest changes of a team.
 async fn warn_of_short_log(run: &mut Run, team: &str) {
     let node = run.node();
-    if node.team_log(team.to_owned()).await.is_err_and(|problem| problem.code == "node-too-old") {
+    if node.is_release_0_6(team).await {
         let text = "the distchat that is running is an older release, which shows at most 50 changes: restart it";
         run.notice(text.to_owned()).await;
     }
@@ -142,7 +146,7 @@ async fn catch_up_titles(run: &Run) -> Result<(), Problem> {
     if let Ok(fetched) = tokio::time::timeout(patience, fetching).await {
         fetched?;
     }
-    // The node answers this once the fetched titles are on disk.
+    // This request only serves to wait: the node answers it once the fetched titles are on disk.
     node.team_titles().await?;
     Ok(())
 }
@@ -158,6 +162,7 @@ async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem
     Ok(())
 }
 
+/// Carries out an action without asking, and gives the members time to hear of it.
 pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
@@ -180,20 +185,12 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
             }
         }
     }
-    if action == TeamAction::List {
-        closed::list(run).await?;
-    }
-    if let TeamAction::Log { team } = &action {
-        warn_of_short_log(run, team).await;
-    }
-    // A shell tests the relay now. A chat need not: it gets the node's warning if the relay does not answer.
-    if let TeamAction::Via { team, .. } = &action
-        && run.policy().is_shell()
-    {
-        let all_rooms = Vec::new();
-        let relays = node.exchange_mail(all_rooms).await?;
-        let relay = relays.iter().find(|relay| relay.room.team() == Some(team));
-        run.notices(relay.map(via::report::state)).await;
+    match &action {
+        TeamAction::List => closed::list(run).await?,
+        TeamAction::Log { team } => warn_of_short_log(run, team).await,
+        // A chat needs no test: it gets the node's warning if the relay does not answer.
+        TeamAction::Via { team, .. } if run.policy().is_shell() => test_relay(run, team).await?,
+        _ => {}
     }
     if let Some(undelivered) = sync::spread(&node, &action, waiting.for_team()).await? {
         run.tell(Report::Team(undelivered.into())).await;
@@ -207,10 +204,20 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     Ok(())
 }
 
+/// Tries to reach a team's relay, and tells its state.
+async fn test_relay(run: &mut Run, team: &str) -> Result<(), Problem> {
+    let node = run.node();
+    let all_rooms = Vec::new();
+    let relays = node.exchange_mail(all_rooms).await?;
+    let relay = relays.iter().find(|relay| relay.room.team() == Some(team));
+    run.notices(relay.map(via::report::state)).await;
+    Ok(())
+}
+
 /// Exports a team. That may take hours, so a chat and the page run it as a transfer, beside what the user does next.
 async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Problem> {
     let policy = run.policy();
-    // A chat's transfers belong to its current room.
+    // In a terminal, each transfer belongs to a room. So a chat without a current room exports below, as a shell does.
     let can_transfer = policy.has_buttons() || run.context.current.is_some();
     if can_transfer && !policy.is_shell() {
         run.outcome.transfer = Some(FileAction::Export(request));
@@ -236,18 +243,18 @@ async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Proble
 async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), Problem> {
     let node = run.node();
     let team = node.team(team.to_owned()).await?;
-    let departing = files::departing(&team, keys);
-    let at_risk = files::survey(&node, &team, &departing).await.at_risk;
+    let departing = team::files::departing(&team, keys);
+    let at_risk = team::files::survey(&node, &team, &departing).await.at_risk;
     if at_risk.is_empty() {
         return Ok(());
     }
-    let names = files::names(&at_risk);
+    let names = team::files::names(&at_risk);
     // A chat would show this only after the removal.
     if run.policy().is_shell() {
         run.notice(format!("downloading {names}; to remove at once, press Ctrl-C and leave out --fetch")).await;
     }
     let patience = run.policy().waiting.for_files();
-    let Ok(failures) = tokio::time::timeout(patience, files::fetch(&node, at_risk)).await else {
+    let Ok(failures) = tokio::time::timeout(patience, team::files::fetch(&node, at_risk)).await else {
         let why = format!("nobody is removed yet, because the download of {names} goes on: repeat the removal later");
         return Err(Problem::new("unconfirmed", why));
     };
@@ -255,11 +262,12 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
     Ok(())
 }
 
+/// Names the files of these removed members that nobody who stays is known to hold.
 async fn name_missing_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result<(), Problem> {
     let node = run.node();
     let team = node.team(team.to_owned()).await?;
-    let survey = files::survey(&node, &team, removed).await;
-    run.notices(survey.gap()).await;
+    let survey = team::files::survey(&node, &team, removed).await;
+    run.notices(survey.unchecked_notice()).await;
     let missing = survey.at_risk;
     if !missing.is_empty() {
         run.tell(Report::Team(TeamReport::MissingFiles { team: team.name, missing }.into())).await;

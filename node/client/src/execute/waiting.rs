@@ -54,20 +54,15 @@ impl WaitPolicy {
         }
     }
 
-    /// Returns how long to wait while messages keep arriving.
-    pub(super) fn for_transfer(self) -> Duration {
+    /// Returns how long to wait for the messages of a member who is about to go.
+    pub(super) fn for_last_messages(self) -> Duration {
         match self {
             Self::Briefly => ANSWER_IN_CHAT,
-            Self::ToTheEnd { .. } => Duration::MAX,
+            Self::ToTheEnd { .. } => LAST_MESSAGES,
         }
     }
 
-    /// Returns how long to wait for the messages of a member who is about to go.
-    pub(super) fn for_last_messages(self) -> Duration {
-        self.for_transfer().min(LAST_MESSAGES)
-    }
-
-    /// Returns how long to wait while files keep arriving.
+    /// Returns how long to wait for the files of a member who is about to go. A shell waits for as long as bytes arrive.
     pub(super) fn for_files(self) -> Duration {
         match self {
             Self::Briefly => FILES_IN_CHAT,

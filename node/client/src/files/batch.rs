@@ -185,16 +185,12 @@ impl Batch {
         {
             return Err(FileError::Cancelled.into());
         }
-        // The files wait out `NO_HOLDER_TIMEOUT` side by side, each from its first turn, and not one after the other.
-        let patient_until = match first_asked_at {
-            Some(first_asked_at) => (first_asked_at + NO_HOLDER_TIMEOUT).max(now + TURN_LENGTH),
-            None if self.put_off.is_empty() => now + NO_HOLDER_TIMEOUT,
-            None => now + TURN_LENGTH,
-        };
+        let patient_until = self.patient_until(first_asked_at, now);
         let others_wait = !self.files.is_empty();
         let may_give_up = !self.never_gives_up;
         let give_up_at = first_asked_at.unwrap_or(now) + FORMER_MEMBER_WAIT;
-        let progress = |step| match step {
+        // An error from this closure ends the turn.
+        let report_or_end_turn = |step| match step {
             TransferProgress::SenderGone if may_give_up && Instant::now() >= give_up_at => Err(sender_gone(file)),
             // The user is told only from a file's second turn on, when the other files have had their first.
             TransferProgress::NoHolder if others_wait => {
@@ -205,7 +201,7 @@ impl Batch {
             }
             step => progress(step),
         };
-        let saved = get::get(room, file, &self.target, mode, patient_until, progress).await;
+        let saved = get::get(room, file, &self.target, mode, patient_until, report_or_end_turn).await;
         if saved.as_ref().is_err_and(|problem| problem.code == PUT_OFF_CODE) {
             self.put_off
                 .insert(file.key, PutOff { first_asked_at: first_asked_at.unwrap_or(now), is_told: was_put_off });
@@ -213,6 +209,17 @@ impl Batch {
             self.files.push_back(file.clone());
         }
         saved
+    }
+
+    /// Returns until when a turn waits for a holder. `first_asked_at` is `None` in a file's first turn.
+    ///
+    /// The files wait out [`NO_HOLDER_TIMEOUT`] side by side, each from its first turn, and not one after the other.
+    fn patient_until(&self, first_asked_at: Option<Instant>, now: Instant) -> Instant {
+        match first_asked_at {
+            Some(first_asked_at) => (first_asked_at + NO_HOLDER_TIMEOUT).max(now + TURN_LENGTH),
+            None if self.put_off.is_empty() => now + NO_HOLDER_TIMEOUT,
+            None => now + TURN_LENGTH,
+        }
     }
 
     async fn concerns_only_one_file(&self, code: &str) -> bool {

@@ -11,9 +11,9 @@ use crate::rpc::Problem;
 pub(super) struct Exclusion {
     pub(super) typed: String,
     /// Matched against a name, or the end of a path.
-    ends: Vec<Pattern>,
-    /// Matched against the [`real`] path.
-    real: Vec<Pattern>,
+    end_patterns: Vec<Pattern>,
+    /// Matched against the whole of [`PathNames::resolved`].
+    absolute_patterns: Vec<Pattern>,
 }
 
 /// The names of one file or folder.
@@ -22,8 +22,8 @@ pub(super) struct PathNames<'a> {
     pub(super) path: &'a Path,
     /// Below the folder that is shared.
     pub(super) within: &'a Path,
-    /// See [`real`].
-    pub(super) real: &'a Path,
+    /// The absolute path, as [`resolve_parent`] returns it.
+    pub(super) resolved: &'a Path,
 }
 
 impl Exclusion {
@@ -34,29 +34,29 @@ impl Exclusion {
         if text.is_empty() {
             return Err(Problem::new("usage", "--exclude needs a name or a pattern"));
         }
-        let (folder, rest) = split_real(&paths::expand(text));
+        let (folder, rest) = split_at_existing_folder(&paths::expand(text));
         // The folder exists, so a `*` or `[` in its path is meant literally.
         let escaped = PathBuf::from(glob::Pattern::escape(&with_slashes(&folder)));
         let literal = with_slashes(&folder.join(&rest));
         let with_wildcards = with_slashes(&escaped.join(&rest));
-        let real = readings(&literal, &with_wildcards);
-        Ok(Self { typed: typed.to_owned(), ends: readings(text, text), real })
+        let absolute_patterns = readings(&literal, &with_wildcards);
+        Ok(Self { typed: typed.to_owned(), end_patterns: readings(text, text), absolute_patterns })
     }
 
     /// Excludes every name that begins with a dot.
     pub(super) fn hidden() -> Self {
-        Self { typed: ".*".to_owned(), ends: readings(".*", ".*"), real: Vec::new() }
+        Self { typed: ".*".to_owned(), end_patterns: readings(".*", ".*"), absolute_patterns: Vec::new() }
     }
 
     pub(super) fn matches(&self, names: &PathNames<'_>) -> bool {
         let path = with_slashes(names.path);
-        let real = with_slashes(names.real);
+        let resolved = with_slashes(names.resolved);
         // As for rsync and git, `/sub` is at the top of the folder.
         let from_top = format!("/{}", with_slashes(names.within));
         let after_each_slash = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1);
         let mut path_ends = after_each_slash.chain([&*path, &*from_top]);
-        path_ends.any(|end| self.ends.iter().any(|pattern| pattern.matches(end)))
-            || self.real.iter().any(|pattern| pattern.matches(&real))
+        path_ends.any(|end| self.end_patterns.iter().any(|pattern| pattern.matches(end)))
+            || self.absolute_patterns.iter().any(|pattern| pattern.matches(&resolved))
     }
 }
 
@@ -70,13 +70,13 @@ fn with_slashes(path: &Path) -> String {
 }
 
 /// Returns a path as an absolute one, without `..` or links before its name. Blocks.
-pub(super) fn real(path: &Path) -> PathBuf {
-    let (folder, rest) = split_real(path);
+pub(super) fn resolve_parent(path: &Path) -> PathBuf {
+    let (folder, rest) = split_at_existing_folder(path);
     folder.join(rest)
 }
 
-/// Returns the real path of the last folder that exists above a path, and the rest. Blocks.
-fn split_real(path: &Path) -> (PathBuf, PathBuf) {
+/// Returns the canonical path of the last folder that exists above a path, and the rest. Blocks.
+fn split_at_existing_folder(path: &Path) -> (PathBuf, PathBuf) {
     let path = Path::new(".").join(path);
     let split = |folder: &Path| Some((folder.canonicalize().ok()?, path.strip_prefix(folder).ok()?.to_owned()));
     path.ancestors().skip(1).find_map(split).unwrap_or_else(|| (PathBuf::new(), path.clone()))

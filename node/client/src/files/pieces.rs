@@ -188,7 +188,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         Ok(self.stage)
     }
 
-    /// Reports it if the user shares the room's team with the file's sender no longer.
+    /// In a team's room, reports [`TransferProgress::SenderGone`] if the file's sender is not among the team's members.
     async fn check_sender(&mut self) -> Result<(), Problem> {
         let room = self.room;
         let Some(team) = room.name().team() else { return Ok(()) };

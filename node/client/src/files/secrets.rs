@@ -3,8 +3,9 @@
 //! A profile holds a key, secrets, and the upload that is being written. It is recognised by its files, so this holds for all
 //! profiles, wherever they are and whichever process uses them.
 //!
-//! The invariant: a path is checked before it is opened. A process that closes any descriptor of a file loses its POSIX locks
-//! on it, and without them another program would delete the write-ahead log of the running history.
+//! The invariant: a path is checked before it is opened. It may be this process's own SQLite file, and a process that
+//! closes any descriptor of a file loses its POSIX locks on it. Another program would then delete the write-ahead log of
+//! the running history.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read};

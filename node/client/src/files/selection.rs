@@ -64,7 +64,7 @@ impl ShareFilter {
             let may_be_excluded = path.is_file() || (is_named_folder && paths.len() > 1);
             // This drops a slash at the end.
             let plain = path.components().as_path();
-            let names = PathNames { path: plain, within: plain, real: &exclusion::real(path) };
+            let names = PathNames { path: plain, within: plain, resolved: &exclusion::resolve_parent(path) };
             if let Some(excluded) = self.exclusion(&names)
                 && may_be_excluded
             {
@@ -124,14 +124,15 @@ impl ShareFilter {
         visit: &mut impl FnMut(&Path, WalkItem) -> Result<(), Problem>,
     ) -> Result<(), Problem> {
         secrets::check_no_profile(folder)?;
-        let real = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
+        let resolved_folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
         let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
         let mut paths: Vec<PathBuf> = paths.map_err(unreadable(folder))?;
         paths.sort();
         for path in paths {
             let within = path.strip_prefix(top).unwrap_or(&path);
             let name = path.file_name().unwrap_or_default();
-            if let Some(excluded) = self.exclusion(&PathNames { path: &path, within, real: &real.join(name) }) {
+            let resolved = resolved_folder.join(name);
+            if let Some(excluded) = self.exclusion(&PathNames { path: &path, within, resolved: &resolved }) {
                 visit(&path, excluded)?;
                 continue;
             }

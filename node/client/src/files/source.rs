@@ -18,7 +18,7 @@ const TAR_BLOCK: u64 = 512;
 #[derive(Clone, Debug, Default)]
 pub struct ShareSource {
     pub name: String,
-    /// `None` for stdin, a pipe or a disk. For a folder it is an estimate.
+    /// `None` for stdin, a pipe or a block device. For a folder it is an estimate.
     pub size: Option<u64>,
     /// `None` for stdin.
     pub(super) path: Option<PathBuf>,

@@ -38,7 +38,8 @@ pub struct Transfers {
     news_sender: mpsc::Sender<Report>,
     /// Cancels the transfers of each room.
     stops: BTreeMap<RoomName, CancellationToken>,
-    /// The token that cancels each share, oldest first. A share that ends cancels its own, so the others are under way.
+    /// The token that cancels each share, oldest first. A share cancels its token when it ends, so a token that is not
+    /// cancelled stands for a share under way.
     shares: Vec<(RoomName, CancellationToken)>,
     /// Cancelled when the user quits the chat. From then on, a file without a holder fails instead of waiting.
     leaving: CancellationToken,
@@ -131,9 +132,10 @@ impl Transfers {
             }
         }
         async move {
+            let wanted_holders = 1;
             for (room, file) in shared {
                 // This fails if the file was deleted, or the room was left.
-                let _ = share::holders(&room, &file, 1, None, Vec::new()).await;
+                let _ = share::holders(&room, &file, wanted_holders, None, Vec::new()).await;
             }
         }
     }
@@ -143,7 +145,7 @@ impl Transfers {
             // No transfer uses these tokens any more.
             self.stops.clear();
         }
-        let job = self.job(node, room, &action);
+        let job = self.register_job(node, room, &action);
         self.running.push(Box::pin(async move {
             let mut reports = Vec::new();
             let done = match job {
@@ -160,7 +162,13 @@ impl Transfers {
         }));
     }
 
-    fn job(&mut self, node: &Client, room: Option<RoomName>, action: &FileAction) -> Result<TransferJob, Problem> {
+    /// Prepares an action, and registers the token that cancels it. A `/cancel` without a name first cancels the room's jobs.
+    fn register_job(
+        &mut self,
+        node: &Client,
+        room: Option<RoomName>,
+        action: &FileAction,
+    ) -> Result<TransferJob, Problem> {
         let room = room.ok_or_else(Problem::no_room)?;
         if self.running.len() >= MAX_TRANSFERS && !matches!(action, FileAction::Cancel(_)) {
             let why = format!("{MAX_TRANSFERS} transfers run, which is the limit: /cancel stops them");

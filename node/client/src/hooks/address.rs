@@ -32,8 +32,9 @@ pub(super) async fn reachable(address: SocketAddr) -> SocketAddr {
     if !address.ip().is_unspecified() {
         return address;
     }
-    let Ok(Ok(interfaces)) = tokio::task::spawn_blocking(if_addrs::get_if_addrs).await else {
-        return SocketAddr::new(address.ip(), address.port());
+    let interfaces = match tokio::task::spawn_blocking(if_addrs::get_if_addrs).await {
+        Ok(Ok(interfaces)) => interfaces,
+        _ => Vec::new(),
     };
     let ips = interfaces
         .into_iter()

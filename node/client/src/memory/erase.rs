@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::Memory;
 use crate::emoji;
 
-/// Whether typing this line writes this text: by itself, or behind a command.
+/// Whether typing this line writes this text: by itself, or after a command.
 pub fn has_written(line: &str, text: &str) -> bool {
     let text = text.trim();
     // What stands before the text is a command such as `/me `, or the first slash of `//`.

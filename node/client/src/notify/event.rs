@@ -81,7 +81,7 @@ impl NotifyEvent {
         }
     }
 
-    /// Replaces the room's name, with which a message's `title` ends, by the room's title.
+    /// Names the room as people see it: `ana in acme/design` becomes `ana in acme/Design Team`.
     pub(super) fn show_room_title(&mut self, titles: &Titles) {
         let name = visible(self.room.as_str());
         if let Some(start) = self.title.strip_suffix(&*name) {

@@ -143,6 +143,7 @@ impl Notifier {
         }
     }
 
+    /// Asks the node to report notifications. It holds them back until a program does so.
     async fn start(&self) {
         if let Err(problem) = self.node.start_notifications().await
             && self.options.command.is_some()

@@ -1,4 +1,5 @@
-//! Marks former colleagues. A removal holds in the team's rooms, but direct messages and private rooms still reach them.
+//! Warns of *former colleagues*: people who have left a team of the user, or were removed from it. They are out of the
+//! team's rooms, but direct messages and private rooms still reach them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,7 @@ use crate::rpc::Client;
 
 /// Returns all former colleagues, or those who can read a room. A node of an older release knows of none.
 pub async fn list(node: &Client, room: Option<&RoomName>) -> Vec<Acquaintance> {
-    if !node.capabilities().teams || room.is_some_and(|room| !can_have_any(room)) {
+    if !node.capabilities().teams || room.is_some_and(|room| !needs_check(room)) {
         return Vec::new();
     }
     node.former_colleagues(room.cloned()).await.unwrap_or_else(|problem| {
@@ -20,8 +21,8 @@ pub async fn list(node: &Client, room: Option<&RoomName>) -> Vec<Acquaintance> {
     })
 }
 
-/// Anybody can read a public room, and a team's room is for that team's members.
-fn can_have_any(room: &RoomName) -> bool {
+/// Whether a former colleague may read a room unexpectedly. Anybody can read a public room, and only members a team's.
+fn needs_check(room: &RoomName) -> bool {
     !room.is_public() && room.team().is_none()
 }
 
@@ -72,7 +73,7 @@ impl ReaderChecks {
     }
 
     pub(crate) fn add(&mut self, room: &RoomName) {
-        if can_have_any(room) {
+        if needs_check(room) {
             self.waiting.insert(room.clone());
         }
     }

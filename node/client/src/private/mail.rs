@@ -85,7 +85,7 @@ fn escaped_byte(text: &str) -> Option<(u8, &str)> {
     encoded_twice.or_else(|| hex_byte(text))
 }
 
-/// Reads two hexadecimal digits, and returns the text behind them.
+/// Reads two hexadecimal digits, and returns the text after them.
 fn hex_byte(text: &str) -> Option<(u8, &str)> {
     let (hex, rest) = text.split_at_checked(2)?;
     if !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {

@@ -1,6 +1,6 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
 //!
-//! - A *label* is the part of an alias behind the slash: `team` in `p/team`.
+//! - A *label* is the part of an alias after the slash: `team` in `p/team`.
 //! - A *request* is a conversation that a stranger has begun, and that the user has not accepted yet.
 //! - A *move* is a successor that another member has made. It is a *rival* if the user's room is a successor of the
 //!   same room, so that the members are split.

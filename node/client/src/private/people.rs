@@ -49,14 +49,20 @@ pub(crate) async fn resolve(node: &Client, scope: Scope<'_>, who: &str) -> Resul
     Ok(fitting.first().copied())
 }
 
+/// Fails if a name fits several people, with a description of each.
+async fn refuse_ambiguous(node: &Client, scope: Scope<'_>, who: &str) -> Result<(), Problem> {
+    resolve(node, scope, who).await.map(drop)
+}
+
 /// Finds somebody who is to get access to a room or a team. This adds no contact.
 pub(crate) async fn invitee(node: &Client, who: &str) -> Result<Person, Problem> {
-    resolve(node, Scope::Known, who).await?;
-    // The node also takes keys, and says why somebody cannot be invited.
+    refuse_ambiguous(node, Scope::Known, who).await?;
+    // The lookup itself is the node's, because it also takes keys, and says why somebody cannot be invited.
     node.find_person(who.to_owned()).await
 }
 
-/// Finds somebody to write to, and makes a contact of them. A bound name keeps its meaning, whoever else takes it.
+/// Finds somebody to write to, and makes a contact of them. A contact's name goes on meaning that contact, even if
+/// somebody else takes the same name.
 pub(crate) async fn contact(node: &Client, who: &str) -> Result<Contact, Problem> {
     let found = node.contact(who.to_owned()).await;
     with_descriptions(node, Scope::Known, who, found).await
@@ -78,21 +84,27 @@ async fn with_descriptions<T>(
 ) -> Result<T, Problem> {
     let is_ambiguous = matches!(&found, Err(problem) if problem.code == AMBIGUOUS);
     if is_ambiguous {
-        resolve(node, scope, who).await?;
+        refuse_ambiguous(node, scope, who).await?;
     }
     found
 }
 
-/// Returns everybody whom a name may mean in an invitation. For a node of release 0.6, that follows from its teams.
+/// Returns everybody whom a name may mean in an invitation.
 async fn known_as(node: &Client, who: &str) -> Result<Vec<AuthorId>, Problem> {
     match node.people_called(who.to_owned()).await {
-        Err(problem) if problem.code == "node-too-old" => {}
-        answer => return answer,
+        Err(problem) if problem.code == "node-too-old" => known_on_older_node(node, who).await,
+        answer => answer,
     }
+}
+
+/// Returns the person whom an older node finds, and the members of the user's teams who have the same name.
+///
+/// This only serves to detect an ambiguous name. Where it cannot find one, the list may be empty.
+async fn known_on_older_node(node: &Client, who: &str) -> Result<Vec<AuthorId>, Problem> {
     if is_exact(who) || !node.capabilities().teams {
         return Ok(Vec::new());
     }
-    // The caller's own lookup reports the error.
+    // An error is left to `invitee`, which repeats this lookup.
     let Ok(found) = node.find_person(who.to_owned()).await else { return Ok(Vec::new()) };
     let mut authors = vec![found.author];
     for member in node.teams().await?.into_iter().flat_map(|team| team.members) {
@@ -136,7 +148,7 @@ fn goes_by(nick: Option<&str>, who: &str) -> bool {
     nick.is_some_and(|nick| folded(nick) == folded(bare(who)))
 }
 
-/// Whether a text is a key or `dm/NAME`, which no newcomer can take over.
+/// Whether a text is a key or `dm/NAME`, which keeps its meaning if somebody else takes the same name.
 pub(crate) fn is_exact(who: &str) -> bool {
     names_conversation(who) || is_key(bare(who))
 }

@@ -12,8 +12,9 @@ use super::mail::{self, is_dash, is_invisible, is_tilde};
 use super::team_digits::{self, TEAM_DIGITS};
 use crate::rpc::{Client, Problem};
 
-/// How many characters follow the `~`, and how many a label has at most.
+/// How many characters follow the `~`.
 const DIGITS: usize = 32;
+/// How many characters a label has at most.
 pub(super) const LABEL: usize = 31;
 /// Into how many characters a mail program may turn a single one, by encoding or quoting.
 const MAX_ENCODED_CHARS: usize = 16;
@@ -21,6 +22,8 @@ const MAX_ENCODED_CHARS: usize = 16;
 /// How many *gaps*, such as line breaks, may interrupt the digits if another character stands in place of the `~`.
 /// The limit saves computing a checksum at every hyphen of ordinary prose.
 const MAX_GAPS_WITHOUT_TILDE: usize = 2;
+/// After a `~`, each digit may have a gap before it.
+const ANY_GAPS: usize = DIGITS;
 /// How many mistyped digits may be missing, and how many may be outside of base 32.
 const MAX_TYPOS: usize = 2;
 /// How many characters may be glued to mistyped digits that are in one piece.
@@ -49,7 +52,7 @@ pub fn is_meant(text: &str) -> bool {
 }
 
 /// Returns what follows each whole invitation to a room.
-pub(super) fn behind<'a>(text: &'a str, room: &'a RoomName) -> impl Iterator<Item = &'a str> {
+pub(super) fn texts_after<'a>(text: &'a str, room: &'a RoomName) -> impl Iterator<Item = &'a str> {
     all(text).filter(move |found| found.room.as_ref() == Some(room)).filter_map(|found| text.get(found.digits.end..))
 }
 
@@ -72,16 +75,18 @@ fn all(text: &str) -> impl Iterator<Item = InvitationMatch> {
 fn around_separator(text: &str, separator: char, at: Range<usize>) -> Option<InvitationMatch> {
     let before = text.get(..at.start)?;
     let after = text.get(at.end..)?;
-    // A team's invitation reads `LABEL~team~DIGITS`. It is only located here, unless it is really one to a room.
+    // A team's invitation reads `LABEL~team~DIGITS`. Its checksum is not tested here. A valid invitation to a room whose
+    // label ends in `team` takes precedence.
     if is_tilde(separator)
         && let Some(length) = team_digits_len(before, after)
-        && read_valid(before, after, DIGITS).is_none()
+        && read_valid(before, after, ANY_GAPS).is_none()
     {
         return Some(InvitationMatch { room: None, digits: at.end..at.end + length });
     }
-    let gaps = if is_tilde(separator) { DIGITS } else { MAX_GAPS_WITHOUT_TILDE };
-    // A public room's name may contain markup such as `&tilde;`, so only a real tilde makes a mistyped invitation.
-    let allows_typo = is_tilde(separator) && !text.get(at.start..)?.starts_with(['&', '=']);
+    let gaps = if is_tilde(separator) { ANY_GAPS } else { MAX_GAPS_WITHOUT_TILDE };
+    // A public room's name may contain `&tilde;` or `=7e`. So after these, only a valid checksum makes an invitation.
+    let is_html_or_quoted_printable = text.get(at.start..)?.starts_with(['&', '=']);
+    let allows_typo = is_tilde(separator) && !is_html_or_quoted_printable;
     let (room, length) = match read_valid(before, after, gaps) {
         Some((room, length)) => (Some(room), length),
         None if allows_typo => (None, mangled_len(after)?),
@@ -90,7 +95,7 @@ fn around_separator(text: &str, separator: char, at: Range<usize>) -> Option<Inv
     Some(InvitationMatch { room, digits: at.end..at.end + length })
 }
 
-/// Returns the length of the digits behind `~team~`, if there are more of them than a room's invitation has.
+/// Returns the length of the digits after `~team~`, if there are more of them than a room's invitation has.
 fn team_digits_len(before: &str, after: &str) -> Option<usize> {
     const MARK: &str = "~team";
     let end = before.get(before.len().saturating_sub(MARK.len())..)?;
@@ -240,28 +245,45 @@ fn mangled_len(after: &str) -> Option<usize> {
     ends.get(last).copied()
 }
 
+/// Like [`mangled_len`], for a text of ASCII characters. Mangled digits have one of three shapes:
+///
+/// | Shape | Example |
+/// | --- | --- |
+/// | one piece, perhaps with a word glued to it | `k5qw…x7mdthanks` |
+/// | two pieces with a gap | `k5qw… > …x7md` |
+/// | cut off, with at least half of the digits | `k5qw…` |
 fn mangled_ascii_len(after: &str) -> Option<usize> {
-    let word_len = |text: &str| text.bytes().take_while(u8::is_ascii_alphanumeric).count();
-    let first = word_len(after);
-    let is_gap = |byte: &u8| b" \t\r\n.,;-_=>|".contains(byte);
-    let gap = after.bytes().skip(first).take(MAX_GAP_CHARS).take_while(is_gap).count();
-    let both = first + gap + word_len(after.get(first + gap..)?);
-    let first_piece = after.get(..first)?;
-    let both_pieces = after.get(..both)?;
-    let typos = |text: &str| text.chars().filter(|c| c.is_ascii_alphanumeric() && !is_base32_digit(*c)).count();
+    let first_len = leading_word_len(after);
+    let first_piece = after.get(..first_len)?;
+    let fewest_digits = DIGITS - MAX_TYPOS;
+    let is_one_piece = (fewest_digits..=DIGITS + MAX_GLUED_CHARS).contains(&first_len);
+    if is_one_piece && count_typos(first_piece) <= MAX_TYPOS {
+        return Some(first_len);
+    }
 
-    let fewest = DIGITS - MAX_TYPOS;
-    let is_one_piece = (fewest..=DIGITS + MAX_GLUED_CHARS).contains(&first) && typos(first_piece) <= MAX_TYPOS;
-    if is_one_piece {
-        return Some(first);
-    }
-    // Shorter pieces need a numeral, which tells them from ordinary words.
-    let is_two_pieces = (both - gap).abs_diff(DIGITS) <= MAX_TYPOS && typos(both_pieces) <= MAX_TYPOS;
+    let is_gap = |byte: &u8| b" \t\r\n.,;-_=>|".contains(byte);
+    let gap_len = after.bytes().skip(first_len).take(MAX_GAP_CHARS).take_while(is_gap).count();
+    let second_start = first_len + gap_len;
+    let second_len = leading_word_len(after.get(second_start..)?);
+    let both_pieces = after.get(..second_start + second_len)?;
+    let digit_count = first_len + second_len;
+    let is_two_pieces = digit_count.abs_diff(DIGITS) <= MAX_TYPOS && count_typos(both_pieces) <= MAX_TYPOS;
+    // The shapes with shorter pieces need a numeral, which tells them from ordinary words.
     if is_two_pieces && has_numeral(both_pieces) {
-        return Some(both);
+        return Some(both_pieces.len());
     }
-    let is_cut_off = (DIGITS / 2..fewest).contains(&first) && typos(first_piece) == 0;
-    (is_cut_off && has_numeral(first_piece)).then_some(first)
+
+    let is_cut_off = (DIGITS / 2..fewest_digits).contains(&first_len) && count_typos(first_piece) == 0;
+    (is_cut_off && has_numeral(first_piece)).then_some(first_len)
+}
+
+fn leading_word_len(text: &str) -> usize {
+    text.bytes().take_while(u8::is_ascii_alphanumeric).count()
+}
+
+/// Counts the numerals that base 32 does not have.
+fn count_typos(text: &str) -> usize {
+    text.chars().filter(|c| c.is_ascii_alphanumeric() && !is_base32_digit(*c)).count()
 }
 
 #[cfg(test)]

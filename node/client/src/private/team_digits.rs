@@ -1,6 +1,7 @@
 //! Recognizes an invitation to a team, `LABEL~team~DIGITS`, whose tildes were dropped or replaced.
 //!
 //! Messengers take `~team~` for markup, and strike the word through. What is left is `team` before a long run of digits.
+//! The *digits* are those of base 32, so most are letters.
 
 use std::ops::Range;
 
@@ -34,13 +35,13 @@ pub(super) fn find(text: &str) -> Vec<TeamDigits> {
     found
 }
 
-/// Returns what a text may have been with its tildes.
+/// Returns copies of a text in which `~team~` is restored. The caller finds the right one by its checksum.
 pub(super) fn repaired(text: &str) -> Vec<String> {
     let mut candidates = Vec::new();
     for TeamDigits { word_start, digits } in find(text).into_iter().take(MAX_REPAIRED) {
         let before: String = mail::decoded(text.get(..word_start).unwrap_or_default()).map(|(c, _)| c).collect();
         let rest = text.get(digits.start..).unwrap_or_default();
-        // The label itself may end in a hyphen.
+        // A hyphen before `team` may stand for the tilde, or be the end of the label, so both are tried.
         for label in [before.trim_end_matches(is_separator), before.as_str()] {
             candidates.push(format!("{label}~{WORD}~{rest}"));
         }
@@ -49,10 +50,11 @@ pub(super) fn repaired(text: &str) -> Vec<String> {
     candidates
 }
 
-/// Returns the place of the digits with which a text begins, perhaps behind a separator.
+/// Returns the place of the digits with which a text begins, perhaps after a separator.
 fn leading_digits(text: &str) -> Option<Range<usize>> {
     let mut chars = mail::decoded(text).take(2 * TEAM_DIGITS).skip_while(|(c, _)| is_separator(*c)).peekable();
-    let start = chars.peek()?.1.start;
+    let (_, first_place) = chars.peek()?;
+    let start = first_place.start;
     let mut end = start;
     let mut digits = String::new();
     let mut gaps = 0;

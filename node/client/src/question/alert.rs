@@ -1,5 +1,6 @@
 //! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, proposed
-//! relays, a device that asks for the key, clones, retired keys, and the question whether an older profile wants home networks.
+//! relays, a device that asks for the key, clones, retired keys, former colleagues, twins, and the question whether an older
+//! profile wants home networks.
 //!
 //! A *held* peer waits for the user's approval to join a public room. A *clone* is a copy of the profile that was not linked.
 
@@ -77,7 +78,7 @@ impl Alert {
 
 /// Returns all alerts for a user who is in the room `current`. A node of an older release has few.
 pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
-    let kept_out = match current {
+    let kept_out_alert = match current {
         Some(room) => nearby::kept_out(node, room).await.map(|text| kept_out(room, text)),
         None => None,
     };
@@ -87,7 +88,7 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     }
     let mut alerts = of_moves(node).await;
     alerts.extend(held.iter().map(|(room, peers)| of_held(room, peers)));
-    alerts.extend(kept_out);
+    alerts.extend(kept_out_alert);
     // A retired key or a former colleague that can read the room is mentioned only if the room has no other alert. If
     // somebody has moved on, following them is the remedy already.
     if let Some(room) = current
@@ -105,7 +106,7 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
     if node.home_guard().await == Ok(HomeGuard::Undecided) {
-        alerts.push(undecided());
+        alerts.push(guard_choice());
     }
     if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
         alerts.push(link(&name, &host));
@@ -304,7 +305,8 @@ fn kept_out(room: &RoomName, text: String) -> Alert {
     Alert { title: "waiting for approval", room, summary, text, hint: "ask them", answers: Vec::new(), is_new: false }
 }
 
-fn undecided() -> Alert {
+/// Asks the user of a profile that has not yet turned the check for home networks on or off.
+fn guard_choice() -> Alert {
     let text = "A public room such as general is the same room on every network. If you open it in a cafe, a stranger there \
          gets its whole history, and their messages reach your colleagues.\nEach room can instead trust only the \
          network on which you use it with others. Elsewhere, new people need your approval.";

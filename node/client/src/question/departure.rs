@@ -14,7 +14,8 @@ pub(crate) async fn with_files(
     policy: Policy,
 ) -> Result<Question, Problem> {
     match action {
-        // A confirmed removal does not wait for a survey. Its files are named afterwards.
+        // With `--yes`, looking for the files must not delay the removal, so they are named afterwards. With `--fetch`,
+        // they are downloaded anyway.
         TeamAction::Remove { team, who, fetch: false, yes: false } => {
             before_removal(node, question, team, who, policy).await
         }
@@ -33,8 +34,8 @@ async fn before_removal(
     let team = node.team(team.to_owned()).await?;
     let departing = files::departing(&team, who);
     let survey = files::survey(node, &team, &departing).await;
-    if let Some(gap) = survey.gap() {
-        question.text += &format!(" {gap}");
+    if let Some(notice) = survey.unchecked_notice() {
+        question.text += &format!(" {notice}");
     }
     if survey.at_risk.is_empty() {
         return Ok(question);

@@ -29,7 +29,7 @@ pub struct Question {
     pub line: String,
     /// The room that it is about, if it does not come as the result of a command.
     pub room: Option<RoomName>,
-    /// How a command in a shell asks, behind the text. Yes chooses the first answer.
+    /// How a command in a shell asks, after the text. Yes chooses the first answer.
     pub prompt: Option<Prompt>,
 }
 
@@ -139,7 +139,7 @@ pub async fn about_line(
         if let Some(question) = switch::check_join(line, command, &open) {
             return Some(question);
         }
-        // A button that opens a public room has said who can read it.
+        // Only a typed `/join` is asked about. Beside a button, the page has already said who can read the room.
         let is_typed = line.starts_with('/');
         let public_join = readers::PublicJoin::of(command, room, &open)?;
         return is_typed.then(|| public_join.question(line));

@@ -10,6 +10,7 @@ use crate::team::TeamAction;
 /// A `/join` of a public room, by a user who may mean a room of their team.
 pub struct PublicJoin {
     room: RoomName,
+    /// The room of the same name in the team. `None` if a team's room cannot have this name.
     team_room: Option<RoomName>,
     is_team_room_open: bool,
 }
@@ -21,8 +22,8 @@ impl PublicJoin {
         if !room.is_public() || open.contains(room) || current.is_some_and(RoomName::is_public) {
             return None;
         }
+        // The current room's team is preferred to that of any other open room.
         let team = current.into_iter().chain(open).find_map(RoomName::team)?;
-        // If a team's room cannot have this name, the user is still asked, and that answer is not offered.
         let team_room = RoomName::parse_local(&format!("{team}/{}", room.as_str())).ok();
         let is_team_room_open = team_room.as_ref().is_some_and(|team_room| open.contains(team_room));
         Some(Self { room: room.clone(), team_room, is_team_room_open })
@@ -33,7 +34,7 @@ impl PublicJoin {
         self.team_room.as_ref()
     }
 
-    /// Asks who can read the room. The team comes first.
+    /// Asks who can read the room. The first answer creates it in the team, if that is possible.
     pub fn question(self, line: &str) -> Question {
         let room = self.room;
         let mut question = Question::new("new room", format!("Who can read {room}?")).holding(line);

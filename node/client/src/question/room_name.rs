@@ -72,7 +72,7 @@ fn has_stray_option(line: &str) -> bool {
     let is_confirmed = words.iter().any(|word| ["yes", "-y", "--yes"].contains(&&*word.to_lowercase()));
     let mut options = words.iter().map(|word| word.trim_start_matches(['-', '–', '—']));
     let has_keep = options.any(|option| option == "keep" || option.starts_with("keep="));
-    // A time can begin only behind the command and the first word of the name.
+    // A time can begin only after the command and the first word of the name.
     let has_lifetime = (2..words.len()).any(|at| units::lifetime(&words[at..].join(" ")).is_ok());
     is_confirmed || (has_lifetime && !has_keep)
 }

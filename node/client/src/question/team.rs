@@ -107,6 +107,7 @@ async fn leave_warning(node: &Client, team: &str) -> Result<Option<Warning>, Pro
         "You leave on all your devices, and can still read what you have. What you have sent but nobody has received is \
          not delivered. Coming back takes a new invitation."
     } else {
+        // The user is still joining, or is out already, and so loses nothing.
         return Ok(None);
     };
     Ok(Some(Warning { text: text.to_owned(), change: format!("leave {team}") }))

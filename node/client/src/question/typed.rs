@@ -123,7 +123,7 @@ fn stray_command(command: &Command) -> Option<Question> {
     Some(Question::new(title, text).answer(label, meant))
 }
 
-/// Asks about a private command behind the first line of a draft, where it counts as text. Such a draft arises when
+/// Asks about a private command after the first line of a draft, where it counts as text. Such a draft arises when
 /// several lines could not be sent, and the chat puts them back into the input together.
 fn later_command(line: &str, command: &Command) -> Option<Question> {
     let title = line.lines().skip(1).find_map(private_command)?.title;

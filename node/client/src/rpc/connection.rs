@@ -130,7 +130,7 @@ struct RpcConnection<'a> {
     /// Whether a request has shown that the client can decode the names of teams' rooms.
     knows_teams: bool,
     /// Whether the node has ever had a team. Events may follow after the last one is forgotten.
-    has_teams: bool,
+    has_had_team: bool,
     sent_state: NodeSummary,
     state_sent_at: Instant,
     /// The number of the last request that was taken up.
@@ -150,7 +150,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
         events: None,
         watcher: Watcher::default(),
         knows_teams: false,
-        has_teams: false,
+        has_had_team: false,
         sent_state: NodeSummary::default(),
         state_sent_at: Instant::now(),
         last_request: None,
@@ -205,9 +205,9 @@ impl RpcConnection<'_> {
     /// Whether teams must be removed from this JSON, because the client cannot decode them. That takes parsing it, so it
     /// is skipped where no team can occur.
     fn hides_teams(&mut self, json: &str) -> bool {
-        self.has_teams |= !self.host.node.teams().is_empty();
+        self.has_had_team |= !self.host.node.teams().is_empty();
         // An invitation to a team can arrive while the node has no team yet.
-        !self.knows_teams && (self.has_teams || json.contains(r#""is_team":"#))
+        !self.knows_teams && (self.has_had_team || json.contains(r#""is_team":"#))
     }
 
     fn send(&mut self, outgoing: &FromNode) {

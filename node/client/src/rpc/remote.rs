@@ -403,7 +403,7 @@ impl Attached {
         // An answer with a result is `{"NAME": RESULT}`, and the result is passed on as text. All else goes to `receive`.
         if let Ok(RawAnswer { id, answer }) = serde_json::from_str(line) {
             let result = answer.values().next().map_or(NO_RESULT, |result| result.get());
-            self.answered(id, Ok(result.into()));
+            self.receive_answer(id, Ok(result.into()));
             return;
         }
         match serde_json::from_str(line) {
@@ -429,7 +429,7 @@ impl Attached {
     }
 
     /// Notes that a room was left. The next node need not open it.
-    fn left_room(&mut self, room: &RoomName) {
+    fn note_room_left(&mut self, room: &RoomName) {
         self.opened.retain(|open| open.room().as_ref() != Some(room));
     }
 
@@ -444,8 +444,8 @@ impl Attached {
 
     fn receive(&mut self, decoded: FromNode) {
         match decoded {
-            FromNode::Answer { id, .. } => self.answered(id, Ok(NO_RESULT.into())),
-            FromNode::Problem { id, problem } => self.answered(id, Err(compat::or_too_old(problem))),
+            FromNode::Answer { id, .. } => self.receive_answer(id, Ok(NO_RESULT.into())),
+            FromNode::Problem { id, problem } => self.receive_answer(id, Err(compat::or_too_old(problem))),
             FromNode::Event { event } => self.receive(FromNode::Update { update: event.into() }),
             FromNode::Update { update } => {
                 // Any program may have left the room, and then the next node must not open it. A node that shuts down
@@ -453,7 +453,7 @@ impl Attached {
                 if let Update::Event(Event::Room { room, state: RoomState::Left, .. }) = &update
                     && !self.is_open(room)
                 {
-                    self.left_room(room);
+                    self.note_room_left(room);
                 }
                 for update in
                     compat::updates_of(*self.level.borrow(), &self.profile.borrow(), update).into_iter().flatten()
@@ -472,7 +472,7 @@ impl Attached {
         }
     }
 
-    fn answered(&mut self, id: u64, result: Result<String, Problem>) {
+    fn receive_answer(&mut self, id: u64, result: Result<String, Problem>) {
         if let Some(takeover) = &mut self.takeover
             && takeover.asked.remove(&id)
         {
@@ -487,7 +487,7 @@ impl Attached {
                 // the room open.
                 ("leave", Ok(_)) => {
                     if let Some(room) = pending.request.room() {
-                        self.left_room(&room);
+                        self.note_room_left(&room);
                     }
                 }
                 // An `open` is noted again, because the room may have been left while the request waited.
@@ -503,7 +503,7 @@ impl Attached {
     ///
     /// The others are kept for the next node:
     /// - those that were never written
-    /// - those behind the last one that the node took up, as its `bye` says
+    /// - those after the last one that the node took up, as its `bye` says
     /// - those that can be repeated, which includes a post with a token
     fn fail_uncertain_requests(&mut self, bye: Option<Goodbye>) {
         let first_unwritten = self.unwritten.front().map(|(id, _)| *id);

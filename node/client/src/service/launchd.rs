@@ -29,14 +29,14 @@ pub(super) fn find(entry: &LoginEntry) -> Result<Option<String>, Problem> {
     Ok(unix::find(&path(entry)?))
 }
 
-pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
+pub(super) fn check_enabled(entry: &LoginEntry) -> Result<(), Problem> {
     let switches = switches()?;
     // The word depends on the version of macOS.
     let is_off = ["disabled", "true"].iter().any(|word| switches.contains(&format!("\"{}\" => {word}", entry.name)));
     if is_off { Err(failed("it is switched off in the Login Items of macOS")) } else { Ok(()) }
 }
 
-pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
+pub(super) fn check_addable(entry: &LoginEntry) -> Result<(), Problem> {
     unix::check_own(&path(entry)?)?;
     // Only to see that there is a desktop session.
     switches().map(drop)

@@ -228,7 +228,7 @@ impl Service {
             )));
         }
         program::check_permanent(&self.own.program)?;
-        login::prepare(&self.entry(&self.own))?;
+        login::check_addable(&self.entry(&self.own))?;
         // Damaged options are no error here, since installing again is how they are repaired.
         let before = self.folder.installed().unwrap_or_default();
         if let Err(problem) = self.write_registration(&self.own) {
@@ -293,7 +293,7 @@ impl Service {
 
     pub fn remove(&self) -> Result<(), Problem> {
         let _turn = self.turn_if_folder_exists()?;
-        let stopped = self.hand_over();
+        let stopped = self.end_and_await_takeover();
         let removed = self.unregister();
         stopped.and(removed)
     }
@@ -307,11 +307,11 @@ impl Service {
     /// Returns once the program has let go of the profile.
     pub fn stop(&self) -> Result<(), Problem> {
         let _turn = self.turn_if_folder_exists()?;
-        self.hand_over()
+        self.end_and_await_takeover()
     }
 
     /// Ends the program, and waits until [`Self::other_holder`] knows whether another process goes on in its place.
-    fn hand_over(&self) -> Result<(), Problem> {
+    fn end_and_await_takeover(&self) -> Result<(), Problem> {
         let was_running = self.is_running();
         self.end()?;
         let ended = Instant::now();
@@ -418,7 +418,7 @@ fn why_no_start(entry: &LoginEntry, installed: Option<&Launch>) -> Option<String
     match installed {
         None => Some("its options are lost".to_owned()),
         Some(launch) if launch.is_missing() => Some(format!("the program is no longer at {}", launch.program)),
-        Some(_) => login::check(entry).err().map(|problem| problem.message),
+        Some(_) => login::check_enabled(entry).err().map(|problem| problem.message),
     }
 }
 

@@ -35,7 +35,7 @@ pub(super) fn find(entry: &LoginEntry) -> Result<Option<String>, Problem> {
     Ok(read(RUN, entry)?.map(|_| format!(r"HKCU\{RUN}\{}", entry.name)))
 }
 
-pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
+pub(super) fn check_enabled(entry: &LoginEntry) -> Result<(), Problem> {
     match read(APPROVED, entry)? {
         Some(RegistryValue::Binary(bytes)) if bytes.first().is_some_and(|byte| byte & 1 == 1) => {
             Err(failed("it is switched off in the startup apps of Windows"))
@@ -44,7 +44,7 @@ pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
     }
 }
 
-pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
+pub(super) fn check_addable(entry: &LoginEntry) -> Result<(), Problem> {
     // Only to see that Windows can start this command line.
     entry.text(System::Windows).map(drop)
 }

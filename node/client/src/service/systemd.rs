@@ -39,12 +39,12 @@ pub(super) fn find(entry: &LoginEntry) -> Result<Option<String>, Problem> {
 }
 
 /// Fails if the system will not start an entry that exists.
-pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
+pub(super) fn check_enabled(entry: &LoginEntry) -> Result<(), Problem> {
     systemctl(&["is-enabled", &unit(entry)]).map_err(|why| failed(format!("systemd does not have it enabled ({why})")))
 }
 
 /// Fails if it is known that the entry cannot be added. Changes nothing.
-pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
+pub(super) fn check_addable(entry: &LoginEntry) -> Result<(), Problem> {
     unix::check_own(&path(entry)?)?;
     check_session()
 }

@@ -113,7 +113,7 @@ fn update_entry(service: &Service) -> Result<Option<Launch>, Problem> {
     let launch = Launch { options: old.options.clone(), ..service.own.clone() };
     let entry = service.entry(&launch);
     // What the user has switched off in the system stays off.
-    if login::find(&entry)?.is_none() || login::check(&entry).is_err() {
+    if login::find(&entry)?.is_none() || login::check_enabled(&entry).is_err() {
         return Ok(None);
     }
     program::check_permanent(&launch.program)?;

@@ -30,6 +30,7 @@ pub struct FileAtRisk {
     pub(crate) file: SharedFile,
 }
 
+/// The result of looking for files at risk.
 #[derive(Default)]
 pub(crate) struct Survey {
     pub(crate) at_risk: Vec<FileAtRisk>,
@@ -39,7 +40,7 @@ pub(crate) struct Survey {
 
 impl Survey {
     /// Names the rooms that the survey has left out, if there are any.
-    pub(crate) fn gap(&self) -> Option<String> {
+    pub(crate) fn unchecked_notice(&self) -> Option<String> {
         if self.unchecked.is_empty() {
             return None;
         }
@@ -92,17 +93,23 @@ pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -
     survey
 }
 
+/// Returns a room's files, or `None` if the room is not open or cannot be read in time.
 async fn list(node: &Client, room: &RoomName, deadline: Instant) -> Option<Vec<FileStatus>> {
     let room = node.room(room)?;
     timeout_at(deadline, room.files(usize::MAX)).await.ok()?.ok()
 }
 
+/// Whether a departing member's file is at risk unless a peer holds it.
 fn needs_other_holder(status: &FileStatus, user: AuthorId) -> bool {
-    // If the user leaves, the copy here is of no use to the team. But members fetch small files unasked.
-    if status.file.author == user { status.file.size > AUTO_FETCH } else { status.state != FileState::Held }
+    let is_user_leaving = status.file.author == user;
+    if is_user_leaving {
+        // The copy here leaves with the user. A small file is safe all the same, because members fetch those unasked.
+        return status.file.size > AUTO_FETCH;
+    }
+    status.state != FileState::Held
 }
 
-/// Returns nobody unless all peers answer in time.
+/// Returns who else holds a file. Unless all peers answer in time, this is empty, so the file counts as at risk.
 async fn holders(node: &Client, candidate: &FileAtRisk, deadline: Instant) -> Vec<AuthorId> {
     if Instant::now() >= deadline {
         return Vec::new();
@@ -121,6 +128,8 @@ pub(crate) fn names(files: &[FileAtRisk]) -> String {
 }
 
 /// Fetches files, and waits for as long as bytes arrive. Returns a notice for each fetch that has failed.
+///
+/// A stalled fetch gets none: the next [`survey`] finds its file.
 pub(crate) async fn fetch(node: &Client, files: Vec<FileAtRisk>) -> Vec<String> {
     let mut unfinished = Vec::new();
     let mut failures = Vec::new();
@@ -132,6 +141,7 @@ pub(crate) async fn fetch(node: &Client, files: Vec<FileAtRisk>) -> Vec<String> 
     }
 
     let mut finished_bytes: u64 = 0;
+    // The highest total so far. Only exceeding it counts as progress.
     let mut most_bytes = 0;
     let mut last_progress = Instant::now();
     while !unfinished.is_empty() && last_progress.elapsed() < STALL_TIME {

@@ -8,7 +8,7 @@ use crate::rpc::{Client, Problem, Room};
 /// How many lines are searched at once for an id.
 const PAGE_LINES: usize = 256;
 
-/// Hides or shows the message whose id begins with these digits.
+/// Hides the message whose id begins with these digits, or shows it again if `hidden` is false.
 pub(super) async fn by_id(node: &Client, name: &RoomName, id: &str, hidden: bool) -> Result<TeamReport, Problem> {
     let team = administered_team(node, name).await?;
     let resolved = node.resolve(name).await?;
@@ -64,7 +64,7 @@ async fn find(room: &Room, id: &str) -> Result<Line, Problem> {
     Err(Problem::new("nothing-to-change", why))
 }
 
-/// Returns the confirmation. It quotes no text, which would then stay on the screen.
+/// Hides or shows a line, and returns the confirmation. That does not quote the line, whose text is to leave the screen.
 async fn post(room: &Room, line: &Line, hidden: bool, token: Option<PostToken>) -> Result<String, Problem> {
     let message = format!("{}'s message {}", line.nick, line.key.id.short());
     if line.is_retracted() {

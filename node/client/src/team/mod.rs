@@ -94,24 +94,28 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
         }
         TeamAction::Hide { target, id, off } => Box::pin(hiding::by_id(node, &target, &id, !off)).await?,
         TeamAction::Via { team, address: None } => TeamReport::Relay(node.team(team).await?),
-        TeamAction::Via { team, address: Some(text) } => {
-            let is_off = matches!(text.expose().to_lowercase().as_str(), "off" | "none");
-            let relay = if is_off { None } else { Some(address(&text)?) };
-            let own_role = node.team(team.clone()).await?.role;
-            let may_set_for_all = own_role >= Some(Role::Admin);
-            let text = match relay.as_ref().map(RelayAddress::place) {
-                None => format!("{team} uses no relay"),
-                Some(place) if !may_set_for_all => {
-                    format!("this computer reaches {team} through {place}; only an admin sets that for everybody")
-                }
-                Some(place) => format!(
-                    "{team} uses the relay {place}, and members follow by themselves; one who cannot reach the team now needs the address from you, for `team via {team} ADDRESS`"
-                ),
-            };
-            change(team, TeamChange::Relay(relay), text).await?
-        }
+        TeamAction::Via { team, address: Some(text) } => set_relay(node, team, &text).await?,
     };
     Ok(TeamOutcome::Reported(vec![report]))
+}
+
+/// `typed` is a relay's address, or `off`.
+async fn set_relay(node: &Client, team: String, typed: &Secret<String>) -> Result<TeamReport, Problem> {
+    let is_off = matches!(typed.expose().to_lowercase().as_str(), "off" | "none");
+    let relay = if is_off { None } else { Some(address(typed)?) };
+    let own_role = node.team(team.clone()).await?.role;
+    let may_set_for_all = own_role.is_some_and(|role| role >= Role::Admin);
+    let text = match relay.as_ref().map(RelayAddress::place) {
+        None => format!("{team} uses no relay"),
+        Some(place) if !may_set_for_all => {
+            format!("this computer reaches {team} through {place}; only an admin sets that for everybody")
+        }
+        Some(place) => format!(
+            "{team} uses the relay {place}, and members follow by themselves; one who cannot reach the team now needs the address from you, for `team via {team} ADDRESS`"
+        ),
+    };
+    node.change_team(team.clone(), TeamChange::Relay(relay)).await?;
+    Ok(TeamReport::Changed { team, text })
 }
 
 /// If one of the names is wrong, nobody is invited.
@@ -152,7 +156,7 @@ async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<
 async fn whole_log(node: &Client, team: String) -> Result<TeamReport, Problem> {
     let mut team = node.team(team).await?;
     match node.team_log(team.name.clone()).await {
-        // Release 0.6 has only the latest changes, which came with the team.
+        // Release 0.6 can tell only the latest changes, which `team.log` has already.
         Err(problem) if problem.code == "node-too-old" => {}
         log => team.log = log?,
     }
@@ -160,10 +164,11 @@ async fn whole_log(node: &Client, team: String) -> Result<TeamReport, Problem> {
 }
 
 async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamReport>, Problem> {
-    let key = via::invitation::to_team(which).ok().flatten().map(|invitation| invitation.key());
+    // An invitation's id is its public key.
+    let pasted_id = via::invitation::to_team(which).ok().flatten().map(|invitation| invitation.key());
     let word = which.trim().trim_start_matches('@').to_lowercase();
     let is_meant = |invitation: &OpenInvitation| {
-        Some(invitation.id) == key
+        Some(invitation.id) == pasted_id
             || (word.len() >= MIN_KEY_DIGITS && invitation.id.to_string().starts_with(&word))
             || invitation.to.as_ref().is_some_and(|to| report::name(to).to_lowercase() == word)
     };

@@ -90,10 +90,17 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
     }
     // Whoever has left no longer sees who is online, and so waits in any case.
     let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || is_outside;
-    let team = wait(node, name, if may_be_heard { patience } else { Duration::ZERO }).await?;
+    let patience = if may_be_heard { patience } else { Duration::ZERO };
+    let team = wait(node, name, patience).await?;
+    let warning = undelivered_warning(&team, action);
+    Ok(warning.map(|text| TeamReport::Undelivered { team: team.name, text }))
+}
+
+/// Says what follows from a change that members have not got. Returns `None` if it has spread far enough.
+fn undelivered_warning(team: &Team, action: &TeamAction) -> Option<String> {
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
     let is_only_member = team.members.len() == 1;
-    let has_reached_others = team.is_in_sync || is_other_member_online(&team);
+    let has_reached_others = team.is_in_sync || is_other_member_online(team);
     let text = match action {
         TeamAction::Remove { .. } if !unaware.is_empty() => {
             let how = if has_reached_others {
@@ -109,12 +116,12 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
         TeamAction::Invite { .. } if is_only_member || !team.is_in_sync => {
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
         }
-        _ if has_reached_others || is_only_member => return Ok(None),
+        _ if has_reached_others || is_only_member => return None,
         _ => {
             "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
              here"
                 .to_owned()
         }
     };
-    Ok(Some(TeamReport::Undelivered { team: team.name, text }))
+    Some(text)
 }

@@ -61,7 +61,7 @@ pub(crate) async fn twins_of(node: &Client, room: &RoomName) -> Option<TwinRooms
     all.into_iter().find(|twins| twins.rooms.contains_key(room))
 }
 
-/// Takes off the quotation marks that a shell would have taken off.
+/// Takes the quotation marks off a title that was typed in a chat, where no shell does that.
 pub(super) fn unquoted(text: &str) -> String {
     let inside = QUOTES.into_iter().find_map(|(open, close)| text.strip_prefix(open)?.strip_suffix(close));
     inside.unwrap_or(text).to_owned()
@@ -79,6 +79,7 @@ pub(super) async fn rename(node: &Client, room: RoomName, title: Option<String>)
     }
     node.visit_room(&room).await?;
     node.rename_team_room(room.clone(), title).await?;
+    // The title is read back, because the node adds digits to one that clashes with another.
     let titles = node.team_titles().await?;
     let text = match titles.get(&room) {
         Some(title) => format!("everybody now sees {room} as “{title}”; in commands it stays {room}"),

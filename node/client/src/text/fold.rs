@@ -25,7 +25,7 @@ struct HiddenLines {
     messages: BTreeMap<Key, Line>,
     /// How many messages were dropped beyond [`MAX_HELD`].
     more: u64,
-    /// Whether messages were hidden since the last [`FutureLines::news`].
+    /// Whether messages were hidden since the last [`FutureLines::take_news`].
     news: bool,
 }
 
@@ -82,7 +82,7 @@ impl FutureLines {
     }
 
     /// Removes and returns the messages whose time has come.
-    pub(crate) fn due(&mut self, now_millis: u64) -> Vec<(RoomName, Line)> {
+    pub(crate) fn take_due(&mut self, now_millis: u64) -> Vec<(RoomName, Line)> {
         let mut due = Vec::new();
         for (room, held) in &mut self.rooms {
             while let Some(first) = held.messages.first_entry() {
@@ -97,7 +97,7 @@ impl FutureLines {
     }
 
     /// Returns a line for each room with newly hidden messages: how many, and from whom.
-    pub(crate) fn news(&mut self) -> Vec<String> {
+    pub(crate) fn take_news(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         for (room, held) in &mut self.rooms {
             if !held.news {
@@ -165,16 +165,16 @@ mod tests {
         other.author = author(8);
         future.hold(&room, &other);
         assert_eq!(
-            future.news(),
+            future.take_news(),
             ["4 messages in general dated in the future, hidden until their time comes: \
               3 from mallory\\u{202e} (07070707), 1 from bob (08080808)"]
         );
-        assert!(future.news().is_empty(), "said once");
-        assert!(future.due(NOON).is_empty());
-        let due: Vec<u64> = future.due(NOON + 3).into_iter().map(|(_, message)| message.seq).collect();
+        assert!(future.take_news().is_empty(), "said once");
+        assert!(future.take_due(NOON).is_empty());
+        let due: Vec<u64> = future.take_due(NOON + 3).into_iter().map(|(_, message)| message.seq).collect();
         assert_eq!(due, [1, 2, 3]);
         future.release(&room, other.key);
-        assert!(future.due(NOON + 9).is_empty() && future.is_empty());
+        assert!(future.take_due(NOON + 9).is_empty() && future.is_empty());
     }
 
     #[test]
@@ -182,7 +182,7 @@ mod tests {
         let mut future = FutureLines::default();
         future.hold(&room_name("r"), &line(1, "ann", "x"));
         assert_eq!(
-            future.news(),
+            future.take_news(),
             ["1 message in r dated in the future, hidden until its time comes: 1 from ann (07070707)"]
         );
     }
@@ -191,8 +191,8 @@ mod tests {
     fn message_whose_time_has_come_is_not_reported() {
         let mut future = FutureLines::default();
         future.hold(&room_name("r"), &line(1, "ann", "x"));
-        assert_eq!(future.due(NOON + 1).len(), 1);
-        assert!(future.news().is_empty());
+        assert_eq!(future.take_due(NOON + 1).len(), 1);
+        assert!(future.take_news().is_empty());
     }
 
     #[test]
@@ -205,9 +205,9 @@ mod tests {
             future.hold(&room, &message);
         }
         assert_eq!(future.rooms[&room].messages.len(), MAX_HELD);
-        let news = future.news();
+        let news = future.take_news();
         assert!(news[0].starts_with("510 messages") && news[0].ends_with("10 more"), "{news:?}");
-        assert_eq!(future.due(u64::MAX).len(), MAX_HELD);
+        assert_eq!(future.take_due(u64::MAX).len(), MAX_HELD);
         assert!(future.is_empty());
     }
 

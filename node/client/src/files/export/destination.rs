@@ -34,6 +34,7 @@ pub(super) struct Output {
 }
 
 impl Destination {
+    /// Begins in the folder that the user has `named`, or else in `download_dir`, or else in the usual one for downloads.
     pub(super) fn begin(named: Option<PathBuf>, download_dir: Option<PathBuf>) -> Result<Self, Problem> {
         let is_named = named.is_some();
         let folder = named.or(download_dir).unwrap_or_else(downloads::folder);
@@ -54,17 +55,20 @@ impl Destination {
         Output { part: self.part.writer(), folder: self.folder.clone() }
     }
 
-    /// Moves the export out of its part, and returns its folder. Where there are other files, it gets a new folder.
+    /// Moves the export out of its part, and returns its folder. That is the named folder itself if it is empty, and
+    /// otherwise a new one inside.
     pub(super) fn finish(self, team: &str) -> Result<PathBuf, Problem> {
         let root = self.output().write(|root| Ok(root.to_owned()))?;
+        // Hidden entries do not count: the part itself is one.
         let is_hidden = |entry: fs::DirEntry| entry.file_name().as_encoded_bytes().starts_with(b".");
         let is_empty = readable_entries(&self.folder).all(is_hidden);
-        let moved = if self.is_named && is_empty { self.move_entries(&root) } else { self.move_whole(&root, team) };
+        let moved =
+            if self.is_named && is_empty { self.move_entries(&root) } else { self.move_to_new_folder(&root, team) };
         self.part.remove();
         moved.map_err(|error| unwritable(&self.folder, &error))
     }
 
-    /// The folder itself stays, since it may be a mount point, or a shell's current directory.
+    /// Fills the user's folder. It cannot be replaced by `root`, since it may be a mount point, or a shell's current directory.
     fn move_entries(&self, root: &Path) -> io::Result<PathBuf> {
         let mut entries = fs::read_dir(root)?.collect::<io::Result<Vec<_>>>()?;
         // The index comes last, so an export that has one is whole.
@@ -75,7 +79,7 @@ impl Destination {
         Ok(self.folder.clone())
     }
 
-    fn move_whole(&self, root: &Path, team: &str) -> io::Result<PathBuf> {
+    fn move_to_new_folder(&self, root: &Path, team: &str) -> io::Result<PathBuf> {
         let today = Clock::local().date(clock::now_millis());
         part::with_free_name(&safe_name(&format!("{team}-{today}")), |name| {
             let path = self.folder.join(name);

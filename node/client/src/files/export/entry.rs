@@ -10,7 +10,7 @@ use super::html::{self, escaped};
 use crate::clock::{self, Clock};
 use crate::escape;
 
-/// With these digits of its id before it, the longest name of a file still fits into 255 bytes.
+/// How many digits of a file's id stand before its name. Together they fit into the 255 bytes that file systems allow.
 const FILE_ID_DIGITS: usize = 12;
 const QUOTED_CHARS: usize = 160;
 const IMAGE_EXTENSIONS: [&str; 5] = [".png", ".jpg", ".jpeg", ".gif", ".webp"];
@@ -108,7 +108,8 @@ impl Entry {
         json!({"name": file.name, "size": file.size, "path": path, "problem": self.file_problem})
     }
 
-    /// `link_to` returns the address of a line on its room's pages. The result suits a thread's page, too.
+    /// `link_to` returns the address of a line on its room's pages. The HTML is also used on a thread's page, whose
+    /// folder is as deep, so the relative links hold.
     pub(super) fn html(&self, names: &Names, link_to: impl Fn(Key) -> String) -> String {
         let line = &self.line;
         let millis = line.key.time.millis();

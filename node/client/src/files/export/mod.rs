@@ -1,6 +1,6 @@
 //! Exports a team: all its rooms as web pages and as JSON lines, with their files.
 //!
-//! The invariant: an export has only what a chat would show now, and replaces nothing. It appears once it is whole. A room is
+//! The invariant: an export has only what a chat would show now, and overwrites no file. It appears once it is whole. A room is
 //! read once, from its oldest line on, and only one page of it is in memory.
 
 mod destination;
@@ -51,13 +51,14 @@ pub async fn run(
     progress: &watch::Sender<ExportProgress>,
 ) -> Result<ExportSummary, Problem> {
     let team = node.team(request.team).await?;
-    check(node, &team).await?;
+    check_exportable(node, &team).await?;
     let folder = request.folder;
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
     let mut left_out = LeftOut::default();
     let mut rooms = open_rooms(node, &team, &mut left_out).await?;
-    // Disappearing messages would outlive their lifetime in an export. The node notes a room's lifetime when it opens it.
+    // Disappearing messages would outlive their lifetime in an export. They are left out only now, because the node
+    // notes a room's lifetime when it opens the room.
     let disappearing: Vec<RoomName> = node.profile_state().await?.lifetimes().map(|(room, _)| room.clone()).collect();
     for room in rooms.extract_if(.., |room| disappearing.contains(room.name())) {
         left_out.disappearing_rooms.insert(room.name().clone());
@@ -82,11 +83,8 @@ pub async fn run(
     .await
 }
 
-async fn check(node: &Client, team: &Team) -> Result<(), Problem> {
-    // The operation for the whole log came with the same release as hidden lines.
-    let shows_hidden_lines =
-        node.team_log(team.name.clone()).await.is_err_and(|problem| problem.code == "node-too-old");
-    if shows_hidden_lines {
+async fn check_exportable(node: &Client, team: &Team) -> Result<(), Problem> {
+    if node.is_release_0_6(&team.name).await {
         let why = "an older distchat is running, which would export hidden messages: restart it, and try again";
         return Err(Problem::new("node-too-old", why));
     }

@@ -20,7 +20,7 @@ use crate::system::owner_only;
 /// A page ends at either limit, so that a browser opens it at once.
 const PAGE_LINES: usize = 1_000;
 const PAGE_BYTES: usize = 1 << 20;
-/// The rest of a longer thread is only on the room's pages.
+/// The size at which a thread's page ends. The rest of the thread is only on the room's pages.
 const THREAD_BYTES: u64 = 4 << 20;
 /// Leads from a page of a room or a thread to the export's folder.
 const ROOT: &str = "../../../";
@@ -35,7 +35,7 @@ pub(super) struct ExportedRoom {
     title: Option<String>,
     pub(super) topic: Option<String>,
     pub(super) archived: bool,
-    /// Relative to the export's folder.
+    /// Relative to the export's folder. Empty until [`RoomWriter::begin`] has created it.
     pub(super) folder: String,
     pub(super) messages: u64,
     pub(super) files: u64,
@@ -64,6 +64,7 @@ impl ExportedRoom {
 
     /// Returns the address of a line that has been added, from a page of the room or of a thread.
     fn link_to(&self, key: Key) -> String {
+        // A line from before the first page was left out, and its link leads to page 1.
         let number = self.page_starts.partition_point(|start| *start <= key).max(1);
         format!("../pages/{number}.html#{}", key.id)
     }
@@ -90,7 +91,7 @@ impl RoomWriter {
     pub(super) fn begin(output: Output, mut room: ExportedRoom, names: Names) -> Result<Self, Problem> {
         let folder = output.write(|root| {
             owner_only::folder().recursive(true).create(root.join("rooms"))?;
-            // Two names may be the same once they are harmless.
+            // `safe_name` may give two rooms the same name, so the second gets a number.
             room.folder = with_free_name(&safe_name(room.room.as_str()), |name| {
                 let relative = format!("rooms/{name}");
                 owner_only::folder().create(root.join(&relative))?;
@@ -138,7 +139,8 @@ impl RoomWriter {
         let key = entry.line.key;
         let is_full = self.page.lines >= PAGE_LINES || self.page.html.len() >= PAGE_BYTES;
         if is_full {
-            self.write_page(Some(self.room.page_starts.len() + 1))?;
+            let next_number = self.room.page_starts.len() + 1;
+            self.write_page(Some(next_number))?;
             self.page = OpenPage::default();
         }
         if self.page.lines == 0 {
@@ -170,7 +172,7 @@ impl RoomWriter {
         if size == 0 {
             let title = format!("A thread in {}", self.room.heading());
             text += &page_start(&title, &format!(r#"<a href="{in_room}">Back to the room</a>"#));
-            // This element's end tag may not be left out, but browsers supply it.
+            // `</main>` is never written, since more replies may be appended. Browsers supply it.
             text += "<main class=\"thread\">\n";
         }
         text += article;
@@ -182,6 +184,7 @@ impl RoomWriter {
 
     /// Writes the open page. `next` is the number of the page that follows it.
     fn write_page(&self, next: Option<usize>) -> io::Result<()> {
+        // An empty room has one page, too.
         let number = self.room.page_starts.len().max(1);
         let mut links = String::new();
         if number > 1 {
@@ -195,6 +198,7 @@ impl RoomWriter {
         append(&self.folder.join(format!("pages/{number}.html")), &text)
     }
 
+    /// Counts the line's file, if it was saved. Otherwise adds it to [`MISSING_FILES`].
     fn note_file(&mut self, entry: &Entry, root: &Path) -> io::Result<()> {
         let Some(status) = entry.line.body.file() else { return Ok(()) };
         let Some(problem) = &entry.file_problem else {
@@ -207,7 +211,7 @@ impl RoomWriter {
     }
 }
 
-/// Returns a page up to the end of its bar. `links` is HTML.
+/// Returns a page up to the end of its navigation bar. `links` is HTML.
 fn page_start(title: &str, links: &str) -> String {
     let head = html::head(title, ROOT);
     format!("{head}<nav><a href=\"{ROOT}{INDEX}\">All rooms</a><h1><bdi>{}</bdi></h1>{links}</nav>\n", escaped(title))

@@ -52,7 +52,8 @@ impl<'a> TeamReader<'a> {
         while !lines.is_empty() {
             let count = lines.len() as u64;
             let last_of_full_batch = lines.get(BATCH - 1).map(|line| line.key);
-            let entries = self.entries(room, lines, &folder).await?;
+            let entries = self.prepare_entries(room, lines, &folder).await?;
+            // The next batch is read while this one is written.
             let writing = blocking(move || {
                 writer.add(&entries)?;
                 Ok(writer)
@@ -66,7 +67,7 @@ impl<'a> TeamReader<'a> {
             (writer, lines) = tokio::try_join!(writing, Box::pin(reading))?;
             self.progress.send_modify(|progress| {
                 progress.done += count;
-                // The total lacks new lines, and those of earlier rooms.
+                // `of` may be too low: it counts neither lines that have arrived since, nor those of earlier rooms.
                 progress.of = progress.of.max(progress.done);
             });
         }
@@ -74,7 +75,7 @@ impl<'a> TeamReader<'a> {
     }
 
     /// Returns the lines that go into the export, and saves their files below the room's folder.
-    async fn entries(&mut self, room: &Room, lines: Vec<Line>, folder: &Path) -> Result<Vec<Entry>, Problem> {
+    async fn prepare_entries(&mut self, room: &Room, lines: Vec<Line>, folder: &Path) -> Result<Vec<Entry>, Problem> {
         let mut entries = Vec::new();
         for mut line in lines {
             if self.is_left_out(&line) {
@@ -88,6 +89,7 @@ impl<'a> TeamReader<'a> {
             if let Some(status) = line.body.file() {
                 match Box::pin(save_file(room, status, folder)).await {
                     Ok(()) => {}
+                    // The export's folder has failed, and not only this file.
                     Err(problem) if problem.code == "unwritable" => return Err(problem),
                     Err(problem) => {
                         self.left_out.note_file(&status.file.name);
@@ -100,7 +102,7 @@ impl<'a> TeamReader<'a> {
         Ok(entries)
     }
 
-    /// A hidden line has a deleted body, too.
+    /// Whether a line is deleted, hidden or will disappear. `is_deleted` covers the first two.
     fn is_left_out(&self, line: &Line) -> bool {
         let will_disappear = line.earlier.as_ref().is_some_and(|room| self.disappearing.contains(room));
         line.body.is_deleted() || will_disappear
@@ -121,6 +123,7 @@ async fn save_file(room: &Room, status: &FileStatus, folder: &Path) -> Result<()
     };
     let patient_until = Instant::now() + NO_HOLDER_TIMEOUT;
     let saved = Box::pin(get::get(room, file, &target, Mode::Copy, patient_until, give_up_without_holder)).await;
+    // The node would keep trying. So a fetch that the export has begun is cancelled, but none that the user had begun.
     let was_fetched_for_export = status.state == FileState::Remote;
     if saved.is_err()
         && was_fetched_for_export

@@ -50,7 +50,7 @@ impl ExportSummary {
         }
     }
 
-    /// The caller must escape them.
+    /// Returns the summary as notices, which the caller must escape.
     pub(crate) fn notices(&self) -> Vec<String> {
         let mut notices = vec![format!(
             "{} is exported, with {}, {} and {}, and without encryption: open {}",
@@ -66,6 +66,7 @@ impl ExportSummary {
 }
 
 impl LeftOut {
+    /// Records why a line is left out. One that is neither hidden nor deleted is from an earlier room that forgets.
     pub(super) fn note_line(&mut self, line: &Line) {
         if line.hidden_by.is_some() {
             self.hidden += 1;

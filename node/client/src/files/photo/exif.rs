@@ -11,7 +11,7 @@ const GPS_TAG: usize = 0x8825;
 const COORDINATE_TAGS: [usize; 4] = [0x02, 0x04, 0x14, 0x16];
 /// Twice the number of GPS tags that exist.
 const MAX_TAGS: usize = 64;
-/// More bytes than any GPS value has. A damaged count must not erase the pixels behind it.
+/// More bytes than any GPS value has. A damaged count must not erase the pixels after it.
 const MAX_VALUE: usize = 512;
 /// The lengths of TIFF's two integer types. A directory's count, a tag and a type are short, and an offset is long.
 const SHORT: usize = 2;

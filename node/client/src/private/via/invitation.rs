@@ -1,4 +1,4 @@
-//! Reads and accepts a pasted invitation to a room or a team, with the relay's address behind its `@`.
+//! Reads and accepts a pasted invitation to a room or a team, with the relay's address after its `@`.
 //!
 //! The invariant: an invitation that shows any trace of a relay is accepted with that relay, or not at all. Without it, the
 //! user would wait in an empty room.
@@ -11,7 +11,7 @@ use crate::rpc::{Client, Problem};
 
 /// How many characters follow the last colon of a relay's address.
 const RELAY_CODE_LEN: usize = 80;
-/// How many characters behind the room's secret are searched.
+/// How many characters after the room's secret are searched.
 const SEARCHED_CHARS: usize = 2_000;
 const TEAM_MARK: &str = "~team~";
 
@@ -72,7 +72,7 @@ fn find_team_invitation(text: &str) -> Option<Invitation> {
 /// Returns the relay that a text names in the invitation to `room`. A mail may have that several times, some of them cut off.
 pub fn relay(text: &str, room: &RoomName) -> Result<Option<RelayAddress>, Problem> {
     let rests: Vec<String> =
-        secret::behind(text, room).map(|rest| rest.chars().take(SEARCHED_CHARS).collect()).collect();
+        secret::texts_after(text, room).map(|rest| rest.chars().take(SEARCHED_CHARS).collect()).collect();
     let found = rests.iter().flat_map(|rest| mail::originals(rest)).find_map(|rest| leading_relay(&rest));
     if found.is_none() && rests.iter().any(|rest| has_trace_of_relay(rest)) {
         let why = "no room was joined: the relay's address, behind the invitation's `@`, is cut off or has a typo; copy \
@@ -98,9 +98,9 @@ fn leading_relay(text: &str) -> Option<RelayAddress> {
     })
 }
 
-/// Whether the text behind an invitation has what may be a part of a relay's address.
+/// Whether the text after an invitation has what may be a part of a relay's address.
 fn has_trace_of_relay(rest: &str) -> bool {
-    // Behind a space, the `@` begins a mention.
+    // After a space, the `@` begins a mention.
     let has_at = !rest.starts_with(" @") && mail::originals(rest).iter().any(|rest| rest.starts_with('@'));
     has_at || secret::has_relay_address(rest)
 }

@@ -1,5 +1,6 @@
 //! What a running node can do, which may be of an older release than its client.
 
+use crate::rpc::Client;
 use crate::rpc::wire::{LEVEL_0_5, LEVEL_0_6};
 
 /// The abilities that release 0.4 or 0.5 lacks, and that a front end must know of beforehand.
@@ -25,5 +26,14 @@ impl Capabilities {
         let since_0_5 = level >= LEVEL_0_5;
         let since_0_6 = level >= LEVEL_0_6;
         Self { tokens: since_0_5, typing: since_0_5, mutes: since_0_5, inbox: since_0_6, teams: since_0_6 }
+    }
+}
+
+impl Client {
+    /// Whether the node, which has this team, is of release 0.6. That release has today's level, so this tries an
+    /// operation that it lacks.
+    pub(crate) async fn is_release_0_6(&self, team: &str) -> bool {
+        let log = self.team_log(team.to_owned()).await;
+        log.is_err_and(|problem| problem.code == "node-too-old")
     }
 }
