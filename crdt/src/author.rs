@@ -90,8 +90,8 @@ impl AuthorLog {
         let one = match &mut self.ranges {
             SeqRanges::One(one) => one,
             SeqRanges::Many(many) => {
-                let was_held = many.insert(seq);
-                self.forked |= was_held;
+                let is_new = many.insert(seq);
+                self.forked |= !is_new;
                 return;
             }
         };

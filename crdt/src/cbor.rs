@@ -2,6 +2,8 @@
 //!
 //! A message's bytes are its identity, so each value must have exactly one encoding. General CBOR libraries accept
 //! several (overlong integers, indefinite lengths). This reader accepts only one, and allocates nothing.
+//!
+//! As in the RFC, an item begins with a *head*: its major type, and an *argument*, which is its value or its length.
 
 use thiserror::Error;
 
@@ -78,7 +80,7 @@ impl<'a> CborReader<'a> {
     }
 
     /// Returns whether the next item is null, and reads it if so.
-    pub(crate) fn null(&mut self) -> bool {
+    pub(crate) fn take_null(&mut self) -> bool {
         let null = self.bytes.get(self.at) == Some(&NULL);
         if null {
             self.at += 1;

@@ -35,10 +35,10 @@ pub const FUTURE_LIMIT_MS: u64 = 2 * 60 * 1000;
 ///
 /// A node dates its next message after all messages it follows. If it followed everything up to the limit, a stranger's
 /// message dated exactly at the limit would push the node's next message beyond the limit. The message after that would
-/// not follow it, and so reuse its sequence number: it would start a *branch*. So other authors' messages must stay one
-/// second below the limit. Half of that second is left for the node's own messages that follow them.
+/// not follow it, and so reuse its sequence number: a fork. So the limit for other authors' messages is lower than that
+/// for own ones.
 const OTHERS_MARGIN_MS: u64 = 1000;
-/// The same for a message of the node's own author.
+/// The same for a message of the node's own author. It is smaller, so that such a message is followed further ahead.
 const OWN_MARGIN_MS: u64 = 500;
 /// If the node's own clock is off by more than this, in milliseconds, the user is told.
 pub const CLOCK_OFF_MS: u64 = 30 * 1000;
@@ -119,15 +119,15 @@ impl Clocks {
     /// With fewer peers, nobody can tell whose clock is wrong. Messages then get the time of the earliest clock and are
     /// judged by the latest one. So two nodes whose clocks are a year apart can talk in order, and neither treats the
     /// other's messages as future-dated. Which messages are followed depends on the node's own clock only. So the node
-    /// with the slower clock may not follow what the other one wrote before they met, and then its answers come before
-    /// that.
+    /// with the slower clock may not follow what the other one wrote before they met, and then its replies are sorted
+    /// before the messages that they answer.
     pub fn read(&self, now: Now) -> Clock {
         let no_own_message = |_: Timestamp| None;
         self.estimate(now, no_own_message)
     }
 
     /// Like [`Clocks::read`], but the author's messages in the room count, too, so that a clock that has fallen back
-    /// does not start a branch.
+    /// does not cause a fork.
     ///
     /// If no clock is set, the author's newest message tells the time. And while no peer confirms the time, the author's
     /// messages are followed even if they are up to a day ahead.
@@ -135,8 +135,8 @@ impl Clocks {
         self.estimate(now, |upper| room.newest_own_time_up_to(upper).map(Timestamp::millis))
     }
 
-    /// Returns the peers whose clocks are plainly wrong: those before 2020, and one of two peers if the other agrees
-    /// with this node.
+    /// Returns the peers whose clocks are plainly wrong: those before 2020, and one that is outvoted two to one,
+    /// because the only other peer with a set clock agrees with this node.
     pub fn left_out(&self, now: Now) -> impl Iterator<Item = &Peer> {
         let is_wrong = self.wrong_clock_test(now);
         self.peer_clocks(now).filter(move |(_, clock)| is_wrong(*clock)).map(|(peer, _)| peer)
@@ -154,27 +154,33 @@ impl Clocks {
         self.offsets_ms.iter().map(move |(peer, offset)| (peer, clock(*offset)))
     }
 
+    /// Returns the time that counts as this node's own, and the peers' clocks that count beside it, sorted.
+    fn usable_clocks(&self, now: Now, system: u64, newest_own: impl Fn(Timestamp) -> Option<u64>) -> (u64, Vec<u64>) {
+        let is_wrong = self.wrong_clock_test(now);
+        let mut all: Vec<u64> = self.peer_clocks(now).map(|(_, clock)| clock).collect();
+        all.sort_unstable();
+        let plausible: Vec<u64> = all.iter().copied().filter(|clock| !is_wrong(*clock)).collect();
+        if system >= EARLIEST_MS {
+            return (system, plausible);
+        }
+        // A system clock that was never set is replaced by the peers' time, or else by that of the newest own message.
+        if !plausible.is_empty() {
+            return (median(&plausible, system), plausible);
+        }
+        match newest_own(Timestamp::MAX) {
+            Some(newest_ms) if newest_ms >= EARLIEST_MS => (newest_ms, Vec::new()),
+            // Nobody knows the time, so the clocks that were never set count after all: they still keep messages in order.
+            _ => (system, all),
+        }
+    }
+
     /// `newest_own` returns the milliseconds of the author's newest message up to a time.
     fn estimate(&self, now: Now, newest_own: impl Fn(Timestamp) -> Option<u64>) -> Clock {
         let system = now.wall_ms.min(Timestamp::MAX.millis());
-        let is_wrong = self.wrong_clock_test(now);
-        let mut clocks: Vec<u64> = self.peer_clocks(now).map(|(_, clock)| clock).collect();
-        clocks.sort_unstable();
-        let counted: Vec<u64> = clocks.iter().copied().filter(|clock| !is_wrong(*clock)).collect();
-        // A system clock that was never set is replaced by the peers' time, or else by that of the newest own message.
-        let own = if system >= EARLIEST_MS {
-            system
-        } else if counted.is_empty() {
-            newest_own(Timestamp::MAX).filter(|time| *time >= EARLIEST_MS).unwrap_or(system)
-        } else {
-            median(&counted, system)
-        };
-        // If nobody knows the time, the clocks that were never set count after all: they still keep messages in order.
-        if own >= EARLIEST_MS {
-            clocks = counted;
-        }
+        let (own, mut clocks) = self.usable_clocks(now, system, &newest_own);
         let has_quorum = clocks.len() >= QUORUM;
         let is_confirmed = has_quorum || clocks.iter().any(|clock| agree(*clock, own));
+        // From here on, the sorted clocks include this node's own.
         clocks.insert(clocks.partition_point(|clock| *clock < own), own);
         let Readings { stamp, judge, follow, reference } =
             if has_quorum { Readings::by_median(&clocks, own) } else { Readings::by_extremes(&clocks, own, system) };

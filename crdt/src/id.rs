@@ -179,7 +179,7 @@ fixed_bytes!(
     32
 );
 fixed_bytes!(
-    /// A hash of all joins and revocations in a roster.
+    /// A hash of all grants of roles and all revocations in a roster.
     Epoch,
     32
 );

@@ -138,7 +138,7 @@ impl<'a> Parsed<'a> {
             return Err(DecodeError::Limit("seq"));
         }
         let time = read_time(&mut reader)?;
-        let prev = if reader.null() { None } else { Some(read_ref(&mut reader)?) };
+        let prev = if reader.take_null() { None } else { Some(read_ref(&mut reader)?) };
         let begins_chain = seq == 0;
         if prev.is_none() != begins_chain {
             return Err(DecodeError::PrevAndSeq);
@@ -186,8 +186,8 @@ impl Message {
     /// Decodes any number of concatenated messages.
     ///
     /// # Errors
-    /// If any of the messages is not well-formed. Then all are refused, because one peer put them together and answers
-    /// for all of them.
+    /// If any of the messages is not well-formed. Then all are refused, because one peer put them together and is
+    /// responsible for all of them.
     pub fn decode_all(mut bytes: &[u8]) -> Result<Vec<Self>, DecodeError> {
         // Hashing is most of the cost of decoding, and cheaper for many messages at once. But more than `HASH_BATCH` would
         // no longer fit in the processor's cache.

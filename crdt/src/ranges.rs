@@ -34,7 +34,7 @@ impl Ranges {
         self.pages.iter().flat_map(|page| page.iter().copied())
     }
 
-    /// Adds a number, which must be less than `u64::MAX`. Returns whether it was there already.
+    /// Adds a number, which must be less than `u64::MAX`. Returns whether it is new.
     pub(crate) fn insert(&mut self, number: u64) -> bool {
         // The first range that ends at `number - 1` or later.
         let ends_before = |(_, high): &Range| high.saturating_add(1) < number;
@@ -42,7 +42,7 @@ impl Ranges {
         let at = self.pages.get(page).map_or(0, |ranges| ranges.partition_point(ends_before));
         let found = self.pages.get(page).and_then(|ranges| ranges.get(at)).copied();
         match found {
-            Some((low, high)) if (low..=high).contains(&number) => return true,
+            Some((low, high)) if (low..=high).contains(&number) => return false,
             Some((low, high)) if high + 1 == number => {
                 // The number may close the gap to the next range.
                 let end = self.take_next_if(page, at, number + 1).unwrap_or(number);
@@ -52,7 +52,7 @@ impl Ranges {
             Some(_) => self.add(page, at, number),
             None => self.push(number),
         }
-        false
+        true
     }
 
     fn set(&mut self, page: usize, at: usize, range: Range) {
@@ -87,12 +87,12 @@ impl Ranges {
         ranges.insert(at, (number, number));
         self.len += 1;
         if ranges.len() > MAX_PAGE {
-            let behind = ranges.split_off(MAX_PAGE / 2);
-            pages.insert(page + 1, Arc::new(behind));
+            let after = ranges.split_off(MAX_PAGE / 2);
+            pages.insert(page + 1, Arc::new(after));
         }
     }
 
-    /// Appends a range of one number. A full last page is not split but left full, because it does not grow any more.
+    /// Appends a range of one number. A full last page is not split: numbers mostly ascend, so its halves would stay half empty.
     fn push(&mut self, number: u64) {
         let pages = Arc::make_mut(&mut self.pages);
         self.len += 1;
@@ -112,7 +112,7 @@ mod tests {
         let many: Vec<Range> = (0..100_000).map(|n| (4 * n, 4 * n + 1)).collect();
         let mut ranges = Ranges::new(&many);
         let before = ranges.clone();
-        assert!(!ranges.insert(200_003));
+        assert!(ranges.insert(200_003));
         let shared = before.pages.iter().filter(|page| ranges.pages.iter().any(|other| Arc::ptr_eq(page, other)));
         assert_eq!(shared.count(), before.pages.len() - 1);
         assert!(before.iter().eq(many));
@@ -125,15 +125,15 @@ mod tests {
             let mut ranges = Ranges::default();
             let evens = (0..500).map(|n| 2 * (n * order % 500));
             for number in evens.clone() {
-                assert!(!ranges.insert(number));
+                assert!(ranges.insert(number));
             }
             assert_eq!((ranges.len(), ranges.iter().count()), (500, 500));
             assert!(ranges.pages.iter().all(|page| (1..=MAX_PAGE).contains(&page.len())));
             for number in evens.clone() {
-                assert!(ranges.insert(number), "they are there");
+                assert!(!ranges.insert(number), "they are there");
             }
             for number in evens {
-                assert!(!ranges.insert(number + 1));
+                assert!(ranges.insert(number + 1));
             }
             assert!(ranges.iter().eq([(0, 999)]));
         }

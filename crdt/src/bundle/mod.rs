@@ -47,13 +47,13 @@ const MAX_NAME: usize = 4 * MAX_ROOM_NAME;
 const VERSION: u8 = 1;
 /// Marks the beginning of a frame. It is not valid text, so it shows if a program has converted the file as text.
 const MARK: [u8; 8] = *b"\x89dchat\r\n";
-/// The length of a frame's head: mark, version, kind, and the lengths of name and content.
-const HEAD_LEN: usize = 16;
+/// The length of a frame's header: mark, version, kind, and the lengths of name and content.
+const HEADER_LEN: usize = 16;
 /// The size of the length that precedes each message in a frame.
 const LENGTH_LEN: usize = size_of::<u16>();
 const CHECKSUM_LEN: usize = 32;
 /// The maximum length of a frame, in bytes.
-const MAX_FRAME: usize = HEAD_LEN + MAX_NAME + MAX_BUNDLE_CONTENT + CHECKSUM_LEN;
+const MAX_FRAME: usize = HEADER_LEN + MAX_NAME + MAX_BUNDLE_CONTENT + CHECKSUM_LEN;
 const TAG: &[u8] = b"distchat/1/bundle\0";
 
 /// The kinds of frames.
@@ -64,29 +64,29 @@ mod kind {
     pub(super) const END: u8 = 2;
 }
 
-/// The head of a frame, without the mark.
+/// The header of a frame, without the mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Head {
+struct Header {
     version: u8,
     kind: u8,
     name_len: usize,
     content_len: usize,
 }
 
-impl Head {
-    /// Reads the head at the front. Returns `None` if there is none, or if its lengths are beyond the limits.
+impl Header {
+    /// Reads the header at the front. Returns `None` if there is none, or if its lengths are beyond the limits.
     fn parse(bytes: &[u8]) -> Option<Self> {
-        let head: &[u8; HEAD_LEN] = bytes.first_chunk()?;
-        let [.., version, kind, n1, n0, c3, c2, c1, c0] = *head;
+        let header: &[u8; HEADER_LEN] = bytes.first_chunk()?;
+        let [.., version, kind, n1, n0, c3, c2, c1, c0] = *header;
         let name_len = usize::from(u16::from_be_bytes([n1, n0]));
         let content_len = usize::try_from(u32::from_be_bytes([c3, c2, c1, c0])).ok()?;
-        let fits = head.starts_with(&MARK) && (1..=MAX_NAME).contains(&name_len) && content_len <= MAX_BUNDLE_CONTENT;
+        let fits = header.starts_with(&MARK) && (1..=MAX_NAME).contains(&name_len) && content_len <= MAX_BUNDLE_CONTENT;
         fits.then_some(Self { version, kind, name_len, content_len })
     }
 
     /// Returns the length of the whole frame.
     fn frame_len(&self) -> usize {
-        HEAD_LEN + self.name_len + self.content_len + CHECKSUM_LEN
+        HEADER_LEN + self.name_len + self.content_len + CHECKSUM_LEN
     }
 }
 

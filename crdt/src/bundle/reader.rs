@@ -14,7 +14,9 @@ use std::{
     io::{self, Read},
 };
 
-use super::{CHECKSUM_LEN, HEAD_LEN, Head, LENGTH_LEN, MARK, MAX_BUNDLE_CONTENT, MAX_FRAME, VERSION, checksum, kind};
+use super::{
+    CHECKSUM_LEN, HEADER_LEN, Header, LENGTH_LEN, MARK, MAX_BUNDLE_CONTENT, MAX_FRAME, VERSION, checksum, kind,
+};
 use crate::{Message, RoomId, RoomName};
 
 /// How many bytes are read at once.
@@ -22,7 +24,7 @@ const CHUNK: usize = 64 * 1024;
 /// How many times the bytes read so far may go through a checksum. Beyond that, no more checksums are computed.
 /// Ordinary damage costs a factor of two, but a file crafted with frames within frames could cost thousands.
 const MAX_CHECKSUM_FACTOR: u64 = 16;
-/// The first bytes of every message, in CBOR: an array of ten, the version 1, and the head of the room's 32 bytes.
+/// The first bytes of every message, in CBOR: an array of ten, the version 1, and the length of the room's id.
 const MESSAGE_START: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
 /// How many bytes of messages may wait until their room is known. Further ones are lost.
 const MAX_ORPHAN_BYTES: usize = 8 * MAX_BUNDLE_CONTENT;
@@ -89,14 +91,14 @@ pub struct Reader<R> {
     /// How many bytes these messages have.
     orphan_bytes: usize,
     tally: Tally,
-    /// These two are compared for [`MAX_CHECKSUM_FACTOR`].
+    /// How many bytes have been consumed, and how many have gone through a checksum: see [`MAX_CHECKSUM_FACTOR`].
     pub(super) processed_bytes: u64,
     pub(super) checksummed_bytes: u64,
 }
 
 /// A frame whose checksum is right.
 struct IntactFrame {
-    head: Head,
+    header: Header,
     room: RoomName,
     content: Vec<u8>,
 }
@@ -137,12 +139,12 @@ impl<R: Read> Reader<R> {
                 return Ok(None);
             }
             let part = match self.intact_frame_at_front() {
-                Some(IntactFrame { head, room, content }) => {
+                Some(IntactFrame { header, room, content }) => {
                     // The messages that have waited for this room come first. The next call reads the frame again.
-                    if let Some(orphans) = self.adopt(&room) {
+                    if let Some(orphans) = self.take_orphans(&room) {
                         return Ok(Some(orphans));
                     }
-                    self.read_intact(head, room, &content)
+                    self.read_intact(header, room, &content)
                 }
                 None => self.read_damaged(),
             };
@@ -154,33 +156,33 @@ impl<R: Read> Reader<R> {
 
     /// Returns the frame at the front, if it is intact. Beyond [`MAX_CHECKSUM_FACTOR`], every frame counts as damaged.
     fn intact_frame_at_front(&mut self) -> Option<IntactFrame> {
-        let head = Head::parse(self.rest())?;
-        let frame = self.buffer.get(self.at..self.at + head.frame_len())?;
+        let header = Header::parse(self.rest())?;
+        let frame = self.buffer.get(self.at..self.at + header.frame_len())?;
         if self.checksummed_bytes > MAX_CHECKSUM_FACTOR * (self.processed_bytes + MAX_FRAME as u64) {
             return None;
         }
-        self.checksummed_bytes += head.frame_len() as u64;
+        self.checksummed_bytes += header.frame_len() as u64;
         let (body, sum) = frame.split_last_chunk::<CHECKSUM_LEN>()?;
         if *sum != checksum(body) {
             return None;
         }
-        let (name, content) = body.get(HEAD_LEN..)?.split_at_checked(head.name_len)?;
-        Some(IntactFrame { head, room: room_name(name)?, content: content.to_vec() })
+        let (name, content) = body.get(HEADER_LEN..)?.split_at_checked(header.name_len)?;
+        Some(IntactFrame { header, room: room_name(name)?, content: content.to_vec() })
     }
 
-    fn read_intact(&mut self, head: Head, room: RoomName, content: &[u8]) -> Option<Part> {
-        self.skip(head.frame_len());
-        if head.version != VERSION {
+    fn read_intact(&mut self, header: Header, room: RoomName, content: &[u8]) -> Option<Part> {
+        self.skip(header.frame_len());
+        if header.version != VERSION {
             self.tally.newer += 1;
             return None;
         }
         self.tally.intact += 1;
         self.room = Some(room.clone());
-        match head.kind {
+        match header.kind {
             kind::MESSAGES => {
-                let (messages, rest) = split(content);
-                self.tally.lost += rest as u64;
-                Some(self.counted_part(room, messages))
+                let (messages, leftover_len) = split(content);
+                self.tally.lost += leftover_len as u64;
+                Some(self.count_and_wrap(room, messages))
             }
             kind::END => {
                 let messages = u64::from_be_bytes(*content.first_chunk()?);
@@ -204,20 +206,20 @@ impl<R: Read> Reader<R> {
         };
         let room = [room_of_frame(piece), self.room.clone()].into_iter().flatten().find(bears_id);
 
-        let marked = piece.starts_with(&MARK);
-        let bytes = size(&messages);
-        let used = bytes + LENGTH_LEN * messages.len();
-        let framing = if marked { HEAD_LEN + CHECKSUM_LEN } else { 0 };
-        if marked || !messages.is_empty() {
+        let has_mark = piece.starts_with(&MARK);
+        if has_mark || !messages.is_empty() {
             self.tally.damaged += 1;
         }
-        self.tally.lost += end.saturating_sub(used + framing) as u64;
+        let bytes = size(&messages);
+        let lengths_len = LENGTH_LEN * messages.len();
+        let framing_len = if has_mark { HEADER_LEN + CHECKSUM_LEN } else { 0 };
+        self.tally.lost += end.saturating_sub(bytes + lengths_len + framing_len) as u64;
         self.skip(end);
         if messages.is_empty() {
             return None;
         }
         match room {
-            Some(room) => Some(self.counted_part(room, bytes_of(&messages))),
+            Some(room) => Some(self.count_and_wrap(room, bytes_of(&messages))),
             None if self.orphan_bytes + bytes <= MAX_ORPHAN_BYTES => {
                 self.orphan_bytes += bytes;
                 for message in messages {
@@ -233,17 +235,17 @@ impl<R: Read> Reader<R> {
     }
 
     /// Returns the messages that have waited for this room, if there are any.
-    fn adopt(&mut self, room: &RoomName) -> Option<Part> {
+    fn take_orphans(&mut self, room: &RoomName) -> Option<Part> {
         // This usual case saves hashing the room's name.
         if self.orphans.is_empty() {
             return None;
         }
         let messages = self.orphans.remove(&RoomId::of(room))?;
         self.orphan_bytes -= size(&messages);
-        Some(self.counted_part(room.clone(), bytes_of(&messages)))
+        Some(self.count_and_wrap(room.clone(), bytes_of(&messages)))
     }
 
-    fn counted_part(&mut self, room: RoomName, messages: Vec<Vec<u8>>) -> Part {
+    fn count_and_wrap(&mut self, room: RoomName, messages: Vec<Vec<u8>>) -> Part {
         self.tally.messages += messages.len() as u64;
         Part::Messages { room, messages }
     }
@@ -281,7 +283,7 @@ impl<R: Read> Reader<R> {
 
 /// Returns the length of the damaged piece at the front: up to the next mark, and at most one frame.
 fn damaged_len(bytes: &[u8]) -> usize {
-    let frame_len = Head::parse(bytes).map_or(MAX_FRAME, |head| head.frame_len());
+    let frame_len = Header::parse(bytes).map_or(MAX_FRAME, |header| header.frame_len());
     let at_most = frame_len.min(bytes.len());
     // A mark at the very start is the piece's own.
     let next_mark = (1..at_most).find(|at| bytes[*at..].starts_with(&MARK));
@@ -298,10 +300,10 @@ fn bytes_of(messages: &[Message]) -> Vec<Vec<u8>> {
 
 /// Returns the room's name in what may be a frame.
 fn room_of_frame(frame: &[u8]) -> Option<RoomName> {
-    /// Behind the mark, the version and the kind.
+    /// After the mark, the version and the kind.
     const NAME_LENGTH_AT: usize = MARK.len() + 2;
     let length = u16::from_be_bytes(*frame.get(NAME_LENGTH_AT..)?.first_chunk()?);
-    room_name(frame.get(HEAD_LEN..HEAD_LEN + usize::from(length))?)
+    room_name(frame.get(HEADER_LEN..HEADER_LEN + usize::from(length))?)
 }
 
 /// Parses a room's name. Returns `None` if it is not valid, or not in its normalised form.

@@ -58,8 +58,8 @@ fn of(name: &str, messages: &[Vec<u8>]) -> Vec<(RoomName, Vec<u8>)> {
 /// Returns the offsets of all frames, and of the end.
 fn frames(file: &[u8]) -> Vec<usize> {
     let mut at = vec![0];
-    while let Some(head) = file.get(at[at.len() - 1]..).and_then(Head::parse) {
-        at.push(at[at.len() - 1] + head.frame_len());
+    while let Some(header) = file.get(at[at.len() - 1]..).and_then(Header::parse) {
+        at.push(at[at.len() - 1] + header.frame_len());
     }
     at
 }
@@ -190,9 +190,9 @@ fn other_frames_are_passed_over() {
 #[test]
 fn crafted_bundle_costs_linear_time() {
     // Every few bytes, another frame of the maximum length begins.
-    let mut head = frame(kind::MESSAGES, &room("x"), &[0; MAX_BUNDLE_CONTENT]);
-    head.truncate(HEAD_LEN + 1);
-    let file = head.repeat(4 << 20 >> 4);
+    let mut header = frame(kind::MESSAGES, &room("x"), &[0; MAX_BUNDLE_CONTENT]);
+    header.truncate(HEADER_LEN + 1);
+    let file = header.repeat(4 << 20 >> 4);
     let mut reader = Reader::new(&file[..]);
     while reader.next_part().unwrap().is_some() {}
     assert!(reader.checksummed_bytes <= 18 * file.len() as u64, "{} bytes checked", reader.checksummed_bytes);

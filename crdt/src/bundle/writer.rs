@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use super::{HEAD_LEN, LENGTH_LEN, MARK, MAX_BUNDLE_CONTENT, VERSION, checksum, kind};
+use super::{HEADER_LEN, LENGTH_LEN, MARK, MAX_BUNDLE_CONTENT, VERSION, checksum, kind};
 use crate::{MAX_MESSAGE, RoomName};
 
 /// Writes a bundle of one room. Without [`Writer::finish`] the bundle has no end, and readers treat it as cut off.
@@ -19,6 +19,8 @@ pub struct Writer<W> {
 
 impl<W: Write> Writer<W> {
     /// Creates a writer for a bundle of this room. It writes whole frames, so `to` needs no buffer.
+    ///
+    /// `room` must not be an alias. With one, writing the first frame fails with [`io::ErrorKind::InvalidInput`].
     pub fn new(to: W, room: RoomName) -> Self {
         Self { to, room, content: Vec::with_capacity(MAX_BUNDLE_CONTENT), messages: 0 }
     }
@@ -78,7 +80,7 @@ impl<W: Write> Writer<W> {
 /// Builds a frame. The content must not be longer than [`MAX_BUNDLE_CONTENT`].
 pub(super) fn frame(kind: u8, room: &RoomName, content: &[u8]) -> Vec<u8> {
     let name = room.as_str().as_bytes();
-    let mut frame = Vec::with_capacity(HEAD_LEN + name.len() + content.len() + super::CHECKSUM_LEN);
+    let mut frame = Vec::with_capacity(HEADER_LEN + name.len() + content.len() + super::CHECKSUM_LEN);
     frame.extend_from_slice(&MARK);
     frame.extend_from_slice(&[VERSION, kind]);
     frame.extend_from_slice(&(name.len() as u16).to_be_bytes());

@@ -32,8 +32,8 @@ pub(super) fn groups<const BITS: usize>(keys: &[Key], depth: usize) -> impl Iter
         } else {
             rest.partition_point(|key| digit::<BITS>(&key.to_bytes(), depth) <= first)
         };
-        let (group, behind) = rest.split_at(end);
-        rest = behind;
+        let (group, after) = rest.split_at(end);
+        rest = after;
         Some((first, group))
     })
 }

@@ -147,11 +147,13 @@ impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
             return new as u64;
         }
         self.widen_to_cover(&first.to_bytes(), &last.to_bytes());
+        // A leaf has returned above, and widening leaves an inner node.
         let Self::Inner(inner) = self else { return 0 };
         let depth = inner.depth();
         let mut new = 0;
         for (digit, group) in groups::<BITS>(run, depth) {
             let child = inner.child_mut(digit);
+            // `insert` adds a key to a leaf in place, whereas `insert_run` builds the leaf anew.
             if let [key] = group {
                 let is_new = child.insert(*key, &key.to_bytes());
                 if is_new {

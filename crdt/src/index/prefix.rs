@@ -65,7 +65,7 @@ impl Prefix {
         self.bits <= other.bits && self.cmp_region(&other.bytes) == Ordering::Equal
     }
 
-    /// Returns where the key is: before the region (`Less`), in it (`Equal`) or behind it (`Greater`).
+    /// Returns where the key is: before the region (`Less`), in it (`Equal`) or after it (`Greater`).
     pub(super) fn cmp_region(&self, key: &[u8; KEY_LEN]) -> Ordering {
         // Few nodes are deeper than the time's 64 bits, so most prefixes fit in a machine word.
         if let Some(unused) = 64_u16.checked_sub(self.bits) {
@@ -91,7 +91,7 @@ impl Prefix {
         Key::from_bytes(&self.bytes)
     }
 
-    /// Returns the first key behind the region, or `None` if the region contains the greatest of all keys.
+    /// Returns the first key after the region, or `None` if the region contains the greatest of all keys.
     pub fn end(&self) -> Option<Key> {
         // Add one at the prefix's last bit.
         let mut bytes = self.bytes;

@@ -1,7 +1,8 @@
 //! Private rooms and conversations.
 //!
 //! Whoever knows a room's name can enter. So a private room is one whose name cannot be guessed, `LABEL~SECRET`, and a
-//! [`Conversation`] is a private room whose secret two authors compute. One that forgets is `LABEL~LIFETIME~SECRET`.
+//! [`Conversation`] is a private room whose secret two authors compute. A room that forgets is `LABEL~LIFETIME~SECRET`.
+//! What stands before the last `~` is the name's *stem*.
 
 mod conversation;
 mod invitation;
@@ -37,12 +38,12 @@ pub fn name(label: &RoomName, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
 
 /// Like [`name`], for a room that may forget. The lifetime and a `~` count towards the label's length.
 pub fn name_with(label: &RoomName, lifetime: Option<Lifetime>, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
-    let (head, domain) = match lifetime {
+    let (stem, domain) = match lifetime {
         Some(lifetime) => (format!("{}~{lifetime}", label.as_str()), FORGETTING_DOMAIN),
         None => (label.as_str().to_owned(), PERMANENT_DOMAIN),
     };
-    let digits = BASE32_NOPAD.encode(&[secret.as_slice(), &checksum(domain, &head, secret)].concat());
-    RoomName::parse(&format!("{head}~{digits}")).ok()
+    let digits = BASE32_NOPAD.encode(&[secret.as_slice(), &checksum(domain, &stem, secret)].concat());
+    RoomName::parse(&format!("{stem}~{digits}")).ok()
 }
 
 /// Returns the label of a private room, or `None` if the name is not private.
@@ -64,23 +65,23 @@ struct PrivateName<'a> {
 
 impl<'a> PrivateName<'a> {
     fn of(name: &'a RoomName) -> Option<Self> {
-        let (head, digits) = name.without_team().rsplit_once('~')?;
-        if head.is_empty() || digits.len() != SECRET_DIGITS {
+        let (stem, digits) = name.without_team().rsplit_once('~')?;
+        if stem.is_empty() || digits.len() != SECRET_DIGITS {
             return None;
         }
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
         let (&secret, sum) = bytes.split_first_chunk::<SECRET_LEN>()?;
-        if sum == checksum(PERMANENT_DOMAIN, head, &secret) {
-            return Some(Self { label: head, lifetime: None, secret });
+        if sum == checksum(PERMANENT_DOMAIN, stem, &secret) {
+            return Some(Self { label: stem, lifetime: None, secret });
         }
-        // What remains is a room that forgets, whose head is `LABEL~LIFETIME`.
-        let (label, written) = head.rsplit_once('~')?;
+        // What remains is a room that forgets, whose stem is `LABEL~LIFETIME`.
+        let (label, written) = stem.rsplit_once('~')?;
         if label.is_empty() || label == CONVERSATION {
             return None;
         }
         let lifetime: Lifetime = written.parse().ok()?;
         let is_canonical = lifetime.to_string() == written;
-        if !is_canonical || sum != checksum(FORGETTING_DOMAIN, head, &secret) {
+        if !is_canonical || sum != checksum(FORGETTING_DOMAIN, stem, &secret) {
             return None;
         }
         Some(Self { label, lifetime: Some(lifetime), secret })
@@ -97,8 +98,8 @@ pub fn read_name(text: &str) -> Option<RoomName> {
     Some(name)
 }
 
-fn checksum(domain: &[u8], head: &str, secret: &[u8; SECRET_LEN]) -> [u8; 3] {
-    let [a, b, c, ..] = sha256(&[domain, secret, head.as_bytes()]);
+fn checksum(domain: &[u8], stem: &str, secret: &[u8; SECRET_LEN]) -> [u8; 3] {
+    let [a, b, c, ..] = sha256(&[domain, secret, stem.as_bytes()]);
     [a, b, c]
 }
 

@@ -52,7 +52,8 @@ impl Lifetime {
         Period { number: now_ms / self.period_ms(), lifetime: self }
     }
 
-    /// The periods from the oldest that has not expired to the one after the current one.
+    /// The periods from the oldest that has not expired to the one after the current one, in which a peer with a
+    /// faster clock may be writing already.
     pub fn periods_at(self, now_ms: u64) -> impl DoubleEndedIterator<Item = Period> {
         let current = self.period_at(now_ms).number;
         (current.saturating_sub(PERIODS_PER_LIFETIME)..=current + 1)

@@ -9,8 +9,9 @@ use thiserror::Error;
 use super::Token;
 use crate::id::sha256;
 
-/// How many characters the code has, and a host at most.
+/// How many characters the code has.
 const CODE_LEN: usize = 80;
+/// The longest name of a host.
 const MAX_HOST: usize = 253;
 /// How many places in a text are tried. Each may cost a hash for every length of the host.
 const MAX_TRIES: usize = 16;
@@ -119,7 +120,7 @@ impl RelayAddress {
         None
     }
 
-    /// Returns where the first code stands in a text. One with a typo counts, because a few guesses repair it.
+    /// Returns where the first code stands in a text. A code with a typo is a secret, too: a few guesses repair it.
     pub fn secret_in(text: &str) -> Option<Range<usize>> {
         after_ports(text).find_map(|start| code_at(text, start))
     }
@@ -173,7 +174,7 @@ fn is_base32(c: char) -> bool {
     c.is_ascii_alphabetic() || ('2'..='7').contains(&c)
 }
 
-/// Returns the places behind each `:PORT:`.
+/// Returns the places after each `:PORT:`.
 fn after_ports(text: &str) -> impl Iterator<Item = usize> {
     text.match_indices(':').filter_map(|(at, _)| {
         let rest = text.get(at + 1..)?;

@@ -27,7 +27,7 @@ pub(super) struct Rejected {
 /// Separates the authentic candidates from the others. The candidates must ascend strictly.
 pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn Verifier) -> (Authentic, Rejected) {
     if let [message] = &candidates[..] {
-        let is_authentic = holes.vouch_for(message) || verifier.verify_all(&[message]);
+        let is_authentic = holes.is_vouched_for(message) || verifier.verify_all(&[message]);
         if is_authentic {
             return (Authentic::Single(candidates), Rejected::default());
         }
@@ -48,7 +48,7 @@ pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn V
 fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
     let candidates = batch.messages();
     // For each candidate, the position of the one that it vouches for.
-    let vouched: Vec<Option<usize>> = (0..candidates.len()).map(|at| batch.vouches_for(at)).collect();
+    let vouched: Vec<Option<usize>> = (0..candidates.len()).map(|at| batch.vouched_prev_of(at)).collect();
     // For each candidate, how many others vouch for it and may still be accepted.
     let mut possible_vouchers = vec![0_usize; candidates.len()];
     for at in vouched.iter().flatten() {
@@ -61,15 +61,15 @@ fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usi
     };
     // First accept those for which a message in the room vouches.
     for (at, message) in candidates.iter().enumerate().rev() {
-        if holes.vouch_for(message) {
+        if holes.is_vouched_for(message) {
             judged.accept(at, &vouched);
         }
     }
-    let mut unvouched: Vec<usize> =
+    let mut to_check: Vec<usize> =
         (0..candidates.len()).rev().filter(|at| possible_vouchers[*at] == 0 && !judged.is_accepted[*at]).collect();
-    while !unvouched.is_empty() {
+    while !to_check.is_empty() {
         let mut next = Vec::new();
-        check_signatures(candidates, &unvouched, verifier, &mut |at, authentic| {
+        check_signatures(candidates, &to_check, verifier, &mut |at, authentic| {
             if authentic {
                 judged.accept(at, &vouched);
             } else if let Some(previous) = vouched[at] {
@@ -80,7 +80,7 @@ fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usi
             }
         });
         next.retain(|at| !judged.is_accepted[*at]);
-        unvouched = next;
+        to_check = next;
     }
     judged.accepted
 }
@@ -113,11 +113,11 @@ const SIGNATURES_PER_GROUP: usize = 256;
 /// signatures are bad.
 fn check_signatures(
     candidates: &[Message],
-    unvouched: &[usize],
+    to_check: &[usize],
     verifier: &dyn Verifier,
     on_verdict: &mut dyn FnMut(usize, bool),
 ) {
-    for group in unvouched.chunks(SIGNATURES_PER_GROUP) {
+    for group in to_check.chunks(SIGNATURES_PER_GROUP) {
         let messages: Vec<&Message> = group.iter().map(|at| &candidates[*at]).collect();
         let believed =
             Bug::BatchBelievesFirst.is_planted() && messages.first().is_some_and(|first| verifier.verify_one(first));

@@ -40,7 +40,7 @@ impl SortedBatch {
     }
 
     /// Returns the position of the message that the one at `at` vouches for: its `prev`, if author and sequence number fit.
-    pub(super) fn vouches_for(&self, at: usize) -> Option<usize> {
+    pub(super) fn vouched_prev_of(&self, at: usize) -> Option<usize> {
         let voucher = self.messages.get(at)?;
         let prev_at = self.prev_of(at)?;
         let named = self.messages.get(prev_at)?;

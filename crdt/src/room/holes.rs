@@ -20,15 +20,17 @@ pub const MAX_SEEN_CLAIMS_PER_AUTHOR: usize = 4_096;
 /// in each message, so their number is limited.
 #[derive(Debug, Default)]
 pub(super) struct Holes {
-    /// Sorted by the missing message. A stranger can claim the same message as often as it likes, and each claim must
-    /// stay cheap.
+    /// Sorted by the missing message. This is one tree, and not a list for each hole, because any number of authors
+    /// can claim the same message.
     claims: BTreeSet<PackedClaim>,
     /// How many missing messages there are.
     hole_count: usize,
+    /// How many claims by `seen` there are.
     seen_claims: usize,
     /// How many claims by `seen` were dropped because there were too many.
     forgotten: u64,
     claimants: Vec<Claimant>,
+    /// Each author's index in `claimants`.
     claimant_numbers: BTreeMap<AuthorId, u32>,
 }
 
@@ -52,7 +54,7 @@ struct Claimant {
     /// How many missing messages the author refers to.
     hole_count: usize,
     /// How many claims by `seen` the author has.
-    seen: usize,
+    seen_claims: usize,
 }
 
 impl Holes {
@@ -78,7 +80,7 @@ impl Holes {
         let next = u32::try_from(self.claimants.len()).unwrap_or(u32::MAX);
         let number = *self.claimant_numbers.entry(author).or_insert(next);
         if number == next {
-            self.claimants.push(Claimant { author, hole_count: 0, seen: 0 });
+            self.claimants.push(Claimant { author, hole_count: 0, seen_claims: 0 });
         }
         number
     }
@@ -124,8 +126,8 @@ impl Holes {
         if self.claims.contains(&entry) {
             return false;
         }
-        let seen = self.claimant(number).map_or(0, |claimant| claimant.seen);
-        if by_seen && (self.seen_claims >= MAX_SEEN_CLAIMS || seen >= MAX_SEEN_CLAIMS_PER_AUTHOR) {
+        let seen_claims_of_author = self.claimant(number).map_or(0, |claimant| claimant.seen_claims);
+        if by_seen && (self.seen_claims >= MAX_SEEN_CLAIMS || seen_claims_of_author >= MAX_SEEN_CLAIMS_PER_AUTHOR) {
             self.forgotten += 1;
             return false;
         }
@@ -141,7 +143,7 @@ impl Holes {
         let is_new_for_author = self.claims.range(first..=last).next().is_none();
         if let Some(claimant) = self.claimants.get_mut(number as usize) {
             if by_seen {
-                claimant.seen += 1;
+                claimant.seen_claims += 1;
             }
             if is_new_for_author {
                 claimant.hole_count += 1;
@@ -159,10 +161,10 @@ impl Holes {
         self.hole_count -= 1;
         // The claims are sorted, so those of one author are adjacent.
         for claims in filled.chunk_by(|a, b| a.claimant == b.claimant) {
-            let seen = claims.iter().filter(|claim| claim.seq == BY_SEEN).count();
-            self.seen_claims -= seen;
+            let seen_claims_of_author = claims.iter().filter(|claim| claim.seq == BY_SEEN).count();
+            self.seen_claims -= seen_claims_of_author;
             if let Some(claimant) = claims.first().and_then(|claim| self.claimants.get_mut(claim.claimant as usize)) {
-                claimant.seen -= seen;
+                claimant.seen_claims -= seen_claims_of_author;
                 claimant.hole_count -= 1;
             }
         }
@@ -173,7 +175,7 @@ impl Holes {
     }
 
     /// Returns whether an accepted message vouches for this one.
-    pub(super) fn vouch_for(&self, message: &Message) -> bool {
+    pub(super) fn is_vouched_for(&self, message: &Message) -> bool {
         let key = message.key();
         let seq = message.seq();
         if Bug::AnybodyVouches.is_planted() {

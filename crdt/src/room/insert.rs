@@ -9,12 +9,12 @@ impl Room {
         match authentic {
             Authentic::Single(messages) => {
                 let Some(message) = messages.first() else { return Commit::default() };
-                let changes = self.insert_one(message);
-                Commit { messages, ..changes }
+                let derived_changes = self.insert_one(message);
+                Commit { messages, ..derived_changes }
             }
             Authentic::InBatch { batch, accepted } => {
-                let changes = self.insert_batch(&batch, &accepted);
-                Commit { messages: batch.into_order(&accepted), ..changes }
+                let derived_changes = self.insert_batch(&batch, &accepted);
+                Commit { messages: batch.into_order(&accepted), ..derived_changes }
             }
         }
     }
@@ -61,7 +61,7 @@ impl Room {
                 self.own.insert(key, message.seq());
             }
             // If this message continues an accepted one of the same author in the batch, the author is in the list already.
-            let is_author_listed = batch.vouches_for(at).is_some_and(|before| is_accepted[before]);
+            let is_author_listed = batch.vouched_prev_of(at).is_some_and(|before| is_accepted[before]);
             if !is_author_listed {
                 authors.push(author);
             }
@@ -118,8 +118,8 @@ impl Room {
 }
 
 impl Commit {
-    /// Adds the changes that came right after these, except the messages.
-    pub(super) fn append(&mut self, next: Commit) {
+    /// Adds the changes of heads, holes and authors' logs that came right after these.
+    pub(super) fn append_derived(&mut self, next: Commit) {
         for removed in next.heads_removed {
             // A head that was added and removed within this commit never was one for the store.
             if let Some(at) = self.heads_added.iter().position(|added| *added == removed) {

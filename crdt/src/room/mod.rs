@@ -143,8 +143,8 @@ impl Room {
                 Ok(message) => message,
                 Err(error) => return (commit, Err(error)),
             };
-            let changes = self.insert_one(&message);
-            commit.append(changes);
+            let derived_changes = self.insert_one(&message);
+            commit.append_derived(derived_changes);
             commit.messages.push(message);
         }
         (commit, Ok(()))
@@ -237,6 +237,7 @@ impl Room {
     /// it follows.
     fn next_time(&self, clock: &Clock, prev: Option<Key>) -> Timestamp {
         let newest_followed = self.index.last_to(&last_followed_key(clock)).unwrap_or(Key::MIN);
+        // `prev` is followed even if it lies beyond the limit for other messages.
         let prev = prev.unwrap_or(Key::MIN);
         let newest = newest_followed.max(prev);
         let after_newest = Timestamp(newest.time.0 + 1);

@@ -58,7 +58,7 @@ pub struct Tip {
 }
 
 impl Tip {
-    /// Stands for the messages of an author in a room.
+    /// Returns a short hash of a room and an author, by which a tip says whose messages it is about, and where.
     pub fn chain(room: Topic, author: AuthorId) -> u64 {
         let [a, b, c, d, e, f, g, h, ..] = sha256(&[b"distchat/1/chain\0", &room.0, &author.0]);
         u64::from_be_bytes([a, b, c, d, e, f, g, h])

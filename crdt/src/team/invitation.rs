@@ -10,7 +10,7 @@ use crate::{AuthorId, Keypair, RoomName, Signature, Signer, id::sha256, relay::R
 
 const INFIX: &str = "~team~";
 
-/// Lets one person join a team: `LABEL~team~DIGITS`, and behind an `@` the address of the team's relay.
+/// Lets one person join a team: `LABEL~team~DIGITS`, and after an `@` the address of the team's relay.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invitation {
     /// What the team is called.

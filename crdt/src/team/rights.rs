@@ -43,7 +43,7 @@ fn is_before(entry: &Vertex, at: At<'_>) -> bool {
 }
 
 /// Whether `at` is the entry `end` or one of its ancestors, so that a revocation by `end` does not affect it.
-fn is_within(at: At<'_>, end: &Vertex) -> bool {
+fn is_up_to(at: At<'_>, end: &Vertex) -> bool {
     match at {
         At::Entry(at) => at.precedes_or_is(end),
         At::Present => false,
@@ -65,7 +65,7 @@ impl<'a> EntriesByKey<'a> {
 
     /// Whether these revocations leave a right that was granted at `since` in force at `at`.
     fn spares(&self, key: AuthorId, since: &Vertex, at: At<'_>) -> bool {
-        self.of(key).all(|end| end.precedes(since) || is_within(at, end) || self.is_disregarded_leave(key, end, at))
+        self.of(key).all(|end| end.precedes(since) || is_up_to(at, end) || self.is_disregarded_leave(key, end, at))
     }
 
     /// Whether `end` is a leave that has no effect at `at`, because a removal or dismissal knew of `at` but not of the leave.
@@ -75,7 +75,7 @@ impl<'a> EntriesByKey<'a> {
             return false;
         }
         let mut removals = self.of(key).filter(|revocation| !is_voluntary(revocation));
-        removals.any(|removal| is_within(at, removal) && !end.precedes(removal))
+        removals.any(|removal| is_up_to(at, removal) && !end.precedes(removal))
     }
 }
 
@@ -101,7 +101,7 @@ struct Term<'a> {
 #[derive(Default)]
 pub(super) struct Rights<'a> {
     terms: Vec<Term<'a>>,
-    /// Appointments and the starts of terms, and what ends them.
+    /// By admin: what makes them one, including the start of a term as owner, and what ends that role.
     appointments: EntriesByKey<'a>,
     dismissals: EntriesByKey<'a>,
     /// By member: each join with its invitation, and what ends a membership.
@@ -113,6 +113,7 @@ pub(super) struct Rights<'a> {
     uses: EntriesByKey<'a>,
     /// The removals of those who have joined by the invitation.
     removals_by_invitation: EntriesByKey<'a>,
+    /// The entries that have been found to count.
     counting: BTreeSet<EntryId>,
 }
 
@@ -163,6 +164,7 @@ impl<'a> Rights<'a> {
         if !is_voluntary(entry) && !self.is_owner(entry.author(), At::Entry(entry)) {
             return false;
         }
+        // Nothing ends the role or the membership of an owner, so that a team always has one.
         match (entry.action(), entry.excludes()) {
             (Action::Appoint(member), _) => self.appointments.add(*member, entry),
             (Action::Dismiss(admin), _) if !self.may_be_owner(*admin, entry) => self.dismissals.add(*admin, entry),
@@ -184,6 +186,7 @@ impl<'a> Rights<'a> {
         match entry.action() {
             Action::Invite { key, .. } => self.invitations.add(*key, entry),
             Action::Cancel(key) => self.cancellations.add(*key, entry),
+            // Only the owner can remove an admin.
             Action::Remove(member, _) if !self.may_be_admin(*member, entry) => self.exclude(graph, *member, entry),
             // These count, but change nobody's rights.
             Action::Archive(..) | Action::Relay(_) => {}
@@ -211,7 +214,9 @@ impl<'a> Rights<'a> {
                 self.uses.add(claim.invitation, entry);
                 true
             }
-            action => matches!(action, Action::Room(..) | Action::Key(_)),
+            // These count, but change nobody's rights.
+            Action::Room(..) | Action::Key(_) => true,
+            _ => false,
         }
     }
 
@@ -231,7 +236,7 @@ impl<'a> Rights<'a> {
     }
 
     fn is_owner(&self, who: AuthorId, at: At<'_>) -> bool {
-        self.terms_of(who).any(|term| is_before(term.start, at) && term.end.is_none_or(|end| is_within(at, end)))
+        self.terms_of(who).any(|term| is_before(term.start, at) && term.end.is_none_or(|end| is_up_to(at, end)))
     }
 
     fn terms_of(&self, who: AuthorId) -> impl Iterator<Item = &Term<'a>> {
@@ -259,6 +264,7 @@ impl<'a> Rights<'a> {
     }
 
     fn is_member(&self, who: AuthorId, at: At<'_>) -> bool {
+        // An appointment makes a member, too. The founder, for one, has no join.
         let is_by_appointment =
             self.appointments.of(who).any(|start| is_before(start, at) && self.exclusions.spares(who, start, at));
         is_by_appointment || self.invitation_of(who, at).is_some()
@@ -297,12 +303,14 @@ impl<'a> Rights<'a> {
         }
     }
 
-    /// The revocations that have ended somebody's last membership. If there is a removal, leaves are omitted.
+    /// The revocations that have ended somebody's last membership. If there is a removal, leaves are omitted,
+    /// so that only the remover says how far they had written.
     pub(super) fn exclusions_of(&self, who: AuthorId) -> Vec<&'a Vertex> {
         let mut revocations: Vec<&Vertex> = self.exclusions.of(who).collect();
         if let Some(last) = self.joins.get(&who).and_then(|joins| joins.last()) {
             revocations.retain(|revocation| !revocation.precedes(last.invitation));
             if let Action::Invite { key, .. } = last.invitation.action() {
+                // Removing somebody else who has used the same invitation has removed this member, too.
                 let of_others = self.removals_by_invitation.of(*key).filter(|removal| removal.excludes() != Some(who));
                 revocations.extend(of_others);
             }

@@ -139,14 +139,15 @@ impl Roster {
     fn check(&self, entry: Entry) -> Result<Vertex, Rejection> {
         let needed = Role::needed_for(entry.action());
         let vertex = self.graph.place(entry).ok_or(Rejection::Orphan)?;
-        let allows = |earlier: &Vertex| {
+        // Revocations play no part here. They decide later whether the entry counts.
+        let grants_needed_role = |earlier: &Vertex| {
             earlier.precedes(&vertex)
                 && rights::grant(earlier).is_some_and(|(to, role)| to == vertex.author() && role >= needed)
         };
         let is_first = vertex.parents().is_empty();
         if self.entries().len() >= MAX_ENTRIES {
             Err(Rejection::Full)
-        } else if !is_first && !self.graph.iter().any(allows) {
+        } else if !is_first && !self.graph.iter().any(grants_needed_role) {
             Err(Rejection::Forbidden)
         } else if !vertex.is_authentic(self.id) {
             Err(Rejection::Invalid)

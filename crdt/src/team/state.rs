@@ -255,7 +255,7 @@ impl Team {
                     is_archived: false,
                 });
             }
-            // A member may have used a key before it became void.
+            // A void key is listed too, because items may have been sealed with it before it became void.
             Action::Key(key) => self.keys.push(*key),
             _ => {}
         }
@@ -266,7 +266,8 @@ impl Team {
         self.members.get(&author).map(|member| member.role)
     }
 
-    /// Whether a message in a room or period is by a member, or within the tips of a former one.
+    /// Whether a message in a room or period is by a member, or within the [tips](Tip) of a former one.
+    /// This is about membership, and unrelated to how a message vouches for its `prev`.
     pub fn vouches_for(&self, room: Topic, author: AuthorId, time: Timestamp, seq: u64) -> bool {
         let Some(former) = self.former.get(&author) else { return self.members.contains_key(&author) };
         let chain = Tip::chain(room, author);
