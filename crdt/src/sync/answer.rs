@@ -32,7 +32,7 @@ const MAX_FILTERED: u64 = 4096;
 /// The approximate length of a long summary on the wire, in bytes.
 pub(super) const SUMMARY_LEN: usize = 160;
 
-/// After how many hashed keys a page takes no further range.
+/// Applying a filter costs one hash for each key of its range. After this many, a page takes no further range.
 const MAX_HASHED_KEYS: u64 = 4 * MAX_FILTERED;
 
 /// The request breaks the protocol.
@@ -99,25 +99,25 @@ impl TailPlan {
 
 /// Divides the messages in `from..cut` into pieces of about one page. Returns no cuts if there are none.
 ///
-/// The answer so far has `read` messages of `bytes` bytes. `limit` is the asker's limit for a page.
+/// The answer so far has `read` messages with `bytes` bytes in all. `limit` is the asker's limit for a page.
 fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize, limit: usize) -> Vec<Key> {
     let start = index.rank(&from);
     let mut end = index.rank(&cut);
     let mut cuts = Vec::new();
     // The messages read so far show how long messages are here. Pieces are a little shorter than a page, so that most
     // of them fit into one.
-    let average = bytes.checked_div(read).unwrap_or(MAX_MESSAGE).max(1);
-    let mut step = (MAX_PAGE * 9 / 10 / average).clamp(1, MAX_PAGE_KEYS) as u64;
+    let average_len = bytes.checked_div(read).unwrap_or(MAX_MESSAGE).max(1);
+    let mut keys_per_piece = (MAX_PAGE * 9 / 10 / average_len).clamp(1, MAX_PAGE_KEYS) as u64;
     let rest = end.saturating_sub(start);
-    // A rest that fills several of the asker's pages is at least halved, so that several requests can be in flight.
-    if rest > (3 * limit / average) as u64 {
-        step = step.min(rest.div_ceil(2));
+    // The asker has only one request in flight for each piece. So a rest that fills several of its pages is at least halved.
+    if rest > (3 * limit / average_len) as u64 {
+        keys_per_piece = keys_per_piece.min(rest.div_ceil(2));
     }
     if start < end {
         cuts.push(cut);
     }
-    while end > start + step && cuts.len() < super::MAX_CUTS {
-        end -= step;
+    while end > start + keys_per_piece && cuts.len() < super::MAX_CUTS {
+        end -= keys_per_piece;
         cuts.extend(index.select(end));
     }
     cuts
@@ -213,6 +213,7 @@ struct PlannedItem {
 pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> {
     let short = Shortener { nonce: fetch.nonce };
     let mut plan = PagePlan { items: Vec::new(), limit: fetch.page_limit(), keys: Vec::new() };
+    // The lengths of the messages are not known yet, so plan enough keys to fill the page with the shortest ones.
     let max_keys = if plan.limit < MAX_PAGE { plan.limit.div_ceil(MIN_MESSAGE) } else { MAX_PAGE_KEYS };
     let mut hash_budget = MAX_HASHED_KEYS;
     for wanted in fetch.items.iter() {
@@ -253,18 +254,18 @@ fn plan_range(
     hash_budget: &mut u64,
 ) -> Result<(Vec<Key>, PlannedItem), Malformed> {
     let (from, below) = range.bounds(last);
-    let (Filter::Except(filter) | Filter::Only(filter)) = &range.filter;
-    if !filter.len().is_multiple_of(super::SHORT_LEN) {
+    let (Filter::Except(list_bytes) | Filter::Only(list_bytes)) = &range.filter;
+    if !list_bytes.len().is_multiple_of(super::SHORT_LEN) {
         return Err(Malformed);
     }
-    let filter: Vec<Short> = shorts(filter).collect();
+    let list: Vec<Short> = shorts(list_bytes).collect();
     let count = index.rank(&below).saturating_sub(index.rank(&from));
     let lists_exceptions = matches!(range.filter, Filter::Except(_));
-    if lists_exceptions && (filter.is_empty() || count > MAX_FILTERED) {
+    if lists_exceptions && (list.is_empty() || count > MAX_FILTERED) {
         // The exceptions of a large range are ignored. Sending messages that the asker has is not wrong, only wasteful.
         let keys = index.newest(&from, &below, space);
         let is_complete = keys.len() as u64 == count;
-        let item = PlannedItem { key_count: keys.len(), is_complete, from, lacks: vec![false; filter.len()] };
+        let item = PlannedItem { key_count: keys.len(), is_complete, from, lacks: vec![false; list.len()] };
         return Ok((keys, item));
     }
     let mine: Vec<(Short, Key)> = if count > MAX_FILTERED {
@@ -275,13 +276,13 @@ fn plan_range(
         short.each_key(&keys).into_iter().zip(keys).collect()
     };
     *hash_budget = hash_budget.saturating_sub(mine.len() as u64);
-    let listed: BTreeSet<Short> = filter.iter().copied().collect();
+    let listed: BTreeSet<Short> = list.iter().copied().collect();
     let is_wanted = |short: &Short| if lists_exceptions { !listed.contains(short) } else { listed.contains(short) };
     let mut keys: Vec<Key> = mine.iter().filter(|(short, _)| is_wanted(short)).map(|(_, key)| *key).collect();
     let is_complete = keys.len() <= space;
     keys.truncate(space);
     let held: BTreeSet<Short> = mine.iter().map(|(short, _)| *short).collect();
-    let lacks = if lists_exceptions { filter.iter().map(|short| !held.contains(short)).collect() } else { Vec::new() };
+    let lacks = if lists_exceptions { list.iter().map(|short| !held.contains(short)).collect() } else { Vec::new() };
     let item = PlannedItem { key_count: keys.len(), is_complete, from, lacks };
     Ok((keys, item))
 }

@@ -35,7 +35,7 @@ pub enum Input {
     },
     /// A gossip frame arrived. [`Output::Verdict`] with this ticket follows at once.
     Frame {
-        /// The peer that relayed the frame.
+        /// The peer that forwarded the frame.
         peer: Peer,
         /// The ticket for the verdict.
         ticket: Ticket,
@@ -211,6 +211,7 @@ pub enum Output {
         through: Key,
     },
     /// An author's node has confirmed that it has on disk some of the messages named in [`Input::WatchReceipts`].
+    /// These are the messages that [`Output::Receipt`] does not cover: those of others, and older own ones.
     Holds {
         /// The author whose node confirmed it.
         author: AuthorId,
@@ -229,11 +230,11 @@ pub enum Output {
 /// What to do with a gossip frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// At least half of the frame's bytes were new messages: relay it.
+    /// At least half of the frame's bytes were new messages: forward it.
     Accept,
-    /// Mostly known, not authentic, or from several authors, or the replica is paused: do not relay the frame, but do
+    /// Mostly known, not authentic, or from several authors, or the replica is paused: do not forward the frame, but do
     /// not penalize its sender.
     Ignore,
-    /// Malformed, or from another room: do not relay the frame, and penalize its sender.
+    /// Malformed, or from another room: do not forward the frame, and penalize its sender.
     Reject,
 }

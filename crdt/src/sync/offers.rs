@@ -5,7 +5,7 @@ use std::{cmp::Reverse, collections::VecDeque};
 use super::{MAX_PAGE, replica::Gain, session::Abort};
 use crate::{Key, MAX_MESSAGE, MIN_MESSAGE, Room, plant::Bug};
 
-/// How many keys one offer covers at most.
+/// How many keys one offer covers at most: enough to fill a page with messages of 1/64 of the greatest length.
 pub(super) const MAX_OFFER_KEYS: usize = MAX_PAGE / MAX_MESSAGE * 64;
 /// After how many bytes offers are judged: if the peer has taken less than half of their messages, nothing more is
 /// offered. A smaller sample would prove nothing, because gossip may just have brought the peer all of it.
@@ -52,13 +52,13 @@ impl Offers {
 
     /// Whether the next offer may be sent. Until the peer has taken something, only one offer is in flight: it may be
     /// getting the same messages from others, and then a whole window of offers would be wasted.
-    pub(super) fn may_go(&self) -> bool {
+    pub(super) fn may_start_next(&self) -> bool {
         !self.ranges.is_empty() && (self.taken > 0 || self.in_flight == 0)
     }
 
     /// Returns the keys to offer next, newest first. Unless there are none, the outcome must be reported with
-    /// [`answered`](Self::answered) or [`refused`](Self::refused).
-    pub(super) fn next(&mut self, room: &Room, max_bytes: usize) -> Vec<Key> {
+    /// [`Self::on_answer`] or [`Self::on_refusal`].
+    pub(super) fn start_next(&mut self, room: &Room, max_bytes: usize) -> Vec<Key> {
         let max_keys = MAX_OFFER_KEYS.min(max_bytes / MIN_MESSAGE);
         self.ranges.make_contiguous().sort_unstable_by_key(|range| Reverse(range.from));
         let mut keys = Vec::new();
@@ -94,15 +94,16 @@ impl Offers {
     }
 
     /// The peer refused an offer because it is busy or cannot store messages: nothing more is offered.
-    pub(super) fn refused(&mut self) {
+    pub(super) fn on_refusal(&mut self) {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.stop();
     }
 
     /// Records that `taken` of the offered messages were new to the peer, and returns how much that was.
     ///
-    /// If the caller does not find the number credible, it counts as nothing, and nothing more is offered.
-    pub(super) fn answered(&mut self, offered: Gain, taken: u32, credible: bool) -> Result<Gain, Abort> {
+    /// The number is not `credible` if the peer claims to have taken far more than the room holds. Then it counts as
+    /// nothing, and nothing more is offered.
+    pub(super) fn on_answer(&mut self, offered: Gain, taken: u32, credible: bool) -> Result<Gain, Abort> {
         self.in_flight = self.in_flight.saturating_sub(1);
         let messages = usize::try_from(taken).unwrap_or(usize::MAX);
         if messages > offered.messages {

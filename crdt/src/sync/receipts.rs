@@ -5,8 +5,8 @@
 //! as one.
 //!
 //! Peers are asked about messages written here since the start in the order of writing. So a single position per author
-//! is all that needs to be remembered. Peers are asked by key about anything else that somebody wants to know about,
-//! such as older messages.
+//! is all that needs to be remembered. Other messages, such as older ones, are *looked up*: peers are asked about
+//! each by its key. Peers are asked only while somebody *watches*, that is, has recently wanted to know.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,7 +32,7 @@ const WATCH_TIME: Duration = Duration::from_secs(10);
 /// time that nobody has confirmed anything new.
 const RETRY_DELAY: Duration = Duration::from_millis(25);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
-/// How many messages said here a peer is asked about at first, and while it lacks them. Long lists, repeated while it catches
+/// How many messages written here a peer is asked about at first, and while it lacks them. Long lists, repeated while it catches
 /// up, would fill a slow link.
 const MIN_ASKED_KEYS: usize = 16;
 
@@ -53,8 +53,8 @@ pub(super) struct Receipts {
     looked_up: BTreeMap<Key, LookedUp>,
     /// How many of these each author's node has confirmed.
     confirmed_lookups: BTreeMap<AuthorId, usize>,
-    /// How many lookups there have been.
-    last_lookup: u64,
+    /// Counts the calls of [`Self::watch`].
+    last_watch: u64,
     /// Until then, somebody wants to know.
     watched_until: Duration,
     /// No peer is asked before this time.
@@ -68,8 +68,8 @@ pub(super) struct Receipts {
 /// A message that peers are asked about by key.
 #[derive(Debug, Default)]
 struct LookedUp {
-    /// The number of the lookup that last requested it.
-    last_lookup: u64,
+    /// The number of the last call of [`Receipts::watch`] that named it.
+    last_watch: u64,
     /// The authors whose nodes have it on disk.
     holders: BTreeSet<AuthorId>,
 }
@@ -112,7 +112,7 @@ impl Receipts {
     }
 
     /// Whether nothing was written here, or an author who `counts` has confirmed all of it.
-    pub(super) fn delivered(&self, counts: impl Fn(&AuthorId) -> bool) -> bool {
+    pub(super) fn is_delivered(&self, counts: impl Fn(&AuthorId) -> bool) -> bool {
         let all = self.said.len();
         let has_all = |(author, confirmed): (&AuthorId, &usize)| *confirmed == all && counts(author);
         all == 0 || (!self.overflowed && self.confirmed.iter().any(has_all))
@@ -126,10 +126,10 @@ impl Receipts {
     /// Notes that somebody wants to know about the messages written here since the start, and about these others.
     pub(super) fn watch(&mut self, now: Duration, keys: Vec<Key>) {
         self.watched_until = now + WATCH_TIME;
-        self.last_lookup += 1;
+        self.last_watch += 1;
         for key in keys {
             let new = !self.looked_up.contains_key(&key);
-            self.looked_up.entry(key).or_default().last_lookup = self.last_lookup;
+            self.looked_up.entry(key).or_default().last_watch = self.last_watch;
             if new && self.looked_up.len() > MAX_LOOKED_UP {
                 self.drop_oldest_lookup();
             }
@@ -143,7 +143,7 @@ impl Receipts {
 
     /// Drops the message that was requested longest ago.
     fn drop_oldest_lookup(&mut self) {
-        let oldest = self.looked_up.iter().min_by_key(|(_, looked_up)| looked_up.last_lookup).map(|(key, _)| *key);
+        let oldest = self.looked_up.iter().min_by_key(|(_, looked_up)| looked_up.last_watch).map(|(key, _)| *key);
         let Some(oldest) = oldest else { return };
         let forgotten = self.looked_up.remove(&oldest).unwrap_or_default();
         for author in forgotten.holders {
@@ -177,8 +177,9 @@ impl Receipts {
 
     /// The authors whose nodes have confirmed that they have the message, as far as they were asked.
     pub(super) fn holders(&self, key: Key) -> impl Iterator<Item = AuthorId> + '_ {
-        let at = self.places.get(&key).copied();
-        let of_said = at.into_iter().flat_map(|at| {
+        // An author who has confirmed n messages of `said` has those at the positions below n.
+        let place = self.places.get(&key).copied();
+        let of_said = place.into_iter().flat_map(|at| {
             self.confirmed.iter().filter(move |(_, confirmed)| **confirmed > at).map(|(author, _)| *author)
         });
         of_said.chain(self.looked_up.get(&key).into_iter().flat_map(|looked_up| looked_up.holders.iter().copied()))
@@ -190,7 +191,7 @@ impl Receipts {
         self.first_to_ask(author) < self.stored || confirmed_lookups < self.looked_up.len()
     }
 
-    /// The position in `said` from which on the author's node is asked: behind what it has confirmed. If there is no space
+    /// The position in `said` from which on the author's node is asked: after what it has confirmed. If there is no space
     /// for another author's receipts, a new author starts at the end, and so is asked about nothing.
     fn first_to_ask(&self, author: &AuthorId) -> usize {
         let of_new_author = if self.confirmed.len() < MAX_HOLDERS { 0 } else { self.stored };
@@ -218,8 +219,9 @@ impl Receipts {
         self.fruitless_rounds += 1;
     }
 
-    /// Returns the keys to ask a peer about, if there are any. Its last answer confirmed `last_confirmed` messages.
-    pub(super) fn ask(
+    /// Returns the keys to ask a peer about, if there are any, and notes that it is asked.
+    /// Its last answer confirmed `last_confirmed` messages.
+    pub(super) fn start_request(
         &mut self,
         peer: &Peer,
         author: AuthorId,
@@ -243,7 +245,7 @@ impl Receipts {
 
     /// Takes a peer's answer, one bit for each key, and reports what is new in it. If the peer will not answer, `bits` and
     /// the result are `None`.
-    pub(super) fn answered(
+    pub(super) fn on_answer(
         &mut self,
         now: Duration,
         peer: &Peer,

@@ -13,7 +13,7 @@ use crate::{RoomId, id::sha256};
 
 /// Length of the nonce at the start of a sealed frame, in bytes.
 const NONCE_LEN: usize = 24;
-/// By how many bytes sealing lengthens a gossip frame: the nonce before it and the authentication tag behind it.
+/// By how many bytes sealing lengthens a gossip frame: the nonce before it and the authentication tag after it.
 pub const SEAL_LEN: usize = NONCE_LEN + 16;
 
 /// The key that encrypts a room's gossip with XChaCha20-Poly1305 (draft-irtf-cfrg-xchacha-03, RFC 8439).

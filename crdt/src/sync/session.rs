@@ -46,10 +46,10 @@ pub(super) const ANSWER_COST: usize = 1024;
 ///
 /// Until then only [`REGIONS_ON_TRUST`] regions are asked about at once, the newest first. This is enough for the tree
 /// of a correct peer: two levels of it cost a fifth of this limit, however much differs there.
-const MAX_SEARCH: usize = 64 * 1024;
-/// How many bytes of tree nodes a peer can have in credit, thanks to new messages.
-const MAX_SEARCH_EARNED: usize = 1024 * 1024;
-/// How many regions may be asked about at once without any credit.
+const INITIAL_SEARCH_BUDGET: usize = 64 * 1024;
+/// New messages earn a peer the right to send more tree nodes, up to this many bytes.
+const MAX_SEARCH_BUDGET: usize = 1024 * 1024;
+/// How many regions may be asked about at once before the peer has earned anything.
 const REGIONS_ON_TRUST: usize = 4;
 /// What the summaries in an answer cost: a [`Summary::Keys`] without its list, a [`Summary::Branch`], and the most
 /// for one region, in bytes.
@@ -126,6 +126,7 @@ pub(super) enum SessionRequest {
     Nodes(Vec<Prefix>),
     Fetch(Vec<Want>),
     Piece(Piece),
+    /// With what the peer gains if all of the offer is new to it.
     Offer(Gain),
 }
 
@@ -135,14 +136,14 @@ pub(super) struct Session {
     pub(super) handle: u32,
     short: Shortener,
     pub(super) upper: Timestamp,
-    /// The count and fingerprint sent in the last hello. Zeros before the first one.
-    told: (u64, Fingerprint),
-    /// The newest message that this hello covered.
-    told_last: Option<Key>,
+    /// This side's count and fingerprint, as last compared with the peer's. Zeros before the first hello.
+    compared: (u64, Fingerprint),
+    /// The newest message that the last hello covered.
+    newest_at_hello: Option<Key>,
     hello_count: u32,
     /// Whether the peers have just met. Then the other side is about to ask as well.
     pub(super) has_just_met: bool,
-    /// Pieces to be fetched page by page, from this peer or from others.
+    /// Newly found pieces, until the transfer takes them over to fetch them from this peer or from others.
     pub(super) pieces: Vec<Piece>,
     /// The ranges to fetch, by their first key and a serial number, which `want_serial` counts.
     wants: BTreeMap<(Key, u64), Want>,
@@ -180,8 +181,8 @@ impl Session {
             handle,
             short: Shortener { nonce },
             upper,
-            told: (0, Fingerprint([0; 32])),
-            told_last: None,
+            compared: (0, Fingerprint([0; 32])),
+            newest_at_hello: None,
             hello_count: 0,
             has_just_met: false,
             pieces: Vec::new(),
@@ -196,7 +197,7 @@ impl Session {
             debt,
             unvouched_bytes: 0,
             careful: false,
-            search_budget: MAX_SEARCH,
+            search_budget: INITIAL_SEARCH_BUDGET,
             regions_in_flight: 0,
             progress_at: now,
         }
@@ -208,14 +209,14 @@ impl Session {
     }
 
     /// Returns the next hello, up to the time `upper`, or `None` after [`MAX_HELLOS`] of them.
-    pub(super) fn hello(&mut self, room: &Room, upper: Timestamp) -> Option<RoomHello> {
+    pub(super) fn next_hello(&mut self, room: &Room, upper: Timestamp) -> Option<RoomHello> {
         self.hello_count += 1;
         self.upper = upper;
         self.moved_at_hello = self.received + self.offers.taken;
         self.overtaken = false;
         let (count, root) = room.index().root_to(&last_key(upper));
-        self.told = (count, root);
-        self.told_last = room.index().last_to(&last_key(upper));
+        self.compared = (count, root);
+        self.newest_at_hello = room.index().last_to(&last_key(upper));
         (self.hello_count <= MAX_HELLOS).then_some(RoomHello { handle: self.handle, upper, count, root })
     }
 
@@ -224,7 +225,7 @@ impl Session {
         self.hello_count == 1
     }
 
-    /// Whether all known work is done.
+    /// Whether all known work is done. Pieces do not count, because the transfer has taken them over.
     pub(super) fn is_done(&self) -> bool {
         self.in_flight == 0 && self.wants.is_empty() && self.offers.is_empty() && self.regions.is_empty()
     }
@@ -254,7 +255,7 @@ impl Session {
         if (difference.count, difference.root) == (own_count, own_root) {
             // The sets differed when the hello was sent, but are equal by now. Another hello compares any
             // messages beyond the upper end.
-            self.told = (own_count, own_root);
+            self.compared = (own_count, own_root);
             return Ok(if self.upper < Timestamp::MAX { AfterGreeting::Again } else { AfterGreeting::Equal });
         }
         let peer_holds_prefix =
@@ -273,10 +274,10 @@ impl Session {
         Ok(AfterGreeting::Differs)
     }
 
-    /// The range that a tail covers: everything behind the newest message held at the hello. Gossip may have brought
+    /// The range that a tail covers: everything after the newest message held at the hello. Gossip may have brought
     /// some of it since.
     pub(super) fn tail_range(&self) -> Piece {
-        Piece { from: self.told_last.map_or(Key::MIN, |key| key.next()), below: last_key(self.upper).next() }
+        Piece { from: self.newest_at_hello.map_or(Key::MIN, |key| key.next()), below: last_key(self.upper).next() }
     }
 
     /// Adds what remains of a range below its cuts to the wanted ranges.
@@ -306,16 +307,19 @@ impl Session {
         self.wants.insert((from, self.want_serial), want);
     }
 
-    /// Where the newest wanted range begins.
-    pub(super) fn newest_want(&self) -> Option<Key> {
-        self.wants.last_key_value().map(|((from, _), _)| *from)
+    pub(super) fn has_wants(&self) -> bool {
+        !self.wants.is_empty()
+    }
+
+    /// Whether every wanted range begins before this key.
+    pub(super) fn is_newer_than_wants(&self, key: Key) -> bool {
+        self.wants.last_key_value().is_none_or(|((from, _), _)| key > *from)
     }
 
     /// Whether a region to ask about is newer than all wanted ranges, and than the piece that starts at `piece_start`.
     pub(super) fn is_newest_a_region(&self, piece_start: Option<Key>) -> bool {
-        let newest_region = self.regions.last_key_value().map(|(from, _)| *from);
-        // `None` is less than any key.
-        newest_region > self.newest_want().max(piece_start)
+        let Some((region_start, _)) = self.regions.last_key_value() else { return false };
+        self.is_newer_than_wants(*region_start) && piece_start.is_none_or(|piece_start| *region_start > piece_start)
     }
 
     fn want_region(&mut self, region: Prefix, filter: Filter, excepted: Vec<Key>) {
@@ -356,15 +360,15 @@ impl Session {
         Some((SessionRequest::Fetch(asked), request))
     }
 
-    /// Returns the next question about where the sets differ.
+    /// Returns the next question about where the sets differ, for an answer of about `limit` bytes.
     ///
     /// Regions in which this side holds few keys need no question: everything except these keys becomes a range to
     /// fetch.
     pub(super) fn next_nodes(&mut self, room: &Room, limit: usize) -> Option<(SessionRequest, Request)> {
         let max_listed_keys = if self.regions.len() <= LONE_REGIONS { FEW_KEYS_OF_A_LONE_REGION } else { FEW_KEYS };
         let last = last_key(self.upper);
-        // The regions on trust, and as many more as the peer has earned.
-        let paid = self.search_budget.saturating_sub(MAX_SEARCH) / REGION_COST;
+        // Any budget above the initial one was earned by new messages, and pays for further regions.
+        let paid = self.search_budget.saturating_sub(INITIAL_SEARCH_BUDGET) / REGION_COST;
         let affordable = (REGIONS_ON_TRUST + paid).saturating_sub(self.regions_in_flight);
         let fitting_page = (limit / REGION_COST).max(REGIONS_ON_TRUST);
         let max_regions = REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(affordable).min(fitting_page);
@@ -474,7 +478,7 @@ impl Session {
         let last = last_key(self.upper);
         let (from, below) = self.bounds(region);
         let (inner_from, inner_below) = self.bounds(&branch.prefix);
-        // All keys that the peer has in the region begin with its node's prefix. So it lacks those before and behind.
+        // All keys that the peer has in the region begin with its node's prefix. So it lacks those before and after.
         self.offer(from, inner_from);
         self.offer(inner_below, below);
         for digit in 0..MAX_CHILDREN {
@@ -543,7 +547,7 @@ impl Session {
         Ok(())
     }
 
-    /// Whether nothing new has moved in either direction for too long.
+    /// Whether nothing new has moved in either direction for too long. `slack` is the extra time for a slow link.
     pub(super) fn is_stuck(&self, now: Duration, slack: Duration) -> bool {
         now > self.progress_at + PATIENCE + slack
     }
@@ -563,14 +567,14 @@ impl Session {
     }
 
     /// Counts `taken` messages of an offer, which the peer says were new to it, if that is credible.
-    pub(super) fn offer_answered(
+    pub(super) fn on_offer_answer(
         &mut self,
         now: Duration,
         offered: Gain,
         taken: u32,
         credible: bool,
     ) -> Result<(), Abort> {
-        let gain = self.offers.answered(offered, taken, credible)?;
+        let gain = self.offers.on_answer(offered, taken, credible)?;
         self.debt = self.debt.saturating_sub(gain.bytes * CREDIT_PER_NEW_BYTE);
         self.note_progress(now, gain);
         Ok(())
@@ -581,21 +585,24 @@ impl Session {
         if gain.messages > 0 {
             self.progress_at = now;
         }
-        self.search_budget = self.search_budget.saturating_add(gain.bytes * CREDIT_PER_NEW_BYTE).min(MAX_SEARCH_EARNED);
+        self.search_budget = self.search_budget.saturating_add(gain.bytes * CREDIT_PER_NEW_BYTE).min(MAX_SEARCH_BUDGET);
     }
 
     /// Whether anything new has moved in either direction since the last hello, or others have delivered wanted
     /// messages.
-    pub(super) fn exchanged(&self) -> bool {
+    pub(super) fn has_exchanged(&self) -> bool {
         self.overtaken || self.received + self.offers.taken > self.moved_at_hello
     }
 
-    /// Returns the fingerprint sent in the last hello, and whether it still matches this side's set. If the greeting
-    /// said "equal", the peer holds the same.
-    pub(super) fn told_fingerprint(&self, room: &Room) -> (Fingerprint, bool) {
-        let (_, fingerprint) = self.told;
-        let is_unchanged = room.index().root_to(&last_key(self.upper)) == self.told;
-        (fingerprint, is_unchanged)
+    /// The fingerprint that was last compared with the peer's.
+    pub(super) fn compared_fingerprint(&self) -> Fingerprint {
+        let (_, fingerprint) = self.compared;
+        fingerprint
+    }
+
+    /// Whether this side's set, up to the upper end, is still the one that was compared.
+    pub(super) fn is_comparison_current(&self, room: &Room) -> bool {
+        room.index().root_to(&last_key(self.upper)) == self.compared
     }
 }
 

@@ -13,7 +13,7 @@ use crate::{Key, Message, Room, Timestamp, index::Prefix};
 /// How many keys a range may have for an answerer to compare them with a list. Beyond that, the next hello finds the rest.
 const MAX_EXCEPTED: usize = 4096;
 
-/// A range to fetch. If its filter lists exceptions, `excepted` holds the keys behind those short hashes.
+/// A range to fetch. If its filter lists exceptions, `excepted` holds the keys for which those short hashes stand.
 ///
 /// When the range was found, this replica held none of the wanted messages. But an `Only` list may name held ones, if
 /// this replica had too many keys in the range to compare them with the peer's list.
@@ -68,7 +68,7 @@ impl Session {
     /// part once more, now with all its keys as exceptions.
     pub(super) fn ask_what_peer_lacks(&mut self, room: &Room, answered: &Want) {
         let Piece { from, below } = answered.piece(self.upper);
-        // The peer can lack only what this side held before the page.
+        // The peer can lack only what this side held before the page, which is what it has listed as exceptions.
         let held_any_before = answered.excepted.iter().any(|key| (from..below).contains(key));
         if held_any_before {
             let excepted = room.index().newest(&from, &below, MAX_EXCEPTED + 1);

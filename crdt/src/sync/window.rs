@@ -11,9 +11,9 @@ use crate::MAX_MESSAGE;
 
 /// The shortest page. A request and its framing cost some 500 bytes.
 pub(super) const MIN_PAGE: usize = 8 * 1024;
-/// The longest page on a long link. The transport lets one answer deliver only 256 KiB in a round trip.
+/// The longest page on a *long link*: one with a round trip of [`LONG_LINK`] or more.
+/// The transport lets one answer deliver only 256 KiB in a round trip.
 const LONG_LINK_PAGE: usize = 240 * 1024;
-/// The round trip from which a link counts as long.
 const LONG_LINK: Duration = Duration::from_millis(20);
 /// How many pages a window is divided into, unless they would be too short or too long.
 const PAGES_PER_WINDOW: usize = 4;
@@ -80,28 +80,29 @@ struct SentRequest {
 
 impl Window {
     /// The longest page to ask for or to offer now.
-    pub(super) fn page(&self) -> usize {
+    pub(super) fn page_limit(&self) -> usize {
         let pages = (self.bytes / MIN_PAGE).clamp(1, PAGES_PER_WINDOW);
         (self.bytes / pages).clamp(MIN_PAGE, if self.is_long() { LONG_LINK_PAGE } else { MAX_PAGE })
     }
 
     /// How many bytes one request is expected to move.
-    pub(super) fn expected(&self) -> usize {
-        self.page().max(self.oversize)
+    pub(super) fn bytes_per_request(&self) -> usize {
+        self.page_limit().max(self.oversize)
     }
 
     /// How many requests may be in flight.
-    pub(super) fn requests(&self) -> usize {
+    pub(super) fn max_requests(&self) -> usize {
         let keeps_page_limit = self.oversize == 0;
         // With one request the link idles for a round trip after each page. That matters unless a page takes far longer.
         let idling_matters = self.round_trip() * 20 > self.latency;
         let most = if self.is_long() { MAX_REQUESTS } else { PAGES_PER_WINDOW };
         let least = if keeps_page_limit && idling_matters { 2 } else { 1 };
-        (self.bytes / self.expected()).clamp(least, most)
+        (self.bytes / self.bytes_per_request()).clamp(least, most)
     }
 
-    /// The part of the window that is under way, rather than queued.
-    pub(super) fn under_way(&self) -> usize {
+    /// The bytes of the window that are travelling, rather than waiting in a queue. Of the target time,
+    /// [`MAX_QUEUE_TIME`] is spent waiting, and the window divides in the same proportion.
+    pub(super) fn travelling_bytes(&self) -> usize {
         scale(self.bytes, self.target() - MAX_QUEUE_TIME, self.target())
     }
 
@@ -111,7 +112,7 @@ impl Window {
     }
 
     /// Notes a request, and numbers it if it is a fetch.
-    pub(super) fn sent(&mut self, now: Duration, id: u64, request: &mut Request) {
+    pub(super) fn on_request(&mut self, now: Duration, id: u64, request: &mut Request) {
         if self.sent.len() >= MAX_SENT {
             self.sent.pop_front();
         }
@@ -125,29 +126,32 @@ impl Window {
             number: self.numbers.own,
             at: now,
             offered,
-            page_limit: self.page(),
+            page_limit: self.page_limit(),
             window: self.bytes,
             delivered: self.delivered,
         });
     }
 
     /// Takes an answer as a sample, even if its session is over: the link has carried it.
-    pub(super) fn answered(&mut self, now: Duration, id: u64, response: &Response) {
+    pub(super) fn on_answer(&mut self, now: Duration, id: u64, response: &Response) {
         let Some(position) = self.sent.iter().position(|sent| sent.id == id) else { return };
         let Some(sent) = self.sent.remove(position) else { return };
-        if matches!(response, Response::Page(_)) {
-            self.numbers.acknowledged = sent.number;
-        }
         let took = now.saturating_sub(sent.at);
         self.round_trip = Some(self.round_trip.map_or(took, |shortest| shortest.min(took)));
-        let bytes = sent.offered + length(response);
-        if matches!(response, Response::Page(_)) && bytes > sent.page_limit.max(MAX_MESSAGE) {
-            self.oversize = bytes;
+        let mut bytes = sent.offered + length(response);
+        if let Response::Page(page) = response {
+            self.numbers.acknowledged = sent.number;
+            // A single message may exceed any limit.
+            if bytes > sent.page_limit.max(MAX_MESSAGE) {
+                self.oversize = bytes;
+            }
+            // A full page ends before its limit if the next message is long. The unused space counts as delivered, because
+            // only delivered bytes let the window grow.
+            let is_full = !page.cuts.is_empty();
+            if is_full {
+                bytes += sent.page_limit.saturating_sub(bytes).min(MAX_MESSAGE);
+            }
         }
-        // A page ends before its limit if the next message is long. That must not keep the window from growing.
-        let is_full = matches!(response, Response::Page(page) if !page.cuts.is_empty());
-        let unused = if is_full { sent.page_limit.saturating_sub(bytes).min(MAX_MESSAGE) } else { 0 };
-        let bytes = bytes + unused;
         self.delivered = self.delivered.wrapping_add(bytes);
         // What was delivered while this request was open has shared the link with it.
         let in_flight = self.delivered.wrapping_sub(sent.delivered);
@@ -171,7 +175,8 @@ impl Window {
 
     /// Shrinks the window after a late answer.
     fn shrink(&mut self, took: Duration, window_when_sent: usize) {
-        // A large window overflows short queues. The lost packet delays all answers behind it by a round trip or two.
+        // A large window overflows short queues on the way. Resending the lost packet delays all later answers by a round
+        // trip or two. That is no time in a queue, so it does not count.
         let recovery = if self.bytes > LONG_LINK_PAGE { 2 * self.round_trip() } else { Duration::ZERO };
         let queued = took.saturating_sub(recovery);
         let target = self.target();
@@ -184,15 +189,15 @@ impl Window {
     fn grow(&mut self, sample: Sample, delivered: usize) {
         let Sample { took, in_flight } = sample;
         // If twice the bytes take about the same time, the link is not the bottleneck.
-        let is_idle =
+        let has_spare_capacity =
             self.quickest.is_some_and(|quickest| took <= quickest.took * 9 / 8 && in_flight >= 2 * quickest.in_flight);
-        let capacity = if is_idle { MAX_WINDOW } else { scale(in_flight, self.target(), took) };
+        let capacity = if has_spare_capacity { MAX_WINDOW } else { scale(in_flight, self.target(), took) };
         let grown = capacity.min(self.bytes + GROWTH * delivered);
         self.bytes = self.bytes.max(grown).min(MAX_WINDOW);
     }
 
     /// Begins again with the smallest window, because a request was not answered.
-    pub(super) fn lost(&mut self) {
+    pub(super) fn on_no_answer(&mut self) {
         self.bytes = 0;
     }
 
@@ -204,7 +209,7 @@ impl Window {
         self.round_trip() >= LONG_LINK
     }
 
-    /// How long a request should take.
+    /// How long a request should take: what it takes without a queue, and the allowed time in one.
     fn target(&self) -> Duration {
         let quickest = self.quickest.map_or(Duration::ZERO, |sample| sample.took.min(MAX_DISK_TIME));
         quickest.max(self.round_trip() * 3 / 2) + MAX_QUEUE_TIME

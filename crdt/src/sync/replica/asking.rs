@@ -11,7 +11,7 @@ use std::{
 use super::requests::{InFlight, Requests};
 use super::{
     Foreign, Gain, Origin,
-    schedule::{CATCHING_UP, SOON},
+    schedule::{CATCHING_UP_TIME, SHORT_WAIT},
     transfer::ActiveTransfer,
 };
 use crate::{
@@ -32,9 +32,9 @@ const FAR_BEHIND: u64 = 256;
 /// damaged.
 const MAX_TIMES_TAKEN: u64 = 2;
 
-/// Whose turn it is to start a transfer when this replica and a peer hold different sets.
+/// Who starts a transfer when this replica and a peer hold different sets.
 #[derive(Clone, Copy)]
-enum TransferTurn {
+enum Precedence {
     Own,
     PeerGoesFirst,
     PeerIsCatchingUp,
@@ -48,7 +48,7 @@ pub(super) struct PeerState {
     pub(super) entered: Option<EnteredPeer>,
     /// Whether the peer has answered as if this node had not entered. Either its room was restarted, or it has left. The
     /// answer to another enter shows which.
-    pub(super) forgot: bool,
+    pub(super) has_forgotten_this_node: bool,
     /// How often the peer forgot this node, or an enter was refused or not answered, since the peer last answered a hello.
     pub(super) failed_enters: u32,
     pub(super) session: Option<Session>,
@@ -56,7 +56,7 @@ pub(super) struct PeerState {
     pub(super) greet_at: Option<Duration>,
     /// Whether the next hello is the first since the peer entered, or since this replica resumed.
     pub(super) has_just_met: bool,
-    /// Rounds skip the peer until then, because a session led nowhere or because it has had its turn.
+    /// Rounds skip the peer until then, because a session led nowhere or because it has just led a transfer.
     pub(super) avoid_until: Duration,
     /// How many sessions in a row led nowhere.
     pub(super) futile_sessions: u32,
@@ -70,7 +70,7 @@ pub(super) struct PeerState {
     /// Until then, the peer is not asked to help with transfers, because it was of no help.
     pub(super) no_help_until: Duration,
     /// How many messages the peer says it holds.
-    pub(super) count: u64,
+    pub(super) claimed_count: u64,
     /// The fingerprint of the room when both sides were last found to hold the same.
     pub(super) agreed: Option<Fingerprint>,
     /// That agreement covers all commits up to this number. `None` once another session has begun.
@@ -82,15 +82,15 @@ pub(super) struct PeerState {
     /// How many fewer messages than this replica the peer held when it was last greeted.
     behind_by: u64,
     pub(super) window: Window,
-    /// How many messages said here the peer confirmed in its last answer.
+    /// How many messages written here the peer confirmed in its last answer.
     pub(super) last_confirmed: usize,
     /// When the peer entered the room.
     pub(super) entered_at: Duration,
     /// When it was last greeted.
     pub(super) greeted_at: Duration,
-    /// When it last had the turn to lead a transfer.
+    /// When it was last chosen to lead a transfer.
     pub(super) turn_at: Duration,
-    /// The longest answer to send to the peer, in bytes.
+    /// The longest answer to send to the peer, in bytes, if the driver has set a limit.
     pub(super) answer_limit: Option<usize>,
     /// The peer's debt in bytes at the time `debt_at`. A session in progress keeps its own count.
     pub(super) debt: usize,
@@ -100,7 +100,7 @@ pub(super) struct PeerState {
 impl PeerState {
     /// The peer's handle for the room, if both sides know that the other one has entered.
     pub(super) fn handle(&self) -> Option<u32> {
-        if self.forgot {
+        if self.has_forgotten_this_node {
             return None;
         }
         self.entered.as_ref().map(|entered| entered.handle)
@@ -141,10 +141,10 @@ pub(super) struct Asking {
     /// Whether some peer may hold something else.
     pub(super) may_differ: bool,
     pub(super) next_round: Duration,
-    /// Whether the last turn, while many waited, went to one of the peers that have been here longest.
+    /// Whether the last leader that was chosen among many peers was one of those that have been here longest.
     pub(super) last_turn_was_by_seniority: bool,
     /// When gossip last brought something new.
-    pub(super) heard_at: Option<Duration>,
+    pub(super) last_gossip_at: Option<Duration>,
     pub(super) hole_asks: VecDeque<HoleAsk>,
 }
 
@@ -160,23 +160,23 @@ impl Replica {
         let id = self.next_number();
         let mut until = self.now.mono + ANSWER_TIME;
         if let Some(state) = self.peers.get_mut(peer) {
-            state.window.sent(self.now.mono, id, &mut request);
+            state.window.on_request(self.now.mono, id, &mut request);
             until += state.window.slack();
         }
         self.asking.in_flight.add(id, peer.clone(), until, what);
         self.out.push(Output::Ask { peer: peer.clone(), id, request });
     }
 
-    pub(super) fn answered(&mut self, peer: &Peer, id: u64, response: Option<Response>) {
+    pub(super) fn on_response(&mut self, peer: &Peer, id: u64, response: Option<Response>) {
         if let Some(state) = self.peers.get_mut(peer) {
             match &response {
-                Some(response) => state.window.answered(self.now.mono, id, response),
-                None => state.window.lost(),
+                Some(response) => state.window.on_answer(self.now.mono, id, response),
+                None => state.window.on_no_answer(),
             }
         }
-        let Some(what) = self.asking.in_flight.answered(id, peer) else { return };
+        let Some(what) = self.asking.in_flight.take_answered(id, peer) else { return };
         match what {
-            InFlight::Enter => self.answered_enter(peer, response),
+            InFlight::Enter => self.on_enter_response(peer, response),
             InFlight::Holes(asked) => {
                 if let Some(Response::Page(page)) = response {
                     self.on_holes_page(peer, &asked, &page);
@@ -184,13 +184,13 @@ impl Replica {
             }
             InFlight::Have(asked) => {
                 let bits = if let Some(Response::Have(bits)) = &response { Some(&**bits) } else { None };
-                self.answered_have(peer, asked, bits);
+                self.on_have_response(peer, asked, bits);
             }
-            InFlight::Session(asked) => self.answered_in_session(peer, asked, response),
+            InFlight::Session(asked) => self.on_session_response(peer, asked, response),
         }
     }
 
-    fn answered_in_session(&mut self, peer: &Peer, asked: SessionRequest, response: Option<Response>) {
+    fn on_session_response(&mut self, peer: &Peer, asked: SessionRequest, response: Option<Response>) {
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
         session.in_flight -= 1;
 
@@ -211,18 +211,18 @@ impl Replica {
             (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.on_piece_page(peer, piece, &page),
             (SessionRequest::Offer(offered), Some(Response::Offered(taken))) => {
                 let credible = self.count_taken(peer, taken);
-                self.with_session(peer, |session, _| session.offer_answered(now, offered, taken, credible))
+                self.with_session(peer, |session, _| session.on_offer_answer(now, offered, taken, credible))
             }
             // The peer takes no offers now, but may still deliver what it has.
             (SessionRequest::Offer(_), Some(Response::Refused(Refusal::Busy))) => {
                 self.with_session(peer, |session, _| {
-                    session.offers.refused();
+                    session.offers.on_refusal();
                     Ok(())
                 })
             }
             (_, None | Some(Response::Refused(Refusal::Busy))) => {
                 self.put_off(peer);
-                return self.advance_transfer();
+                Ok(())
             }
             (_, Some(Response::Refused(Refusal::Unknown))) => {
                 self.enter_again(peer);
@@ -277,11 +277,11 @@ impl Replica {
         };
         let Some(state) = self.peers.get_mut(peer) else { return Ok(()) };
         state.failed_enters = 0;
-        state.count = peer_count;
+        state.claimed_count = peer_count;
 
-        // The turn is decided first, because the greeting changes the session, and its tail changes the room.
+        // Precedence is decided first, because the greeting changes the session, and its tail changes the room.
         let is_merely_behind = tail.is_some();
-        let Some(turn) = self.decide_turn(peer, is_merely_behind) else { return Ok(()) };
+        let Some(precedence) = self.decide_precedence(peer, is_merely_behind) else { return Ok(()) };
 
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
         let next_step = session.on_greeting(&self.room, greeting)?;
@@ -291,26 +291,26 @@ impl Replica {
         }
 
         match next_step {
-            AfterGreeting::Equal => self.synced(peer),
+            AfterGreeting::Equal => self.end_session_as_equal(peer),
             AfterGreeting::Again => self.send_hello(peer, Timestamp::MAX),
             AfterGreeting::LeaveToPeer => {
                 self.end_session(peer);
-                self.greet_later(peer, SOON);
+                self.greet_later(peer, SHORT_WAIT);
             }
-            AfterGreeting::Differs => self.start_or_defer_transfer(peer, turn),
+            AfterGreeting::Differs => self.start_or_defer_transfer(peer, precedence),
         }
         Ok(())
     }
 
     /// Decides who starts a transfer if the sets differ, and records how far the peer is behind. Returns `None` if there
     /// is no session with the peer. This replica `is_merely_behind` if its set is a prefix of the peer's.
-    fn decide_turn(&mut self, peer: &Peer, is_merely_behind: bool) -> Option<TransferTurn> {
+    fn decide_precedence(&mut self, peer: &Peer, is_merely_behind: bool) -> Option<Precedence> {
         let state = self.peers.get_mut(peer)?;
         let session = state.session.as_ref()?;
 
         // The peer's count ends at the session's upper end, too.
         let own_count = self.room.index().rank(&last_key(session.upper).next());
-        let behind_by = own_count.saturating_sub(state.count);
+        let behind_by = own_count.saturating_sub(state.claimed_count);
         let has_come_closer = behind_by < state.behind_by;
         state.behind_by = behind_by;
 
@@ -318,45 +318,45 @@ impl Replica {
         let is_fetching = has_come_closer || now < state.fetching_until;
         let is_catching_up = session.is_at_first_hello() && behind_by > FAR_BEHIND && is_fetching;
         if is_catching_up {
-            return Some(TransferTurn::PeerIsCatchingUp);
+            return Some(Precedence::PeerIsCatchingUp);
         }
 
         let has_other_leader = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader != *peer);
         if has_other_leader {
-            return Some(TransferTurn::AnotherPeerLeads);
+            return Some(Precedence::AnotherPeerLeads);
         }
 
         // If both sides discover the difference at once, they would do the same work twice.
-        let peer_has_begun = state.asking_at.is_some_and(|at| now < at + SOON);
+        let peer_has_begun = state.asking_at.is_some_and(|at| now < at + SHORT_WAIT);
         let peer_goes_first = if peer_has_begun {
-            // The peer continues. If this side has begun as well, the lower id does.
+            // The peer goes on. But if this side is past its first hello, both have begun, and the lower id goes on.
             session.is_at_first_hello() || *peer < self.me
         } else {
             // When they have just met, the one that holds less goes first, or else the lower id. A side that is merely
             // behind does not wait, because only it has work to do.
-            let peer_holds_less = (state.count, peer) < (own_count, &self.me);
+            let peer_holds_less = (state.claimed_count, peer) < (own_count, &self.me);
             session.has_just_met && !is_merely_behind && peer_holds_less
         };
-        if peer_goes_first { Some(TransferTurn::PeerGoesFirst) } else { Some(TransferTurn::Own) }
+        if peer_goes_first { Some(Precedence::PeerGoesFirst) } else { Some(Precedence::Own) }
     }
 
-    fn start_or_defer_transfer(&mut self, peer: &Peer, turn: TransferTurn) {
-        match turn {
-            TransferTurn::Own => self.start_transfer(peer),
-            TransferTurn::PeerGoesFirst => {
+    fn start_or_defer_transfer(&mut self, peer: &Peer, precedence: Precedence) {
+        match precedence {
+            Precedence::Own => self.start_transfer(peer),
+            Precedence::PeerGoesFirst => {
                 self.end_session(peer);
-                self.greet_later(peer, SOON);
+                self.greet_later(peer, SHORT_WAIT);
             }
             // Offers would bring the peer what it is already getting, and it alone knows how fast its link is.
-            TransferTurn::PeerIsCatchingUp => {
+            Precedence::PeerIsCatchingUp => {
                 self.end_session(peer);
                 if let Some(state) = self.peers.get_mut(peer) {
-                    state.fetching_until = state.fetching_until.max(self.now.mono + CATCHING_UP);
+                    state.fetching_until = state.fetching_until.max(self.now.mono + CATCHING_UP_TIME);
                 }
-                self.greet_later(peer, SOON);
+                self.greet_later(peer, SHORT_WAIT);
             }
             // The rounds come back to this peer when the other transfer is over.
-            TransferTurn::AnotherPeerLeads => self.end_session(peer),
+            Precedence::AnotherPeerLeads => self.end_session(peer),
         }
     }
 
@@ -387,10 +387,10 @@ impl Replica {
         let excused_bytes =
             self.session(peer).map_or(0, |session| session.overtaken_bytes(&self.room, answered, &messages));
         let gain = self
-            .merge(messages, Origin::Fetched(peer.clone()))
+            .merge_from_peer(messages, Origin::Fetched(peer.clone()))
             .map_err(|Foreign| Abort::Offence("a page of another room's messages"))?;
-        // An `Only` list may name messages that were held all along, so it does not show that others delivered anything.
-        // If it counted as progress, a peer that takes nothing would be offered the same again and again.
+        // Being overtaken counts as progress, and keeps the session going. But an `Only` list may name messages that were
+        // held all along, so it does not show that others have delivered anything.
         let was_all_missing = |want: &Want| matches!(want.range.filter, Filter::Except(_));
         let overtaken = excused_bytes > 0 && answered.iter().any(was_all_missing);
         if overtaken {
@@ -411,15 +411,15 @@ impl Replica {
     /// charged at once.
     fn on_holes_page(&mut self, peer: &Peer, asked: &[Key], page: &Page) {
         let Ok(mut messages) = Message::decode_all(&page.messages) else {
-            return self.offence(peer, "a page of malformed messages");
+            return self.report_offence(peer, "a page of malformed messages");
         };
         // `asked` descends, so the comparison is reversed.
         messages.retain(|message| asked.binary_search_by(|key| message.key().cmp(key)).is_ok());
         // A message that the page repeats counts once.
         let received_sizes: BTreeMap<Key, usize> =
             messages.iter().map(|message| (message.key(), message.bytes().len())).collect();
-        if self.merge(messages, Origin::Fetched(peer.clone())).is_err() {
-            return self.offence(peer, "a page of another room's messages");
+        if self.merge_from_peer(messages, Origin::Fetched(peer.clone())).is_err() {
+            return self.report_offence(peer, "a page of another room's messages");
         }
         // The peer is not to blame if it has none of the messages, if others have delivered them by now, or if the
         // messages that vouch for them have not arrived yet.
@@ -436,7 +436,7 @@ impl Replica {
     }
 
     /// Ends a session that found both sides to hold the same messages.
-    fn synced(&mut self, peer: &Peer) {
+    fn end_session_as_equal(&mut self, peer: &Peer) {
         let root = self.room.fingerprint();
         let from_helpers = match &self.asking.transfer {
             Some(transfer) if transfer.leader == *peer => transfer.from_helpers,
@@ -445,13 +445,14 @@ impl Replica {
         if let Some(state) = self.peers.get_mut(peer) {
             state.futile_sessions = 0;
             if let Some(session) = &state.session {
-                let (fingerprint, unchanged) = session.told_fingerprint(&self.room);
-                if unchanged {
+                // Messages that have come since the comparison may be new to the peer.
+                if session.is_comparison_current(&self.room) {
                     state.agreed = Some(root);
                     state.agreed_through = Some(self.last_number);
                 }
                 let received = session.received + from_helpers;
                 let sent = session.offers.taken;
+                let fingerprint = session.compared_fingerprint();
                 self.out.push(Output::Synced { peer: peer.clone(), received, sent, fingerprint });
             }
         }
@@ -468,7 +469,7 @@ impl Replica {
         if fit.is_empty() {
             // The store could not read them.
             self.end_session(peer);
-            return self.greet_later(peer, SOON);
+            return self.greet_later(peer, SHORT_WAIT);
         }
         session.offers.put_back(rest);
         let offered = Gain { messages: fit.len(), bytes: encoded.iter().map(Vec::len).sum(), unvouched_bytes: 0 };

@@ -34,6 +34,7 @@ impl Commits {
     pub(super) fn pop(&mut self, through: u64) -> Option<(Vec<Message>, Origin)> {
         let PendingCommit { messages, origin, .. } = self.queue.pop_front_if(|commit| commit.number <= through)?;
         self.bytes -= size(&messages);
+        // Clearing is faster than removing the keys one by one.
         if self.queue.is_empty() {
             self.keys.clear();
         } else {

@@ -35,7 +35,8 @@ impl Replica {
             if let Some(entered) = &state.entered
                 && self.crowd.earliest_receipt_request(peer) <= self.now.mono
             {
-                let Some((asked, keys)) = self.receipts.ask(peer, entered.author, state.last_confirmed) else {
+                let Some((asked, keys)) = self.receipts.start_request(peer, entered.author, state.last_confirmed)
+                else {
                     continue;
                 };
                 let have = Have { handle: entered.handle, keys: List::cut(keys) };
@@ -48,8 +49,8 @@ impl Replica {
     }
 
     /// Handles the answer to a have request: one bit per key, or `None` if the peer will not answer.
-    pub(super) fn answered_have(&mut self, peer: &Peer, asked: AskedReceipts, bits: Option<&[u8]>) {
-        let answer = self.receipts.answered(self.now.mono, peer, asked, bits, &mut self.out);
+    pub(super) fn on_have_response(&mut self, peer: &Peer, asked: AskedReceipts, bits: Option<&[u8]>) {
+        let answer = self.receipts.on_answer(self.now.mono, peer, asked, bits, &mut self.out);
         let Some(Confirmation { held, lacking }) = answer else { return };
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.last_confirmed = held;

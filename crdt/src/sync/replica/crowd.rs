@@ -18,8 +18,8 @@ use std::{
 use super::Origin;
 use crate::{Key, Message, sync::Peer};
 
-/// By how much sync may overtake gossip without showing that gossip has failed.
-pub(super) const GRACE: Duration = Duration::from_millis(500);
+/// If sync brings a message first, its gossip has this long to follow. Otherwise gossip counts as having failed.
+pub(super) const GOSSIP_GRACE: Duration = Duration::from_millis(500);
 /// How many messages may wait for their gossip. With more, it has failed.
 const MAX_UNHEARD: usize = 64;
 /// How long gossip is given to reach a crowd, for each of its peers, before they are asked for receipts.
@@ -37,8 +37,8 @@ pub(super) struct Crowd {
     last_own_commit: u64,
     /// Until then, distant peers are not asked for receipts. They would answer that they lack what is on its way.
     spreading_until: Duration,
-    /// When a peer was last greeted without a reason to think that it holds something else.
-    pub(super) sampled_at: Duration,
+    /// When a peer was last greeted although it is believed to hold the same messages.
+    pub(super) spot_checked_at: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +54,7 @@ impl Crowd {
         let previous = peers.range(..me).next_back().or(peers.last()).cloned();
         self.neighbours.clear();
         for peer in [next, previous].into_iter().flatten() {
-            // In a ring of two, the next peer is also the previous one.
+            // With a single peer, the next one is also the previous one.
             let is_new = peers.remove(&peer);
             if is_new {
                 self.neighbours.push(peer);
@@ -67,13 +67,13 @@ impl Crowd {
         self.neighbours.contains(peer)
     }
 
-    /// Whether anything is presumed of any peer.
+    /// Whether the crowd has peers besides the neighbours. Only of those is anything presumed.
     pub(super) fn is_large(&self) -> bool {
         !self.distant.is_empty()
     }
 
     /// Notes the messages of a commit.
-    pub(super) fn added(&mut self, now: Duration, number: u64, messages: &[Message], origin: &Origin) {
+    pub(super) fn note_commit(&mut self, now: Duration, number: u64, messages: &[Message], origin: &Origin) {
         let gossip_may_follow = self.is_large() && self.unheard.len() + messages.len() <= MAX_UNHEARD;
         match origin {
             Origin::Gossip(_) => {}
@@ -84,14 +84,14 @@ impl Crowd {
             }
             Origin::Fetched(_) | Origin::Offer(..) | Origin::Import => {
                 self.last_missed_commit = number;
-                // All peers are greeted now, which covers the earlier commits too.
+                // Now nothing is presumed of any peer until it is greeted, so the earlier messages need not wait for gossip.
                 self.unheard.clear();
             }
         }
     }
 
     /// Notes the messages of a gossip frame.
-    pub(super) fn heard(&mut self, messages: &[Message]) {
+    pub(super) fn note_gossip(&mut self, messages: &[Message]) {
         if self.awaits_gossip() {
             for message in messages {
                 self.unheard.remove(&message.key());
@@ -105,7 +105,7 @@ impl Crowd {
 
     /// Stops waiting for gossip that is overdue.
     pub(super) fn expire(&mut self, now: Duration) {
-        let overdue = self.unheard.extract_if(.., |_, unheard| unheard.synced_at + GRACE <= now);
+        let overdue = self.unheard.extract_if(.., |_, unheard| unheard.synced_at + GOSSIP_GRACE <= now);
         for (_, unheard) in overdue {
             self.last_missed_commit = self.last_missed_commit.max(unheard.commit);
         }
@@ -113,14 +113,14 @@ impl Crowd {
 
     /// Whether a peer is presumed to have everything that was added after the commit `agreed`. `has_own` tells whether it has
     /// confirmed all own messages.
-    pub(super) fn presumes(&self, peer: &Peer, agreed: u64, has_own: impl FnOnce() -> bool) -> bool {
+    pub(super) fn is_presumed_equal(&self, peer: &Peer, agreed: u64, has_own: impl FnOnce() -> bool) -> bool {
         self.distant.contains(peer)
             && agreed >= self.last_missed_commit
             && (agreed >= self.last_own_commit || has_own())
     }
 
     /// Notes that own messages are published now.
-    pub(super) fn published(&mut self, now: Duration) {
+    pub(super) fn note_published(&mut self, now: Duration) {
         let time = SPREAD_TIME_PER_PEER * u32::try_from(self.distant.len()).unwrap_or(u32::MAX);
         // Between two waits lies a gap of the same length. Otherwise an author who keeps posting would never get to ask.
         if now >= self.spreading_until + time {

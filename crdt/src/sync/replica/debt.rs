@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{asking::PeerState, requests::InFlight, schedule::SOON, transfer::ActiveTransfer};
+use super::{asking::PeerState, requests::InFlight, schedule::SHORT_WAIT, transfer::ActiveTransfer};
 use crate::sync::{
     Peer, Replica,
     session::{self, Abort, Session, SessionRequest},
@@ -18,7 +18,7 @@ const PENALTY_TIME: Duration = Duration::from_secs(60);
 const FORGIVEN_BYTES_PER_MS: usize = 26;
 
 impl PeerState {
-    /// Takes what is left of the debt, so that a new session continues the count.
+    /// Returns what is not forgiven yet of the debt, and leaves none here: the caller continues the count.
     pub(super) fn take_debt(&mut self, now: Duration) -> usize {
         let forgiven = FORGIVEN_BYTES_PER_MS.saturating_mul(now.saturating_sub(self.debt_at).as_millis() as usize);
         std::mem::take(&mut self.debt).saturating_sub(forgiven)
@@ -29,12 +29,12 @@ impl PeerState {
         self.debt_at = now;
     }
 
-    /// How much of the debt may only be due to the order in which the peer was asked, because even valid messages can
-    /// arrive before those that vouch for them.
+    /// How much of the debt is excused: the bytes of unvouched messages, if the peer is within its limit without them.
+    /// Even a correct peer can send messages before those that vouch for them, depending on the order of the requests.
     ///
     /// This is excused only once, or a liar would never owe anything. The next session is *careful*: it asks strictly newest
     /// first, and excuses nothing.
-    fn excusable(&self, abort: Abort) -> usize {
+    fn excusable_debt(&self, abort: Abort) -> usize {
         let Some(session) = &self.session else { return 0 };
         if abort != Abort::Fruitless || session.careful {
             return 0;
@@ -62,15 +62,15 @@ impl PeerState {
 impl Replica {
     /// Puts off a peer that is busy or does not answer. It is greeted again after those that wait for their turn.
     pub(super) fn put_off(&mut self, peer: &Peer) {
-        let led = self.is_leader(peer);
-        let waiting = if led { self.waiting_peers() } else { Vec::new() };
+        // Listed while this peer still has its session, so that it is not among them.
+        let waiting = if self.is_leader(peer) { self.waiting_peers() } else { Vec::new() };
         self.end_session(peer);
         if let Some(state) = self.peers.get_mut(peer) {
-            state.no_help_until = state.no_help_until.max(self.now.mono + SOON);
+            state.no_help_until = state.no_help_until.max(self.now.mono + SHORT_WAIT);
             // Stop waiting for the peer to finish its fetching: it may be waiting for this side in the same way.
             state.fetching_until = Duration::ZERO;
         }
-        self.greet_later(peer, SOON);
+        self.greet_later(peer, SHORT_WAIT);
         if self.asking.transfer.is_none() && !waiting.is_empty() {
             self.pass_turn(std::slice::from_ref(peer), waiting);
         }
@@ -84,7 +84,7 @@ impl Replica {
         }
         let now = self.now.mono;
         let is_helper = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader != *peer);
-        let excused = self.peers.get(peer).map_or(0, |state| state.excusable(abort));
+        let excused = self.peers.get(peer).map_or(0, |state| state.excusable_debt(abort));
         self.end_turn(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.no_help_until = now + PENALTY_TIME;
@@ -94,13 +94,13 @@ impl Replica {
             if excused > 0 {
                 state.debt = state.debt.saturating_sub(excused);
                 state.careful_until = now + PENALTY_TIME;
-                self.greet_later(peer, SOON);
+                self.greet_later(peer, SHORT_WAIT);
             } else if is_to_blame {
                 state.penalize(now);
             }
         }
         if let Abort::Offence(why) = abort {
-            self.offence(peer, why);
+            self.report_offence(peer, why);
         }
         self.advance_transfer();
     }
@@ -120,7 +120,7 @@ impl Replica {
         let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::take_was_helped);
         let Some(state) = self.peers.get_mut(peer) else { return };
         let Some(session) = &mut state.session else { return };
-        let exchanged = helped || session.exchanged();
+        let exchanged = helped || session.has_exchanged();
         let upper = session.upper.max(horizon);
         if exchanged && !session.offers.is_stopped {
             state.futile_sessions = 0;
@@ -133,18 +133,18 @@ impl Replica {
     fn give_up_search(&mut self, peer: &Peer) {
         let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::take_was_helped);
         let session = self.session(peer);
-        let exchanged = helped || session.is_some_and(Session::exchanged);
+        let exchanged = helped || session.is_some_and(Session::has_exchanged);
         self.back_off(peer, exchanged);
     }
 
-    /// Backs off from a peer that claimed a difference but showed none, or that gets the same messages from others. Unless
+    /// Backs off from a peer that claimed a difference but showed none, or that takes little of what it is offered. Unless
     /// any messages were `exchanged`, the wait doubles each time.
     fn back_off(&mut self, peer: &Peer, exchanged: bool) {
         let Some(state) = self.peers.get_mut(peer) else { return };
         let futile_sessions = if exchanged { 0 } else { state.futile_sessions.saturating_add(1) };
-        let wait = (SOON * (1 << futile_sessions.min(6))).min(PENALTY_TIME);
-        // A peer that does not take what it is offered may lack a future-dated message that vouches for it. So this counts
-        // as futile in any case, which makes `start_session` begin the next session without an upper end.
+        let wait = (SHORT_WAIT * (1 << futile_sessions.min(6))).min(PENALTY_TIME);
+        // After a futile session, the next one includes future-dated messages. That is needed even if messages were
+        // exchanged: a peer that refuses some offers may lack a future-dated message that vouches for them.
         state.futile_sessions = futile_sessions.max(1);
         state.avoid_until = self.now.mono + wait;
         self.end_session(peer);

@@ -1,12 +1,12 @@
 //! Connecting, disconnecting, and proving to each other that both peers belong to the room.
 
-use super::{asking::EnteredPeer, requests::InFlight, schedule::SOON};
+use super::{asking::EnteredPeer, requests::InFlight, schedule::SHORT_WAIT};
 use crate::{
     AuthorId,
     sync::{Enter, Output, Peer, Refusal, Replica, Request, Response, proof, verify_peer},
 };
 
-/// The longest wait before a peer that does not answer an enter is asked again, in units of [`SOON`].
+/// The longest wait before a peer that does not answer an enter is asked again, in units of [`SHORT_WAIT`].
 const MAX_ENTER_WAIT: u32 = 30;
 
 /// How many times in a row a peer that has forgotten this node is sent another enter without a wait.
@@ -28,7 +28,7 @@ impl Replica {
         self.asking.hole_asks.retain(|ask| ask.peer != *peer);
         for what in self.asking.in_flight.cancel(|asked, _| asked == peer) {
             if let InFlight::Have(asked) = what {
-                self.answered_have(peer, asked, None);
+                self.on_have_response(peer, asked, None);
             }
         }
     }
@@ -52,23 +52,23 @@ impl Replica {
         // before the peer opened the room.
         self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Enter));
         let state = self.peers.entry(peer.clone()).or_default();
-        let new = state.entered.as_ref().is_none_or(|entered| (entered.handle, entered.author) != (handle, author));
+        let is_new = state.entered.as_ref().is_none_or(|entered| (entered.handle, entered.author) != (handle, author));
         if state.entered.is_none() {
             state.entered_at = self.now.mono;
             state.greeted_at = self.now.mono;
             state.turn_at = self.now.mono;
         }
         state.entered = Some(EnteredPeer { handle, author });
-        let forgot = std::mem::take(&mut state.forgot);
-        if new {
+        let had_forgotten = std::mem::take(&mut state.has_forgotten_this_node);
+        if is_new {
             self.out.push(Output::Entered { peer: peer.clone(), author });
         }
-        if new || forgot {
+        if is_new || had_forgotten {
             self.greet_anew(peer);
         }
     }
 
-    pub(super) fn answered_enter(&mut self, peer: &Peer, response: Option<Response>) {
+    pub(super) fn on_enter_response(&mut self, peer: &Peer, response: Option<Response>) {
         match response {
             Some(Response::Entered(answer)) => {
                 let proven = answer.proof == proof(&self.room_id(), peer, &self.me)
@@ -76,7 +76,7 @@ impl Replica {
                 if proven {
                     self.note_entered(peer, answer.handle, answer.author);
                 } else {
-                    self.offence(peer, "an answer to an enter without proof");
+                    self.report_offence(peer, "an answer to an enter without proof");
                 }
             }
             Some(Response::Refused(Refusal::Unknown)) => self.note_absent(peer),
@@ -84,10 +84,10 @@ impl Replica {
                 let Some(state) = self.peers.get_mut(peer) else { return };
                 state.failed_enters = state.failed_enters.saturating_add(1);
                 // For a peer that has not entered, `greet_later` schedules another enter.
-                let wait = SOON * state.failed_enters.min(MAX_ENTER_WAIT);
+                let wait = SHORT_WAIT * state.failed_enters.min(MAX_ENTER_WAIT);
                 self.greet_later(peer, wait);
             }
-            Some(_) => self.offence(peer, "an answer of another kind than the question"),
+            Some(_) => self.report_offence(peer, "an answer of another kind than the question"),
         }
     }
 
@@ -96,9 +96,9 @@ impl Replica {
         self.clocks.forget(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.entered = None;
-            state.forgot = false;
+            state.has_forgotten_this_node = false;
             state.agreed = None;
-            state.count = 0;
+            state.claimed_count = 0;
         }
     }
 
@@ -110,11 +110,11 @@ impl Replica {
     pub(super) fn enter_again(&mut self, peer: &Peer) {
         self.end_session(peer);
         let Some(state) = self.peers.get_mut(peer) else { return };
-        state.forgot = true;
+        state.has_forgotten_this_node = true;
         state.failed_enters = state.failed_enters.saturating_add(1);
         match state.failed_enters {
             0..=PROMPT_ENTERS => self.enter(peer),
-            failures => self.greet_later(peer, SOON * failures.min(MAX_ENTER_WAIT)),
+            failures => self.greet_later(peer, SHORT_WAIT * failures.min(MAX_ENTER_WAIT)),
         }
     }
 }

@@ -51,7 +51,7 @@ impl Replica {
         let messages: Vec<Message> = Message::decode_each(bytes).into_iter().flatten().collect();
         let malformed = bytes.len() - messages.len();
         let before = self.out.len();
-        let Merged { gain, duplicates, unauthentic, foreign } = self.merge_any(messages, Origin::Import);
+        let Merged { gain, duplicates, unauthentic, foreign } = self.merge(messages, Origin::Import);
         let imported = Imported {
             new: gain.messages as u64,
             known: duplicates as u64,

@@ -138,13 +138,13 @@ impl Replica {
         match input {
             Input::PeerUp(peer) => self.peer_up(peer),
             Input::PeerDown(peer) => self.peer_down(&peer),
-            Input::Asked { peer, ticket, request } => self.asked(peer, ticket, request),
-            Input::Answered { peer, id, response } => self.answered(&peer, id, response),
+            Input::Asked { peer, ticket, request } => self.on_request(peer, ticket, request),
+            Input::Answered { peer, id, response } => self.on_response(&peer, id, response),
             Input::Frame { peer, ticket, bytes } => self.on_frame(peer, ticket, &bytes),
             Input::Say { ticket, said } => self.post(ticket, said),
             Input::Import { ticket, messages } => self.import(ticket, &messages),
             Input::Read { id, bodies } => self.on_read(id, bodies),
-            Input::Committed { through } => self.committed(through),
+            Input::Committed { through } => self.on_committed(through),
             Input::WatchReceipts { of } => self.watch_receipts(&of),
             Input::Pause(paused) => self.pause(paused),
             Input::Tick => self.tick(),
@@ -190,12 +190,12 @@ impl Replica {
 
     /// Whether some author's node has confirmed that it has on disk every message written here since the start.
     pub fn delivered(&self) -> bool {
-        self.receipts.delivered(|_any_author| true)
+        self.receipts.is_delivered(|_any_author| true)
     }
 
     /// Like [`Replica::delivered`], but the other devices of this node's author do not count.
     pub fn delivered_to_others(&self) -> bool {
-        self.receipts.delivered(|author| *author != self.room.own_author())
+        self.receipts.is_delivered(|author| *author != self.room.own_author())
     }
 
     /// The authors whose nodes have confirmed that they have a message on disk, or `None` if this room does not hold
@@ -255,7 +255,7 @@ impl Replica {
         self.last_number
     }
 
-    pub(super) fn offence(&mut self, peer: &Peer, why: &'static str) {
+    pub(super) fn report_offence(&mut self, peer: &Peer, why: &'static str) {
         self.out.push(Output::Offence { peer: peer.clone(), why });
     }
 
@@ -277,50 +277,51 @@ impl Replica {
         let verdict = if self.paused { Verdict::Ignore } else { self.merge_frame(&peer, bytes) };
         self.out.push(Output::Verdict { ticket, verdict });
         if verdict == Verdict::Reject {
-            self.offence(&peer, "a malformed frame of gossip");
+            self.report_offence(&peer, "a malformed frame of gossip");
         }
     }
 
-    /// Merges the messages of a gossip frame, and decides whether the frame is relayed.
+    /// Merges the messages of a gossip frame, and decides whether the frame is forwarded.
     fn merge_frame(&mut self, peer: &Peer, bytes: &[u8]) -> Verdict {
         if bytes.len() > MAX_GOSSIP {
             return Verdict::Reject;
         }
         let Ok(messages) = Message::decode_all(bytes) else { return Verdict::Reject };
-        self.crowd.heard(&messages);
+        self.crowd.note_gossip(&messages);
 
-        // No correct node publishes messages of others, so it never mixes authors. Such a frame would spread through
-        // the mesh, charged to the author of its first message.
+        // A correct node publishes only one author's messages in a frame. Nodes charge a frame to the author of its first
+        // message, so a forwarded mixed frame would use up that author's share of gossip.
         let mixes_authors = messages.windows(2).any(|pair| pair[0].author() != pair[1].author());
         if mixes_authors {
             let is_foreign = messages.iter().any(|message| message.room() != self.room_id());
             return if is_foreign { Verdict::Reject } else { Verdict::Ignore };
         }
 
-        let Ok(gain) = self.merge(messages, Origin::Gossip(peer.clone())) else { return Verdict::Reject };
+        let Ok(gain) = self.merge_from_peer(messages, Origin::Gossip(peer.clone())) else { return Verdict::Reject };
         if gain.messages == 0 {
             return Verdict::Ignore;
         }
-        self.asking.heard_at = Some(self.now.mono);
+        self.asking.last_gossip_at = Some(self.now.mono);
         self.new_in_frame = gain.bytes;
 
-        // One new message must not carry a frame full of old ones through the whole mesh.
+        // One new message must not carry a frame full of old ones to every peer.
         let is_mostly_new = 2 * gain.bytes >= bytes.len();
         if is_mostly_new { Verdict::Accept } else { Verdict::Ignore }
     }
 
     /// Merges messages from a peer, and returns how much was new. If some are of another room, the others are still merged.
-    pub(super) fn merge(&mut self, messages: Vec<Message>, origin: Origin) -> Result<Gain, Foreign> {
-        let merged = self.merge_any(messages, origin);
+    pub(super) fn merge_from_peer(&mut self, messages: Vec<Message>, origin: Origin) -> Result<Gain, Foreign> {
+        let merged = self.merge(messages, origin);
         if merged.foreign > 0 { Err(Foreign) } else { Ok(merged.gain) }
     }
 
     /// Merges messages. All messages that were not written here enter the room through this function.
-    pub(super) fn merge_any(&mut self, messages: Vec<Message>, origin: Origin) -> Merged {
+    pub(super) fn merge(&mut self, messages: Vec<Message>, origin: Origin) -> Merged {
         let merge = self.room.merge(messages);
         let new = &merge.commit.messages;
         let bytes = new.iter().map(|message| message.bytes().len()).sum();
         let gain = Gain { messages: new.len(), bytes, unvouched_bytes: merge.unauthentic_bytes };
+        // An offer is part of a session of the peer, which brings the older messages next. An import has no peer to ask.
         if let Origin::Gossip(peer) | Origin::Fetched(peer) = &origin
             && !merge.commit.claims_added.is_empty()
         {
@@ -336,25 +337,25 @@ impl Replica {
     /// Hands a commit to the store.
     fn commit(&mut self, commit: Commit, origin: Origin) {
         let number = self.next_number();
-        self.crowd.added(self.now.mono, number, &commit.messages, &origin);
+        self.crowd.note_commit(self.now.mono, number, &commit.messages, &origin);
         self.note_room_changed();
         self.commits.push(number, commit.messages.clone(), origin);
         self.out.push(Output::Commit { number, commit });
         if Bug::AcknowledgesUnsynced.is_planted() {
-            self.committed(number);
+            self.on_committed(number);
         }
     }
 
     /// Handles commits that are now on disk: answers those who wait for them, and publishes own messages, which must
     /// not leave the node any earlier.
-    fn committed(&mut self, through: u64) {
+    fn on_committed(&mut self, through: u64) {
         let mut own = Vec::new();
         while let Some((messages, origin)) = self.commits.pop(through) {
             let from = match origin {
                 Origin::Posted(ticket, error) => {
                     own.extend_from_slice(&messages);
                     self.receipts.note_stored(self.now.mono, messages.len());
-                    self.crowd.published(self.now.mono);
+                    self.crowd.note_published(self.now.mono);
                     self.out.push(Output::Said { ticket, messages: messages.clone(), error });
                     None
                 }

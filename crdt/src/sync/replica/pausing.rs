@@ -1,7 +1,7 @@
 //! Pausing: a replica accepts no messages for a while, because its store cannot write.
 //!
 //! While it is paused, no message enters the room, so there is nothing to commit. It still serves what it holds. Gossip
-//! frames are neither accepted nor relayed, because a node that relays a message must be able to serve a copy of it.
+//! frames are neither accepted nor forwarded, because a node that forwards a message must be able to serve a copy of it.
 //! Offers are refused as busy. The replica requests no messages either, since it would have to discard them. When it
 //! resumes, it says hello to every peer, which finds whatever it missed.
 

@@ -36,7 +36,7 @@ impl Requests {
     }
 
     /// Ends a request. Returns `None` if the answer is too late or from another peer.
-    pub(super) fn answered(&mut self, id: u64, peer: &Peer) -> Option<InFlight> {
+    pub(super) fn take_answered(&mut self, id: u64, peer: &Peer) -> Option<InFlight> {
         if self.by_id.get(&id)?.peer != *peer {
             return None;
         }

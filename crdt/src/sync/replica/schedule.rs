@@ -1,7 +1,8 @@
 //! When a replica contacts its peers, and which one it chooses.
 //!
 //! A *round* is a regular moment at which the replica greets some peers. Apart from the rounds, it greets a particular peer
-//! when there is a reason: the peer has just entered, was busy, or lacks a message.
+//! when there is a reason: the peer has just entered, was busy, or lacks a message. Rounds are *busy* while some peer may
+//! hold something else, and *quiet* otherwise.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -11,7 +12,7 @@ use super::requests::Requests;
 use super::{
     MAX_UNCOMMITTED,
     asking::{Asking, HoleAsk, PeerState},
-    crowd::GRACE,
+    crowd::GOSSIP_GRACE,
     requests::InFlight,
 };
 use crate::{
@@ -29,15 +30,14 @@ const BUSY_ROUND: Duration = Duration::from_secs(2);
 pub(super) const QUIET_ROUND: Duration = Duration::from_secs(30);
 /// In each round, one in this many of the peers that may hold something else is greeted.
 pub(super) const PEERS_PER_HELLO: usize = 8;
-/// How many of the peers that have been in the room longest get turns of their own, while more than [`PEERS_PER_HELLO`]
-/// peers may hold something else.
-const LONGEST_HERE: usize = 8;
+/// How many of the peers that have been in the room longest are *seniors*. Among many peers, these get turns of their own.
+const MAX_SENIORS: usize = 8;
 /// How long a peer is left alone after it was busy, failed to answer, or was running a session of its own.
-pub(super) const SOON: Duration = Duration::from_secs(1);
+pub(super) const SHORT_WAIT: Duration = Duration::from_secs(1);
 /// How long a peer that has more to fetch is left to do so. On a slow link, its next request may take that long.
-const FETCHING: Duration = Duration::from_secs(30);
+const FETCHING_TIME: Duration = Duration::from_secs(30);
 /// How long a peer is left alone that was seen to catch up through others.
-pub(super) const CATCHING_UP: Duration = Duration::from_secs(8);
+pub(super) const CATCHING_UP_TIME: Duration = Duration::from_secs(8);
 /// How long to wait for a missing message that others refer to before requesting it. It may already be on its way.
 const HOLE_PATIENCE: Duration = Duration::from_millis(300);
 /// How many requests for holes may wait, to all peers and to one. Anti-entropy finds the remaining messages.
@@ -57,7 +57,7 @@ impl Asking {
             may_differ: true,
             next_round: now.mono + jittered(BUSY_ROUND, rng),
             last_turn_was_by_seniority: false,
-            heard_at: None,
+            last_gossip_at: None,
             hole_asks: VecDeque::new(),
         }
     }
@@ -74,14 +74,14 @@ impl Replica {
         if !self.asking.may_differ {
             self.asking.may_differ = true;
             // If sync has brought a message before gossip did, look soon: nobody else in a crowd may notice that gossip failed.
-            let wait = if self.crowd.awaits_gossip() { GRACE } else { jittered(BUSY_ROUND, &mut self.rng) };
+            let wait = if self.crowd.awaits_gossip() { GOSSIP_GRACE } else { jittered(BUSY_ROUND, &mut self.rng) };
             self.asking.next_round = self.asking.next_round.min(self.now.mono + wait);
         }
     }
 
     /// Whether the peer is presumed to hold what this replica holds. See [`super::crowd`].
-    pub(super) fn presumes(&self, peer: &Peer, state: &PeerState) -> bool {
-        // A receipt names an author, who may have several nodes.
+    pub(super) fn is_presumed_equal(&self, peer: &Peer, state: &PeerState) -> bool {
+        // A receipt names an author. It is known to be from this peer only if the author has no other node here.
         let has_one_node = |author| self.peers().filter(|(_, other)| *other == author).count() == 1;
         let has_confirmed_own_messages = || {
             state
@@ -89,7 +89,9 @@ impl Replica {
                 .as_ref()
                 .is_some_and(|entered| self.receipts.has_all(&entered.author) && has_one_node(entered.author))
         };
-        state.agreed_through.is_some_and(|agreed| self.crowd.presumes(peer, agreed, has_confirmed_own_messages))
+        state
+            .agreed_through
+            .is_some_and(|agreed| self.crowd.is_presumed_equal(peer, agreed, has_confirmed_own_messages))
     }
 
     /// Says hello to a peer as soon as [`PeerState::next_hello_at`] allows, which may be now.
@@ -137,7 +139,8 @@ impl Replica {
         state.greeted_at = self.now.mono;
         // Nothing is presumed of the peer until the two are found equal again, even if this session breaks off.
         state.agreed_through = None;
-        // Future-dated messages come last, unless sessions lead nowhere without them: they may vouch for others.
+        // The first hello normally leaves out future-dated messages. After a failed session it includes them, because they may
+        // vouch for the messages that could not be accepted.
         let careful = state.careful_until > self.now.mono;
         let needs_future = state.futile_sessions > 0 || careful;
         let upper = if needs_future && !Bug::OnlyToTheHorizon.is_planted() { Timestamp::MAX } else { horizon };
@@ -156,7 +159,7 @@ impl Replica {
 
     pub(super) fn send_hello(&mut self, peer: &Peer, upper: Timestamp) {
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
-        match session.hello(&self.room, upper) {
+        match session.next_hello(&self.room, upper) {
             // The session has used up its hellos. A later round goes on.
             None => self.end_session(peer),
             Some(hello) => {
@@ -178,7 +181,7 @@ impl Replica {
     /// session is started until it says hello again.
     pub(super) fn note_fetching(&mut self, peer: &Peer) {
         if let Some(state) = self.peers.get_mut(peer) {
-            state.fetching_until = self.now.mono + FETCHING;
+            state.fetching_until = self.now.mono + FETCHING_TIME;
         }
     }
 
@@ -193,17 +196,17 @@ impl Replica {
 
     pub(super) fn tick(&mut self) {
         let now = self.now.mono;
-        // A tick this late means that the computer was asleep, so that no peer could deliver anything.
+        // A tick this late means that the computer was asleep. The peers are not to blame that nothing arrived meanwhile.
         if now > self.asking.next_round + BUSY_ROUND {
             for session in self.peers.values_mut().filter_map(|state| state.session.as_mut()) {
                 session.excuse_delay(now);
             }
         }
         for (id, peer) in self.asking.in_flight.overdue(now) {
-            self.answered(&peer, id, None);
+            self.on_response(&peer, id, None);
         }
         self.abort_stuck_sessions();
-        self.take_turns();
+        self.pass_turn_if_due();
         self.ask_for_holes();
         if self.asking.next_round <= now {
             self.start_round();
@@ -220,18 +223,9 @@ impl Replica {
     /// time, however many there are.
     fn start_round(&mut self) {
         let now = self.now.mono;
-        let root = self.room.fingerprint();
         self.crowd.expire(now);
-        let mut candidates: Vec<Peer> = Vec::new();
-        let mut settled: Vec<Peer> = Vec::new();
-        for (peer, state) in self.peers.iter().filter(|(_, state)| state.is_available(now)) {
-            let agreed = state.agreed == Some(root) || (Bug::AgreedForEver.is_planted() && state.agreed.is_some());
-            if agreed || self.presumes(peer, state) {
-                settled.push(peer.clone());
-            } else {
-                candidates.push(peer.clone());
-            }
-        }
+        let (equal_peers, mut candidates) = self.available_peers_by_agreement();
+
         let was_quiet = !self.asking.may_differ;
         self.asking.may_differ = !candidates.is_empty() || self.crowd.awaits_gossip();
         // A peer that is fetching keeps the rounds busy, but is left to finish.
@@ -241,15 +235,32 @@ impl Replica {
             self.start_session(peer);
         }
 
-        // A lively crowd has no quiet rounds, and both neighbours may lie. So it needs spot checks all the same.
-        let is_overdue = self.crowd.is_large() && now >= self.crowd.sampled_at + QUIET_ROUND;
+        // In a crowd that keeps posting, no round is quiet, and only the neighbours are greeted. Both may lie, so another
+        // peer is checked now and then.
+        let is_spot_check_due = self.crowd.is_large() && now >= self.crowd.spot_checked_at + QUIET_ROUND;
         let is_quiet = was_quiet && !self.asking.may_differ;
-        if !settled.is_empty() && (is_overdue || is_quiet) {
-            self.greet_one_of(&settled);
+        if !equal_peers.is_empty() && (is_spot_check_due || is_quiet) {
+            self.greet_one_of(&equal_peers);
         }
 
         self.asking.next_round = self.time_of_next_round();
         self.greet_some_of(candidates);
+    }
+
+    /// Returns the available peers that are believed to hold the same messages, and those that may hold something else.
+    fn available_peers_by_agreement(&self) -> (Vec<Peer>, Vec<Peer>) {
+        let root = self.room.fingerprint();
+        let mut equal_peers = Vec::new();
+        let mut others = Vec::new();
+        for (peer, state) in self.peers.iter().filter(|(_, state)| state.is_available(self.now.mono)) {
+            let agreed = state.agreed == Some(root) || (Bug::AgreedForEver.is_planted() && state.agreed.is_some());
+            if agreed || self.is_presumed_equal(peer, state) {
+                equal_peers.push(peer.clone());
+            } else {
+                others.push(peer.clone());
+            }
+        }
+        (equal_peers, others)
     }
 
     fn time_of_next_round(&mut self) -> Duration {
@@ -264,12 +275,12 @@ impl Replica {
     }
 
     /// Greets one of the peers that are believed to hold the same messages, as a spot check.
-    fn greet_one_of(&mut self, settled: &[Peer]) {
+    fn greet_one_of(&mut self, equal_peers: &[Peer]) {
         let now = self.now.mono;
-        self.crowd.sampled_at = now;
-        let shared_choice = self.rhythm.and_then(|rhythm| rhythm.choose(now, settled));
-        let at = shared_choice.unwrap_or_else(|| self.random_position(settled));
-        self.start_session(&settled[at]);
+        self.crowd.spot_checked_at = now;
+        let shared_choice = self.rhythm.and_then(|rhythm| rhythm.choose(now, equal_peers));
+        let at = shared_choice.unwrap_or_else(|| self.random_position(equal_peers));
+        self.start_session(&equal_peers[at]);
     }
 
     /// Greets one in [`PEERS_PER_HELLO`] of the peers that may hold something else.
@@ -306,7 +317,7 @@ impl Replica {
         if seniors_only {
             // The peer's id breaks ties, so that the same peers are considered each time even if many arrived at once.
             places.sort_by_key(|at| state(at).map(|state| (state.entered_at, peers.get(*at))));
-            places.truncate(LONGEST_HERE);
+            places.truncate(MAX_SENIORS);
         }
         // `min_by_key` takes the first of equals, so a random rotation breaks ties.
         let start = random_offset % places.len().max(1);

@@ -42,36 +42,23 @@ impl Reading {
 }
 
 impl Replica {
-    pub(super) fn asked(&mut self, peer: Peer, ticket: Ticket, request: Request) {
-        if let Request::Enter(enter) = request {
-            return self.asked_enter(peer, ticket, &enter);
-        }
-        if self.peers.get(&peer).is_none_or(|state| state.entered.is_none()) {
-            let refused = match request {
-                Request::Hello(hello) => {
-                    let rooms = hello.rooms.iter().map(|_| RoomGreeting::Refused(Refusal::Unknown)).collect();
-                    Response::Hello(Greeting { clock: self.now.wall_ms, rooms: List::cut(rooms) })
-                }
-                _ => Response::Refused(Refusal::Unknown),
-            };
-            self.out.push(Output::Answer { ticket, response: refused });
-            return;
-        }
+    pub(super) fn on_request(&mut self, peer: Peer, ticket: Ticket, request: Request) {
+        let has_entered = self.peers.get(&peer).is_some_and(|state| state.entered.is_some());
         match request {
-            // Answered above.
-            Request::Enter(_) => {}
-            Request::Hello(hello) => self.asked_hello(&peer, ticket, &hello),
+            Request::Enter(enter) => self.serve_enter(peer, ticket, &enter),
+            _ if !has_entered => self.refuse_as_unknown(ticket, &request),
+            Request::Hello(hello) => self.serve_hello(&peer, ticket, &hello),
             Request::Nodes(nodes) => {
                 self.note_asking(&peer);
                 match answer::summarize(self.room.index(), &nodes, self.answer_limit(&peer)) {
                     Ok(summaries) => self.answer(ticket, Response::Nodes(summaries)),
-                    Err(answer::Malformed) => self.malformed(&peer, ticket, "a malformed question for nodes"),
+                    Err(answer::Malformed) => self.refuse_as_malformed(&peer, ticket, "a malformed question for nodes"),
                 }
             }
-            Request::Fetch(fetch) => self.asked_fetch(&peer, ticket, &fetch),
+            Request::Fetch(fetch) => self.serve_fetch(&peer, ticket, &fetch),
             Request::Offer(offer) => match Message::decode_all(&offer.messages) {
-                Ok(messages) => self.asked_offer(&peer, ticket, messages),
-                Err(_) => self.malformed(&peer, ticket, "an offer of malformed messages"),
+                Ok(messages) => self.serve_offer(&peer, ticket, messages),
+                Err(_) => self.refuse_as_malformed(&peer, ticket, "an offer of malformed messages"),
             },
             Request::Have(have) => {
                 // A message that is not on disk yet could still be lost, so it does not count.
@@ -89,19 +76,31 @@ impl Replica {
         self.out.push(Output::Answer { ticket, response });
     }
 
-    fn malformed(&mut self, peer: &Peer, ticket: Ticket, why: &'static str) {
-        self.answer(ticket, Response::Refused(Refusal::Malformed));
-        self.offence(peer, why);
+    fn refuse_as_unknown(&mut self, ticket: Ticket, request: &Request) {
+        let response = match request {
+            // A hello can name several rooms, so it is refused room by room.
+            Request::Hello(hello) => {
+                let rooms = hello.rooms.iter().map(|_| RoomGreeting::Refused(Refusal::Unknown)).collect();
+                Response::Hello(Greeting { clock: self.now.wall_ms, rooms: List::cut(rooms) })
+            }
+            _ => Response::Refused(Refusal::Unknown),
+        };
+        self.answer(ticket, response);
     }
 
-    fn asked_enter(&mut self, peer: Peer, ticket: Ticket, enter: &Enter) {
+    fn refuse_as_malformed(&mut self, peer: &Peer, ticket: Ticket, why: &'static str) {
+        self.answer(ticket, Response::Refused(Refusal::Malformed));
+        self.report_offence(peer, why);
+    }
+
+    fn serve_enter(&mut self, peer: Peer, ticket: Ticket, enter: &Enter) {
         let room = self.room_id();
         let proven = enter.topic == room.topic()
             && enter.proof == proof(&room, &peer, &self.me)
             && verify_peer(self.room.verifier(), &enter.author, &peer, &enter.signature);
         if !proven {
             self.answer(ticket, Response::Refused(Refusal::Denied));
-            return self.offence(&peer, "an enter without proof");
+            return self.report_offence(&peer, "an enter without proof");
         }
         let entered = Entered {
             handle: self.handle,
@@ -113,17 +112,17 @@ impl Replica {
         self.note_entered(&peer, enter.handle, enter.author);
     }
 
-    fn asked_hello(&mut self, peer: &Peer, ticket: Ticket, hello: &Hello) {
+    fn serve_hello(&mut self, peer: &Peer, ticket: Ticket, hello: &Hello) {
         self.clocks.heard(self.now, peer, hello.clock);
         let [room] = &*hello.rooms else {
-            return self.malformed(peer, ticket, "a hello to several rooms at once");
+            return self.refuse_as_malformed(peer, ticket, "a hello to several rooms at once");
         };
         let is_serving =
             !self.reading.is_empty() || self.peers.values().any(|state| state.fetching_until > self.now.mono);
         let (greeting, tail) = answer::greeting(self.room.index(), room, is_serving);
         let root = self.room.fingerprint();
         if let Some(state) = self.peers.get_mut(peer) {
-            state.count = room.count;
+            state.claimed_count = room.count;
             // A new hello shows that the peer has finished fetching.
             state.fetching_until = Duration::ZERO;
             if let RoomGreeting::Equal(later_messages) = greeting
@@ -148,14 +147,13 @@ impl Replica {
         self.answer(ticket, Response::Hello(greeting));
     }
 
-    fn asked_fetch(&mut self, peer: &Peer, ticket: Ticket, fetch: &Fetch) {
-        // A fetch of single keys only requests messages that others refer to. It is not part of a session that would
-        // also remove other differences.
+    fn serve_fetch(&mut self, peer: &Peer, ticket: Ticket, fetch: &Fetch) {
+        // Only a session fetches ranges. A fetch of single keys fills holes, outside of any session.
         if fetch.items.iter().any(|item| matches!(item, Wanted::Range(_))) {
             self.note_asking(peer);
         }
         let Ok(plan) = answer::plan(self.room.index(), fetch) else {
-            return self.malformed(peer, ticket, "a malformed fetch");
+            return self.refuse_as_malformed(peer, ticket, "a malformed fetch");
         };
         if plan.keys.is_empty() {
             let page = plan.finish(self.room.index(), Vec::new());
@@ -166,15 +164,15 @@ impl Replica {
         self.start_reading(peer, ticket, keys, limit, Reading::Page(ticket, plan));
     }
 
-    fn asked_offer(&mut self, peer: &Peer, ticket: Ticket, messages: Vec<Message>) {
+    fn serve_offer(&mut self, peer: &Peer, ticket: Ticket, messages: Vec<Message>) {
         if self.paused || self.commits.bytes() > self.backlog_limit_for_offers() {
             return self.answer(ticket, Response::Refused(Refusal::Busy));
         }
         if messages.iter().any(|message| message.room() != self.room_id()) {
-            return self.malformed(peer, ticket, "an offer of another room's messages");
+            return self.refuse_as_malformed(peer, ticket, "an offer of another room's messages");
         }
-        // If any message is new, `committed` answers once it is on disk.
-        if let Ok(Gain { messages: 0, .. }) = self.merge(messages, Origin::Offer(peer.clone(), ticket)) {
+        // If any message is new, `on_committed` answers once it is on disk.
+        if let Ok(Gain { messages: 0, .. }) = self.merge_from_peer(messages, Origin::Offer(peer.clone(), ticket)) {
             self.answer(ticket, Response::Offered(0));
         }
     }
@@ -195,7 +193,7 @@ impl Replica {
         self.peers.get(peer).and_then(|state| state.answer_limit).unwrap_or(MAX_PAGE)
     }
 
-    /// Reads messages from the store to offer them to a peer.
+    /// Reads messages from the store to offer them to a peer. The peer's window limits these reads, so none is refused.
     pub(super) fn read_for_offer(&mut self, peer: &Peer, nonce: u64, keys: Vec<Key>, max_bytes: usize) {
         debug_assert!(keys.len() <= MAX_OFFER_KEYS, "an offer is one page");
         self.read_keys(peer, keys.clone(), max_bytes, Reading::Offer(nonce, keys));
@@ -239,6 +237,7 @@ impl Replica {
                 } else {
                     Response::Page(plan.finish(self.room.index(), encoded))
                 };
+                // Cuts mean that more remains to be fetched.
                 if matches!(&response, Response::Page(page) if !page.cuts.is_empty()) {
                     self.note_fetching(&peer);
                 }

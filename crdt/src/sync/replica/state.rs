@@ -46,7 +46,7 @@ impl Replica {
         let mut agreed = false;
         for state in entered {
             agreed |= state.agreed.is_some();
-            of = of.max(state.count);
+            of = of.max(state.claimed_count);
         }
         match &self.asking.transfer {
             Some(_) => SyncState::CatchingUp { held, of },
@@ -63,7 +63,7 @@ impl Replica {
     pub fn is_settled(&self) -> bool {
         let root = self.room.fingerprint();
         let settled = |peer: &Peer, state: &PeerState| {
-            let agrees = state.entered.is_none() || state.agreed == Some(root) || self.presumes(peer, state);
+            let agrees = state.entered.is_none() || state.agreed == Some(root) || self.is_presumed_equal(peer, state);
             agrees && state.session.is_none() && state.next_hello_at().is_none()
         };
         self.commits.is_empty()

@@ -9,7 +9,7 @@
 //! Memory use is bounded: the pages in flight over all peers are limited, nothing more is requested while too many
 //! bytes wait for the store, and ranges are not divided any further while many pieces wait.
 //!
-//! *New messages go first.* A message that arrives by gossip is stored behind everything that arrived before it. So
+//! *New messages go first.* A message that arrives by gossip is stored after everything that arrived before it. So
 //! while gossip brings new messages, only one full page is requested at a time, besides what is under way on a long
 //! link, and not before the previous one is on disk. New messages then wait for one page at most, and the replica still
 //! catches up with a room that fills faster than anybody can read.
@@ -34,20 +34,22 @@ use crate::{
 const PIECES_FOR_HELPER: usize = 2;
 /// How many peers can help with a transfer.
 const MAX_HELPERS: usize = 2;
-/// How long a transfer continues while other peers wait that may hold something else. Without a limit, a peer that
-/// delivers little at a time could keep the others away.
+/// With more waiting peers than this, turns get shorter, and the next leader is no longer chosen at random.
+const FEW_WAITING: usize = PEERS_PER_HELLO;
+/// A *turn*: how long a transfer continues while other peers wait that may hold something else. Without a limit, a peer
+/// that delivers little at a time could keep the others away.
 const TURN: Duration = Duration::from_secs(20);
 /// How long the peers of a transfer are left alone after their turn.
 const REST_AFTER_TURN: Duration = Duration::from_secs(4);
-/// How long all turns take together while more than [`PEERS_PER_HELLO`] peers wait. But no turn is shorter than
+/// How long all turns take together while more than [`FEW_WAITING`] peers wait. But no turn is shorter than
 /// [`SHORT_TURN`].
 const ALL_TURNS_TIME: Duration = Duration::from_secs(80);
 const SHORT_TURN: Duration = Duration::from_secs(2);
 /// For how long after gossip brought something new the room counts as talking. Meanwhile, new messages take precedence
 /// over fetching history.
-const TALKING: Duration = Duration::from_secs(1);
+const TALKING_TIME: Duration = Duration::from_secs(1);
 /// How many bytes may wait for the store in a talking room before nothing more is fetched, and before offers are
-/// refused. The next new message is stored behind them.
+/// refused. The next new message is stored after them.
 const UNCOMMITTED_WHILE_TALKING: usize = 128 * 1024;
 const OFFERED_WHILE_TALKING: usize = 2 * 1024 * 1024;
 
@@ -122,8 +124,7 @@ impl ActiveTransfer {
         was_helped
     }
 
-    /// Takes the newest piece.
-    fn take(&mut self) -> Option<Piece> {
+    fn take_newest_piece(&mut self) -> Option<Piece> {
         self.pieces.pop_last().map(|(from, below)| Piece { from, below })
     }
 }
@@ -197,7 +198,7 @@ impl Replica {
         for helper in transfer.helpers.clone() {
             self.ask_helper(&helper);
         }
-        self.finish_transfer();
+        self.greet_leader_if_done();
     }
 
     /// How many session requests are in flight to a peer.
@@ -209,23 +210,24 @@ impl Replica {
     fn may_ask(&self, peer: &Peer) -> bool {
         let Some(transfer) = &self.asking.transfer else { return false };
         let Some(state) = self.peers.get(peer) else { return false };
-        let bytes_in_flight =
-            |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.expected()) * self.in_flight_to(peer);
+        let bytes_in_flight = |peer: &Peer| {
+            self.peers.get(peer).map_or(0, |state| state.window.bytes_per_request()) * self.in_flight_to(peer)
+        };
         let peers = transfer.peers();
         let window = &state.window;
         let bytes_of_peer = bytes_in_flight(peer);
         let bytes_of_all: usize = peers.iter().map(bytes_in_flight).sum();
-        let max_requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
-        let max_bytes = if self.is_talking() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
+        let max_requests = if self.is_careful(peer) { 1 } else { window.max_requests() };
+        let max_bytes = if self.is_talking() { MAX_PAGE.max(window.travelling_bytes()) } else { MAX_WINDOW };
         self.in_flight_to(peer) < max_requests
-            && bytes_of_peer + window.expected() <= MAX_WINDOW / peers.len()
-            && bytes_of_all + window.expected() <= max_bytes
+            && bytes_of_peer + window.bytes_per_request() <= MAX_WINDOW / peers.len()
+            && bytes_of_all + window.bytes_per_request() <= max_bytes
             && !self.is_behind()
     }
 
-    /// Whether gossip has brought something new within the last [`TALKING`].
+    /// Whether gossip has brought something new within the last [`TALKING_TIME`].
     fn is_talking(&self) -> bool {
-        self.asking.heard_at.is_some_and(|at| self.now.mono < at + TALKING)
+        self.asking.last_gossip_at.is_some_and(|at| self.now.mono < at + TALKING_TIME)
     }
 
     /// How many bytes may wait for the store before offers are refused.
@@ -257,50 +259,49 @@ impl Replica {
     fn ask_leader(&mut self, peer: &Peer) {
         while self.may_ask(peer) {
             let Some(state) = self.peers.get_mut(peer) else { return };
-            let page = state.window.page();
+            let page_limit = state.window.page_limit();
             let Some(session) = &mut state.session else { return };
             let transfer = self.asking.transfer.as_ref();
             let newest_piece = transfer.and_then(|transfer| transfer.pieces.keys().next_back()).copied();
 
             // A careful session goes strictly newest first, even if that means asking about the tree before fetching.
             let must_search_first = session.careful && session.is_newest_a_region(newest_piece);
-            if must_search_first && let Some((asked, request)) = session.next_nodes(&self.room, page) {
+            if must_search_first && let Some((asked, request)) = session.next_nodes(&self.room, page_limit) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
                 continue;
             }
 
-            // Fetch a piece of the transfer or the session's own ranges, whichever is newer. `None` is less than any key.
-            let is_piece_next = newest_piece > session.newest_want();
+            // Fetch a piece of the transfer or the session's own ranges, whichever is newer.
+            let is_piece_next = newest_piece.is_some_and(|start| session.is_newer_than_wants(start));
             if is_piece_next {
                 self.ask_piece(peer);
                 continue;
             }
-            if let Some((asked, request)) = session.next_fetch(&self.room, page) {
+            if let Some((asked, request)) = session.next_fetch(&self.room, page_limit) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
                 continue;
             }
 
-            if session.offers.may_go() {
-                let keys = session.offers.next(&self.room, page);
+            if session.offers.may_start_next() {
+                let keys = session.offers.start_next(&self.room, page_limit);
                 if !keys.is_empty() {
                     session.in_flight += 1;
                     let nonce = session.nonce();
-                    self.read_for_offer(peer, nonce, keys, page);
+                    self.read_for_offer(peer, nonce, keys, page_limit);
                 }
                 continue;
             }
 
-            if let Some((asked, request)) = session.next_nodes(&self.room, page) {
+            if let Some((asked, request)) = session.next_nodes(&self.room, page_limit) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
                 continue;
             }
 
             // Without a request, `next_nodes` may still have turned regions into ranges, which the next iteration fetches.
-            let has_ranges = session.newest_want().is_some();
-            if !has_ranges {
+            if !session.has_wants() {
                 return;
             }
         }
@@ -310,7 +311,8 @@ impl Replica {
         while self.may_ask(peer) && self.asking.transfer.as_ref().is_some_and(|transfer| !transfer.pieces.is_empty()) {
             self.ask_piece(peer);
         }
-        // Release an idle helper, unless it is idle only because the store's queue is full.
+        // Release an idle helper, unless it is idle only because the store's queue is full. The lower limit of a talking
+        // room is no reason to keep it, because such a room takes no helpers.
         if self.in_flight_to(peer) == 0 && self.commits.bytes() < MAX_UNCOMMITTED {
             self.end_session(peer);
         }
@@ -318,9 +320,9 @@ impl Replica {
 
     fn ask_piece(&mut self, peer: &Peer) {
         let Some(transfer) = &mut self.asking.transfer else { return };
-        let Some(piece) = transfer.take() else { return };
-        // None of the piece was held when it was found, so others have delivered part of it. The next hello finds what
-        // is still missing.
+        let Some(piece) = transfer.take_newest_piece() else { return };
+        // None of the piece was held when it was found, so whatever is held now has come from others. If that is much, the
+        // piece is dropped, and the next hello finds what is still missing.
         if piece.held(&self.room) >= OVERTAKEN_MESSAGES {
             return self.note_overtaken();
         }
@@ -328,7 +330,7 @@ impl Replica {
         let Some(session) = &mut state.session else { return };
         session.in_flight += 1;
         let items = vec![Wanted::Range(Want::all(piece).range)];
-        let fetch = Fetch::limited(session.handle, transfer.upper, session.nonce(), items, state.window.page());
+        let fetch = Fetch::limited(session.handle, transfer.upper, session.nonce(), items, state.window.page_limit());
         self.ask(peer, InFlight::Session(SessionRequest::Piece(piece)), Request::Fetch(fetch));
     }
 
@@ -351,21 +353,12 @@ impl Replica {
             if helper_count >= MAX_HELPERS || transfer.pieces.len() < PIECES_FOR_HELPER || one_by_one {
                 return;
             }
-            let now = self.now.mono;
-            // A helper must hold nearly as many messages as the leader.
-            let min_messages = self.peers.get(&transfer.leader).map_or(0, |state| state.count / 16 * 15);
-            let candidates: Vec<Peer> = self
-                .peers
-                .iter()
-                .filter(|(_, state)| {
-                    state.is_available(now) && state.count >= min_messages && state.no_help_until <= now
-                })
-                .map(|(peer, _)| peer.clone())
-                .collect();
+            let upper = transfer.upper;
+            let candidates = self.possible_helpers(&transfer.leader);
             let chosen = self.random() as usize % candidates.len().max(1);
             let Some(helper) = candidates.get(chosen).cloned() else { return };
             let nonce = self.random();
-            let upper = self.asking.transfer.as_ref().map_or(Timestamp::MAX, |transfer| transfer.upper);
+            let now = self.now.mono;
             if let Some(state) = self.peers.get_mut(&helper)
                 && let Some(handle) = state.handle()
                 && let Some(transfer) = &mut self.asking.transfer
@@ -377,8 +370,21 @@ impl Replica {
         }
     }
 
+    /// The available peers that hold nearly as many messages as the leader, and have not recently failed to help.
+    fn possible_helpers(&self, leader: &Peer) -> Vec<Peer> {
+        let now = self.now.mono;
+        let min_messages = self.peers.get(leader).map_or(0, |state| state.claimed_count / 16 * 15);
+        let mut helpers = Vec::new();
+        for (peer, state) in &self.peers {
+            if state.is_available(now) && state.claimed_count >= min_messages && state.no_help_until <= now {
+                helpers.push(peer.clone());
+            }
+        }
+        helpers
+    }
+
     /// Once all known differences are settled, asks the leader whether there are others.
-    fn finish_transfer(&mut self) {
+    fn greet_leader_if_done(&mut self) {
         let Some(transfer) = &self.asking.transfer else { return };
         if !transfer.pieces.is_empty() || !transfer.helpers.is_empty() {
             return;
@@ -391,7 +397,7 @@ impl Replica {
     }
 
     /// Takes a peer out of the transfer because its session is over. Its unfinished pieces go back, so that other peers
-    /// are asked for them. If it was the leader, a helper takes over.
+    /// are asked for them. If it was the leader, a helper takes over. `received` counts the new messages of its session.
     pub(super) fn leave_transfer(&mut self, peer: &Peer, received: u64, unfinished: Vec<Piece>) {
         let Some(transfer) = &mut self.asking.transfer else { return };
         if !transfer.includes(peer) {
@@ -412,7 +418,7 @@ impl Replica {
 
     /// Ends a transfer that has had its turn, if other peers are waiting. Nothing is lost, because all progress is in
     /// the set.
-    pub(super) fn take_turns(&mut self) {
+    pub(super) fn pass_turn_if_due(&mut self) {
         let now = self.now.mono;
         let Some(transfer) = &self.asking.transfer else { return };
         let since = transfer.since;
@@ -421,7 +427,7 @@ impl Replica {
         }
         let peers = transfer.peers();
         let waiting = self.waiting_peers();
-        let many = waiting.len() > PEERS_PER_HELLO;
+        let many = waiting.len() > FEW_WAITING;
         let turn = if many { (ALL_TURNS_TIME / waiting.len() as u32).max(SHORT_TURN) } else { TURN };
         if waiting.is_empty() || now < since + turn {
             return;
@@ -448,7 +454,7 @@ impl Replica {
                 state.avoid_until = state.avoid_until.max(until);
             }
         }
-        let next = if waiting.len() > PEERS_PER_HELLO {
+        let next = if waiting.len() > FEW_WAITING {
             // Every other turn goes to one of the peers that have been here longest, because the many may all belong to
             // one attacker.
             self.asking.last_turn_was_by_seniority = !self.asking.last_turn_was_by_seniority;
@@ -472,7 +478,7 @@ impl Replica {
         if was_leader && self.asking.transfer.is_none() {
             let mut waiting = self.waiting_peers();
             waiting.retain(|other| other != peer);
-            if waiting.len() > PEERS_PER_HELLO {
+            if waiting.len() > FEW_WAITING {
                 self.pass_turn(&[], waiting);
             }
         }
@@ -481,7 +487,7 @@ impl Replica {
     /// Ends the sessions of a transfer that makes no progress, so that other peers get their turn.
     pub(super) fn abort_stuck_sessions(&mut self) {
         let peers = self.asking.transfer.as_ref().map(ActiveTransfer::peers).unwrap_or_default();
-        // While this node's store is behind, the lack of progress is not the peers' fault.
+        // While this node waits for its own store, the lack of progress is not the peers' fault.
         if self.is_behind() {
             for peer in peers {
                 if let Some(session) = self.peers.get_mut(&peer).and_then(|state| state.session.as_mut()) {
@@ -514,7 +520,7 @@ fn remaining(piece: Piece, page: &Page, cuts: &[Key], leads: bool) -> Result<Vec
     match finished_items {
         0 if cuts.is_empty() => Ok(vec![piece]),
         0 => pieces(piece, cuts),
-        // The piece is done. The fetch may have had its page limit as a second item.
+        // The piece is done. A fetch carries its page limit, if it has one, as a second item.
         1 | 2 => Ok(Vec::new()),
         _ => Err(Abort::Offence("a page of more than was asked")),
     }
