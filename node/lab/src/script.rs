@@ -29,7 +29,7 @@ impl Design {
     }
 }
 
-/// What a learner does.
+/// What a learner does. Nodes are indices into [`NAMES`], and `true` switches something on.
 #[derive(Clone, Debug)]
 pub enum LabAction {
     Post(usize, String),
@@ -38,7 +38,7 @@ pub enum LabAction {
         victim: usize,
         text: String,
     },
-    /// Heals or cuts a node's link to another, or to all others.
+    /// Heals (`up`) or cuts a node's link to `other`, or else its links to all others.
     Link {
         node: usize,
         other: Option<usize>,
@@ -121,7 +121,7 @@ fn clock_offset(word: &str) -> Result<i64, &'static str> {
 }
 
 fn text(words: &[&str]) -> Result<String, String> {
-    // A URL loses the blanks at its end, and must give the same message.
+    // A URL loses the blanks at its end. Trimming makes the message the same with or without them.
     let text = words.join(" ").trim().to_owned();
     let fits = !text.is_empty() && text.chars().count() <= MAX_TEXT && !text.contains(char::is_control);
     if !fits {

@@ -79,7 +79,7 @@ fn play(world: &mut World) -> Result<Report, String> {
         check::fingerprints(world)?;
     }
     repair(world);
-    world.count_hellos();
+    world.restart_hello_count();
     let healing = heal(world)?;
     if world.hosts.iter().all(|host| host.liar.is_none()) {
         come_to_rest(world)?;
@@ -109,7 +109,7 @@ fn heal(world: &mut World) -> Result<HealingCost, String> {
             continue;
         }
         let time = world.now - world.plan.repair;
-        let most_hellos = world.correct().map(|host| hellos_since(host, &world.hellos)).max().unwrap_or(0);
+        let most_hellos = world.correct().map(|host| hellos_since(host, &world.uncounted_hellos)).max().unwrap_or(0);
 
         // A liar may send only now what it wrote before.
         world.run_until(world.now + REST)?;
@@ -149,7 +149,7 @@ fn repair(world: &mut World) {
     for host in 0..world.hosts.len() {
         world.hosts[host].slow_until = Duration::ZERO;
         if let Some(liar) = &mut world.hosts[host].liar {
-            liar.goes_on();
+            liar.renew_drips();
         }
         let drifts = world.hosts[host].ahead_ms(world.now) != world.plan.hosts[host].clock_ms;
         if drifts && world.plan.hosts[host].drift != 0 {
@@ -158,8 +158,8 @@ fn repair(world: &mut World) {
         if world.hosts[host].ahead_ms(world.now).abs() > 60_000 {
             world.hits.hit(Fault::ClockOff);
         }
-        if !world.hosts[host].present && !world.hosts[host].left {
-            world.hosts[host].present = true;
+        if !world.hosts[host].has_joined && !world.hosts[host].left {
+            world.hosts[host].has_joined = true;
         }
         if world.hosts[host].process.is_none() && !world.hosts[host].left {
             world.power_on(host);

@@ -63,7 +63,7 @@ fn misordered_posts(transcript: &[usize], posts: &[Post]) -> Vec<usize> {
         places[*post].get_or_insert(place);
     }
     let comes_after = |one: usize, other: usize| matches!((places[one], places[other]), (Some(a), Some(b)) if a > b);
-    let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| comes_after(*seen, *post));
+    let is_early = |post: &usize| posts[*post].known_posts.iter().any(|known| comes_after(*known, *post));
     transcript.iter().copied().filter(is_early).collect()
 }
 

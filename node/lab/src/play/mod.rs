@@ -7,7 +7,7 @@ pub(crate) mod recording;
 pub mod replicas;
 
 use self::checker::Agreement;
-use self::recording::{Conditions, Node, NodeState, Post, Recording, change};
+use self::recording::{Conditions, Node, NodeState, Post, Recording, record_change};
 use super::script::{Design, FIRST_NODES, LabAction, NAMES, Script};
 
 /// A packet takes between half of this and all of it.
@@ -29,7 +29,7 @@ trait Model {
     fn node(&self, node: usize) -> Node;
     /// Sends a post, which may be forged.
     fn post(&mut self, node: usize, post: usize, recording: &mut Recording);
-    /// Called once a link has changed. What was under way on it is dropped.
+    /// Follows a link that the recording now shows as cut or healed, and drops what was under way on it.
     fn link_changed(&mut self, a: usize, b: usize, recording: &mut Recording);
     fn drop_packet(&mut self, flight: usize, recording: &mut Recording);
     fn crash(&mut self, node: usize, recording: &mut Recording);
@@ -92,6 +92,7 @@ struct Player {
 }
 
 impl Player {
+    /// Whether the verdict may still change, or a packet is still under way.
     fn is_busy(&self) -> bool {
         let Recording { flights, now, .. } = &self.recording;
         self.recording.verdict().agreement == Agreement::InFlight
@@ -132,10 +133,10 @@ impl Player {
         let now = recording.now;
         let nodes: Vec<Node> = (0..recording.nodes.len()).map(|node| self.model.node(node)).collect();
         let verdict = checker::judge(&*self.model, &nodes, recording, now >= self.deadline);
-        change(&mut recording.verdicts, now, verdict);
-        change(&mut recording.past_conditions, now, recording.conditions.clone());
+        record_change(&mut recording.verdicts, now, verdict);
+        record_change(&mut recording.past_conditions, now, recording.conditions.clone());
         for (changes, node) in recording.nodes.iter_mut().zip(nodes) {
-            change(changes, now, node);
+            record_change(changes, now, node);
         }
     }
 
@@ -147,11 +148,11 @@ impl Player {
             LabAction::Forge { by, victim, ref text } => self.post(by, victim, text)?,
             LabAction::Link { node, other: Some(other), up } => {
                 // Nodes are added in the order of their numbers, so this checks both.
-                self.added_node(node.max(other))?;
+                self.require_added(node.max(other))?;
                 self.link(node, other, up);
             }
             LabAction::Link { node, other: None, up } => {
-                self.added_node(node)?;
+                self.require_added(node)?;
                 for other in 0..self.recording.nodes.len() {
                     if other != node {
                         self.link(node, other, up);
@@ -165,11 +166,11 @@ impl Player {
                 self.model.drop_packet(flight, &mut self.recording);
             }
             LabAction::Crash(node) => {
-                self.running_node(node)?;
+                self.require_running(node)?;
                 self.model.crash(node, &mut self.recording);
             }
             LabAction::Power(node, on) => {
-                let is_on = self.added_node(node)?.state != NodeState::Off;
+                let is_on = self.require_added(node)?.state != NodeState::Off;
                 if is_on == on {
                     return Err(format!("{}'s power is that way already", NAMES[node]));
                 }
@@ -180,7 +181,7 @@ impl Player {
                 }
             }
             LabAction::Clock(node, seconds) => {
-                self.added_node(node)?;
+                self.require_added(node)?;
                 self.recording.conditions.clocks[node] = seconds;
             }
             LabAction::Add => {
@@ -194,15 +195,15 @@ impl Player {
         Ok(())
     }
 
-    fn added_node(&self, node: usize) -> Result<Node, String> {
+    fn require_added(&self, node: usize) -> Result<Node, String> {
         if node >= self.recording.nodes.len() {
             return Err(format!("{} has not been added", NAMES[node]));
         }
         Ok(self.model.node(node))
     }
 
-    fn running_node(&self, node: usize) -> Result<Node, String> {
-        let found = self.added_node(node)?;
+    fn require_running(&self, node: usize) -> Result<Node, String> {
+        let found = self.require_added(node)?;
         match found.state {
             NodeState::Running | NodeState::Writing | NodeState::Copying => Ok(found),
             NodeState::Crashed | NodeState::Failed | NodeState::Off => {
@@ -213,13 +214,13 @@ impl Player {
 
     /// Lets the node `by` post in the name of `author`. If the two differ, that is a forgery.
     fn post(&mut self, by: usize, author: usize, text: &str) -> Result<(), String> {
-        self.added_node(author)?;
-        let seen = self.running_node(by)?.transcript.posts;
+        self.require_added(author)?;
+        let known_posts = self.require_running(by)?.transcript.posts;
         let recording = &mut self.recording;
         let clock = recording.now.cast_signed() + recording.conditions.clocks[by] * 1000;
         let text = text.to_owned();
         let forger = if by == author { None } else { Some(by) };
-        recording.posts.push(Post { author, text, forger, clock, seen, acknowledged: None, message: None });
+        recording.posts.push(Post { author, text, forger, clock, known_posts, acknowledged: None, message: None });
         self.model.post(by, recording.posts.len() - 1, recording);
         Ok(())
     }

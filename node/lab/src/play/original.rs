@@ -160,6 +160,7 @@ impl Model for Original {
             self.queue.pop_first();
             self.arrive(flight, recording);
         }
+        // This design has few events, so it is not worth finding out whether a node has changed.
         true
     }
 
@@ -173,7 +174,7 @@ impl Model for Original {
         Node { state, transcript, fingerprint: (state == NodeState::Running).then(|| format!("{:08x}", hash >> 32)) }
     }
 
-    /// Appends a post. Its sender also casts it.
+    /// Appends a post that was written on this node, or cast to it. In the first case, also casts it to the others.
     fn post(&mut self, node: usize, post: usize, recording: &mut Recording) {
         match &mut self.servers[node] {
             OriginalServer::Off => return,

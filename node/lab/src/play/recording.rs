@@ -30,7 +30,7 @@ pub struct Recording {
 pub(crate) type Changes<T> = Vec<(u64, T)>;
 
 /// Appends a value, unless it equals the last one.
-pub(super) fn change<T: PartialEq>(changes: &mut Changes<T>, now: u64, value: T) {
+pub(super) fn record_change<T: PartialEq>(changes: &mut Changes<T>, now: u64, value: T) {
     if changes.last().is_none_or(|(_, last)| *last != value) {
         changes.push((now, value));
     }
@@ -64,10 +64,10 @@ pub struct Post {
     pub author: usize,
     pub text: String,
     pub(crate) forger: Option<usize>,
-    /// What the sender's clock showed.
+    /// What the sender's clock showed. The sender is the forger, if there is one, and otherwise the author.
     pub clock: i64,
-    /// The sender's transcript at that time.
-    pub seen: Vec<usize>,
+    /// The posts in the sender's transcript at that time.
+    pub known_posts: Vec<usize>,
     /// When its author was told that it is sent.
     pub acknowledged: Option<u64>,
     /// The signed message. The original design has none.
@@ -104,7 +104,7 @@ pub(crate) enum Payload {
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct Transcript {
-    /// How many messages of the long history precede the posts.
+    /// How many messages of the history with which a lesson begins precede the posts.
     pub earlier: usize,
     pub posts: Vec<usize>,
 }
@@ -113,12 +113,14 @@ pub struct Transcript {
 pub struct Node {
     pub state: NodeState,
     pub transcript: Transcript,
+    /// `None` while the node's task is down, or waits for a list.
     pub fingerprint: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum NodeState {
     Running,
+    /// It runs, and has commits that are not on disk yet.
     Writing,
     /// It waits for the first node's list.
     Copying,

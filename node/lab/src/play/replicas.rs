@@ -50,6 +50,7 @@ impl Replicas {
             weather: NetworkFaults { latency: Duration::from_millis(LATENCY_MS), ..NetworkFaults::FAIR },
             links: BTreeMap::new(),
             actions: Vec::new(),
+            // Faults never end by themselves here: the learner ends them.
             repair: Duration::MAX,
         };
         let mut world = World::new(plan, Trace::silent());
@@ -114,8 +115,8 @@ impl Replicas {
     fn forge(&mut self, node: usize, post: usize, recording: &mut Recording) {
         let post = &recording.posts[post];
         let host = &self.world.hosts[node];
-        let mut seen = post.seen.iter().map(|seen| &recording.posts[*seen]);
-        let genuine = seen.find(|seen| seen.author == post.author).and_then(|seen| seen.message.as_ref());
+        let mut known_posts = post.known_posts.iter().map(|index| &recording.posts[*index]);
+        let genuine = known_posts.find(|known| known.author == post.author).and_then(|known| known.message.as_ref());
         let draft = Draft {
             room: room_id(),
             seq: genuine.map_or(0, Message::seq),
@@ -198,7 +199,7 @@ impl Model for Replicas {
             recording.violations += 1;
             recording.tell(format!("An invariant is broken: {broken}"));
         }
-        // The world takes notes only once it has a list. It gets the first one here, so the warm-up is not recorded.
+        // The world takes no notes while `notes` is `None`. That is so until the first call gets here, after the warm-up.
         for note in self.world.notes.replace(Vec::new()).unwrap_or_default() {
             self.record(note, recording);
         }
@@ -218,7 +219,7 @@ impl Model for Replicas {
         if recording.posts[post].forger.is_some() {
             return self.forge(node, post, recording);
         }
-        let ticket = self.world.ticket();
+        let ticket = self.world.next_ticket();
         let body = recording.posts[post].text.clone().into_bytes();
         self.world.input(node, Input::Say { ticket, said: vec![(kind::TEXT, body)] });
     }

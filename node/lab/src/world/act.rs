@@ -1,4 +1,6 @@
 //! What happens to hosts: power, crashes, disks, clocks, cables, and people who type.
+//!
+//! A *correct* host follows the protocol, and a *liar* does not. At the *repair*, all faults of network and hosts end.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -31,15 +33,14 @@ impl World {
             PlannedAction::Say(host, lines, length) => self.say(host, lines, length),
             PlannedAction::Cut(from, to) => {
                 self.network.cut(from, to);
-                self.connection_lost(from, to);
-                self.connection_lost(to, from);
+                self.schedule_disconnect(from, to);
+                self.schedule_disconnect(to, from);
             }
             PlannedAction::Mend(from, to) => {
                 self.network.mend(from, to);
                 self.after(RECONNECT_DELAY, SimEvent::TryConnect(from.min(to), from.max(to)));
             }
-            PlannedAction::MendAll => self.network.mend_all(),
-            PlannedAction::Crash(host, downtime) => self.crash(host, downtime),
+            PlannedAction::Crash(host, downtime) => self.cut_power_for(host, downtime),
             PlannedAction::CrashTask(host) => self.crash_task(host),
             PlannedAction::Copy(host) => {
                 let copy = self.hosts[host].disk.durable.clone();
@@ -67,10 +68,10 @@ impl World {
     }
 
     fn join(&mut self, host: usize) {
-        if self.hosts[host].present || self.hosts[host].left {
+        if self.hosts[host].has_joined || self.hosts[host].left {
             return;
         }
-        self.hosts[host].present = true;
+        self.hosts[host].has_joined = true;
         let has_history = self.correct().filter_map(|other| other.room()).any(|room| !room.index().is_empty());
         if has_history {
             self.hits.hit(Fault::Joined);
@@ -82,7 +83,7 @@ impl World {
         if self.hosts[host].room().is_none() {
             return;
         }
-        let ticket = self.ticket();
+        let ticket = self.next_ticket();
         let said = (0..lines)
             .map(|line| {
                 let mut body = format!("h{host} says {ticket}.{line} ").into_bytes();
@@ -110,7 +111,7 @@ impl World {
     }
 
     /// Cuts a running host's power for a while.
-    fn crash(&mut self, host: usize, downtime: Duration) {
+    fn cut_power_for(&mut self, host: usize, downtime: Duration) {
         if self.hosts[host].process.is_some() {
             self.cut_power(host);
             self.after(downtime, SimEvent::PowerOn(host));
@@ -124,8 +125,9 @@ impl World {
         self.hosts[host].process = None;
         self.hits.hit(Fault::Crashed);
         let own = distchat_crdt::Signer::author(&self.hosts[host].author);
+        // Any number of the unfinished commits may have reached the disk.
         let kept = self.random.below(self.hosts[host].disk.backlog() + 1);
-        let lost = self.hosts[host].disk.cut(self.now, own, kept);
+        let lost = self.hosts[host].disk.cut_power(self.now, own, kept);
         self.power_cuts[host] += 1;
         if !lost.is_empty() {
             self.hits.hit(Fault::LostUnsynced);
@@ -134,14 +136,14 @@ impl World {
         let process_id = self.hosts[host].process_id();
         for other in 0..self.hosts.len() {
             if self.hosts[other].is_connected_to(process_id) {
-                self.connection_lost(other, host);
+                self.schedule_disconnect(other, host);
             }
         }
-        self.leave_unanswered(host);
+        self.time_out_calls_to(host);
     }
 
     /// Hosts with an open request to this host learn some time later that no answer will come.
-    fn leave_unanswered(&mut self, host: usize) {
+    fn time_out_calls_to(&mut self, host: usize) {
         let open_calls = self.calls.values().filter(|call| call.answerer.host == host);
         let timeouts: Vec<SimEvent> = open_calls.map(Call::timeout).collect();
         for timeout in timeouts {
@@ -151,7 +153,7 @@ impl World {
 
     fn crash_task(&mut self, host: usize) {
         // Like the node's supervisor: it counts crashes, restarts after a pause, and gives up after too many.
-        let epoch = self.epoch;
+        let start_instant = self.start_instant;
         let now = self.now;
         let process_id = self.hosts[host].process_id();
         let idle_at = self.hosts[host].disk.idle_at();
@@ -162,7 +164,7 @@ impl World {
         process.replica = None;
         process.tick_at = None;
         self.hits.hit(Fault::TaskCrashed);
-        match process.intensity.crashed(epoch + now) {
+        match process.intensity.crashed(start_instant + now) {
             Decision::Restart(pause) => {
                 // Commits on their way to the disk get there first.
                 let restart_at = (now + pause).max(idle_at);
@@ -174,15 +176,15 @@ impl World {
                 process.mailbox.clear();
                 self.hits.hit(Fault::GaveUp);
                 self.trace.tell(now, || format!("h{host}'s task has crashed too often and stays down"));
-                let wait = MAX_MANUAL_RESTART_DELAY.mul_f64(self.random.share());
+                let wait = MAX_MANUAL_RESTART_DELAY.mul_f64(self.random.fraction());
                 self.after(wait, SimEvent::TaskOn { me: process_id, by_hand: true });
             }
         }
-        self.leave_unanswered(host);
+        self.time_out_calls_to(host);
     }
 
     /// Restarts the room's task. `by_hand` says that the user does that, so the supervisor forgets the earlier crashes.
-    pub(crate) fn task_on(&mut self, me: ProcessId, by_hand: bool) {
+    pub(crate) fn restart_task(&mut self, me: ProcessId, by_hand: bool) {
         let idle_at = self.hosts[me.host].disk.idle_at();
         let down = self.hosts[me.host].is_task_down();
         if !self.runs(me) || !down || self.hosts[me.host].left {
@@ -239,10 +241,11 @@ impl World {
     }
 
     fn leave(&mut self, host: usize) {
-        let present = self.correct().filter(|host| host.present).count();
+        let present = self.correct().filter(|host| host.has_joined).count();
         if !self.hosts[host].takes_part() || present <= MIN_HOSTS {
             return;
         }
+        // Either the computer is switched off, or its program runs on without the room.
         if self.random.chance(0.5) {
             self.cut_power(host);
         } else {
@@ -258,13 +261,13 @@ impl World {
     /// Closes the room on a host. The program runs on and stays connected, and says that it does not know the room.
     fn leave_room(&mut self, host: usize) {
         let Some(process) = &mut self.hosts[host].process else { return };
-        process.away = true;
+        process.has_left_room = true;
         process.replica = None;
         process.tick_at = None;
         process.mailbox.clear();
         self.hits.hit(Fault::LeftRoom);
         self.trace.tell(self.now, || format!("h{host} leaves the room"));
-        self.leave_unanswered(host);
+        self.time_out_calls_to(host);
     }
 
     /// Notes that these messages are gone from a host's disk. Those that no other correct host has need not survive the run.
@@ -300,6 +303,7 @@ impl World {
             };
             self.ledger.bytes += one.len() + two.len();
             let frames = [Arc::new(SimFrame::new(one)), Arc::new(SimFrame::new(two))];
+            // The neighbours get the two frames in turn.
             for (to, frame) in neighbours.iter().zip(frames.iter().cycle()) {
                 if !frame.bytes.is_empty() {
                     self.send_frame(me, *to, frame);
@@ -311,10 +315,10 @@ impl World {
     }
 
     /// Plans when `host` notices that its connection to `other` is gone. Each end notices it in its own time.
-    fn connection_lost(&mut self, host: usize, other: usize) {
+    fn schedule_disconnect(&mut self, host: usize, other: usize) {
         let me = self.hosts[host].process_id();
         let other = self.hosts[other].process_id();
-        let wait = MAX_DETECTION_DELAY.mul_f64(self.random.share());
+        let wait = MAX_DETECTION_DELAY.mul_f64(self.random.fraction());
         self.after(wait, SimEvent::Connected { me, other, up: false });
     }
 
@@ -351,7 +355,7 @@ impl World {
         drops(a, b) || drops(b, a)
     }
 
-    pub fn connected(&mut self, me: ProcessId, other: ProcessId, up: bool) {
+    pub fn on_connection_change(&mut self, me: ProcessId, other: ProcessId, up: bool) {
         if !self.runs(me) {
             return;
         }
@@ -365,7 +369,7 @@ impl World {
     fn open_connection(&mut self, me: ProcessId, other: ProcessId) {
         if !self.can_connect(me, other) {
             // The other side may already believe that it is connected.
-            self.connection_lost(other.host, me.host);
+            self.schedule_disconnect(other.host, me.host);
             return;
         }
         if self.hosts[me.host].connection_to(other.host).is_some() {
@@ -386,7 +390,7 @@ impl World {
         let Some(process) = &mut self.hosts[me.host].process else { return };
         process.connected.remove(&other.host);
         self.input(me.host, Input::PeerDown(other.peer()));
-        self.connection_lost(other.host, me.host);
+        self.schedule_disconnect(other.host, me.host);
         self.after(REDIAL_DELAY, SimEvent::TryConnect(me.host.min(other.host), me.host.max(other.host)));
     }
 }

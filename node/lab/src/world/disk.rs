@@ -95,7 +95,7 @@ impl SimDisk {
 
     /// Cuts the power. The first `kept` submitted commits are on the disk, though nobody will be told. Returns the
     /// others, which are lost.
-    pub(crate) fn cut(&mut self, now: Duration, own: AuthorId, kept: usize) -> Vec<Writing> {
+    pub(crate) fn cut_power(&mut self, now: Duration, own: AuthorId, kept: usize) -> Vec<Writing> {
         let lost = self.writing.split_off(kept.min(self.writing.len()));
         for writing in std::mem::take(&mut self.writing) {
             self.durable.write(own, &writing.commit);

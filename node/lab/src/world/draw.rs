@@ -1,4 +1,6 @@
 //! Draws the plan of a run from its seed.
+//!
+//! A *correct* host is one that is no liar. The *weather* is how the network loses, repeats and delays packets.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -70,7 +72,7 @@ fn draw_edges(random: &mut Random, correct: usize, liars: usize) -> BTreeSet<(us
     let density = match random.below(3) {
         0 => 1.,
         1 => 0.,
-        _ => random.share(),
+        _ => random.fraction(),
     };
     // Beyond some size a full mesh only costs time.
     let density = density * (16. / correct as f64).min(1.);
@@ -94,7 +96,7 @@ fn draw_edges(random: &mut Random, correct: usize, liars: usize) -> BTreeSet<(us
 
 fn draw_weather(random: &mut Random) -> NetworkFaults {
     let mut sometimes = |probability: f64, most: f64| {
-        let value = random.share() * most;
+        let value = random.fraction() * most;
         if random.chance(probability) { value } else { 0. }
     };
     let loss = sometimes(0.5, 0.3);
@@ -127,7 +129,7 @@ struct ScheduleGenerator<'a> {
 
 impl ScheduleGenerator<'_> {
     fn any_time(&mut self) -> Duration {
-        self.repair.mul_f64(self.random.share())
+        self.repair.mul_f64(self.random.fraction())
     }
 
     fn any_host(&mut self) -> usize {
@@ -218,7 +220,7 @@ impl ScheduleGenerator<'_> {
             let at = self.any_time();
             let host = self.any_host();
             self.actions.push((at, PlannedAction::Copy(host)));
-            let restored_at = at + (self.repair - at).mul_f64(self.random.share());
+            let restored_at = at + (self.repair - at).mul_f64(self.random.fraction());
             let downtime = self.random.time_up_to(SECOND * 40);
             self.actions.push((restored_at, PlannedAction::Restore(host, downtime)));
         }

@@ -1,5 +1,8 @@
 //! Drives replicas: passes on to them what happens, and does what they ask for. This takes the place of a node's room
 //! task, network and store.
+//!
+//! A *correct* host follows the protocol, and a *liar* does not. At the *repair*, all faults of network and hosts end.
+//! To *demand* something is to check an invariant.
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,13 +19,13 @@ use super::{
 
 /// How many offences are too many, so that the peer is dropped.
 const MAX_OFFENCES: u32 = 8;
-/// How many times a liar may send a host everything that exists. The network duplicates some packets.
+/// How many times a liar may send a host everything that exists. Packets that the network duplicates count twice.
 const MAX_FULL_COPIES: usize = 4;
-/// How many bytes a liar may make up in a minute.
+/// How many useless bytes a liar may send each time that a host gives it a new chance.
 const MAX_INVENTED_BYTES: usize = 3 * 1024 * 1024;
 /// To how many neighbours a host sends gossip at once.
 const GOSSIP_FANOUT: usize = 6;
-/// How many inputs wait for a task that is down. Further ones are refused, as by a full mailbox.
+/// How many inputs wait for a task that is down. Further ones are dropped.
 const MAILBOX_CAPACITY: usize = 64;
 /// What the transport adds to a packet: a stream, its protocol's name, encryption.
 const FRAMING_BYTES: usize = 100;
@@ -37,16 +40,7 @@ impl World {
     pub fn input(&mut self, host: usize, input: Input) {
         let clock = self.hosts[host].clock(self.now);
         let Some(process) = &mut self.hosts[host].process else { return };
-        let Some(replica) = &mut process.replica else {
-            if process.away {
-                if let Input::Asked { ticket, request, .. } = input {
-                    self.answer(self.hosts[host].process_id(), ticket, unknown_room(&request, clock.wall_ms));
-                }
-            } else if process.mailbox.len() < MAILBOX_CAPACITY && !process.failed {
-                process.mailbox.push_back(input);
-            }
-            return;
-        };
+        let Some(replica) = &mut process.replica else { return self.input_without_task(host, input) };
         self.steps += 1;
         let is_say = matches!(input, Input::Say { .. });
         let outputs = replica.handle(clock, input);
@@ -55,6 +49,20 @@ impl World {
         }
         self.check_delivered(host);
         self.schedule_tick(host);
+    }
+
+    /// Keeps an input until the supervisor restarts the task. If the user has left the room, requests are refused instead.
+    fn input_without_task(&mut self, host: usize, input: Input) {
+        let me = self.hosts[host].process_id();
+        let clock = self.hosts[host].clock(self.now);
+        let Some(process) = &mut self.hosts[host].process else { return };
+        if process.has_left_room {
+            if let Input::Asked { ticket, request, .. } = input {
+                self.answer(me, ticket, unknown_room(&request, clock.wall_ms));
+            }
+        } else if process.mailbox.len() < MAILBOX_CAPACITY && !process.failed {
+            process.mailbox.push_back(input);
+        }
     }
 
     /// Tells a replica which of its peers are connected to all its other peers. Unlike a node, this does so in small rooms,
@@ -103,6 +111,7 @@ impl World {
         }
     }
 
+    /// Does what a replica asks for. `is_say` tells that the output results from [`Input::Say`].
     fn output(&mut self, host: usize, output: Output, is_say: bool) {
         let me = self.hosts[host].process_id();
         match output {
@@ -220,8 +229,8 @@ impl World {
         }
     }
 
-    /// Demands that what a correct host writes is on its disk before any peer gets it. (What it passes on is read from
-    /// there.)
+    /// Demands that what a correct host writes is on its disk before any peer gets it. (For sync, `read` demands
+    /// the same.)
     fn demand_on_disk(&mut self, host: usize, bytes: &[u8]) {
         let is_on_disk = Message::decode_all(bytes).is_ok_and(|messages| self.are_on_disk(host, &messages));
         self.demand(is_on_disk, || format!("h{host}: what is not on its disk was spread by gossip"));
@@ -248,7 +257,7 @@ impl World {
             return self.after(REQUEST_TIME, SimEvent::Unanswered { me, peer: there, id });
         }
         for at in arrivals.into_iter().flatten() {
-            let ticket = self.ticket();
+            let ticket = self.next_ticket();
             self.calls.insert(ticket, Call { asker: me, answerer: there, id });
             let packet = SimPacket::Request { ticket, request: request.clone() };
             self.at(at, SimEvent::Arrive { from: me, to: there, packet });
@@ -271,7 +280,7 @@ impl World {
         // A liar delays an answer only to put a new message into it. The replicas must then converge anew.
         let has_new_message = delay > Duration::ZERO;
         if has_new_message && self.repaired {
-            self.count_hellos();
+            self.restart_hello_count();
         }
         self.trace.tell(self.now, || format!("{} answers {}: {}", me.host, call.asker.host, brief_response(&response)));
         let arrivals = self.network.send(
@@ -314,12 +323,13 @@ impl World {
     }
 
     /// Finishes a host's oldest commit, unless the power was cut since it was submitted.
-    pub fn written(&mut self, host: usize, power_cuts: u32) {
+    pub fn on_written(&mut self, host: usize, power_cuts: u32) {
         if self.power_cuts[host] != power_cuts {
             return;
         }
         let own = distchat_crdt::Signer::author(&self.hosts[host].author);
         let Some(writing) = self.hosts[host].disk.finish(own) else { return };
+        // Own messages count as acknowledged once they are on disk, even if their task has crashed meanwhile.
         if writing.said {
             let keys: Vec<_> = writing.commit.messages.iter().map(Message::key).collect();
             if self.hosts[host].liar.is_none() && !self.hosts[host].left {
@@ -337,6 +347,7 @@ impl World {
     pub(crate) fn arrive(&mut self, from: ProcessId, to: ProcessId, packet: SimPacket) {
         let is_deliverable = self.runs(to) && self.hosts[to.host].is_connected_to(from);
         if !is_deliverable {
+            // A lost response needs no timeout: its receiver is gone, or has been told that the peer is.
             if let SimPacket::Request { ticket, .. } = packet {
                 self.time_out(ticket);
             }
@@ -432,7 +443,7 @@ impl World {
         }
     }
 
-    pub fn unanswered(&mut self, me: ProcessId, peer: ProcessId, id: u64) {
+    pub fn on_unanswered(&mut self, me: ProcessId, peer: ProcessId, id: u64) {
         if self.runs(me) {
             self.input(me.host, Input::Answered { peer: peer.peer(), id, response: None });
         }

@@ -95,7 +95,7 @@ faults! {
     Stalled = "stalled",
     /// A liar sent old messages again.
     Replayed = "replayed",
-    /// A liar made messages whose ids begin alike.
+    /// A liar *ground* ids: it tried many messages, and sent those whose ids begin alike.
     GroundId = "ground ids",
     /// A liar did not answer at all.
     Silent = "silent",

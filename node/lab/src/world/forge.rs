@@ -1,6 +1,8 @@
 //! Messages that a liar makes. Each follows the format, but none is what an honest author would write.
 //!
 //! A *voucher* is a signed message that names another as `prev`. If both have one author, the other needs no valid signature.
+//!
+//! Messages are returned encoded. A draft that breaks the format gives no bytes.
 
 use distchat_crdt::{AuthorId, Draft, Key, MessageId, RoomId, Signature, Signer, Timestamp, kind};
 
@@ -15,6 +17,7 @@ const COMMON_BITS: u32 = 4;
 #[derive(Debug)]
 pub(crate) struct Forge {
     author: Author,
+    /// The sequence number and the `prev` of the next message.
     seq: u64,
     prev: Option<Key>,
     /// Counts the drafts, so that each has its own text.
@@ -42,6 +45,7 @@ impl Forge {
     fn draft(&mut self, room: RoomId, time: Timestamp) -> Draft {
         self.made += 1;
         let time = Timestamp(time.0.clamp(1, Timestamp::MAX.0));
+        // A message must be later than its `prev`, so an earlier one begins a new chain.
         let prev = self.prev.filter(|prev| prev.time < time);
         let seq = if prev.is_some() { self.seq } else { 0 };
         let body = format!("lie {} of {}", self.made, self.author.0).into_bytes();
@@ -80,8 +84,8 @@ impl Forge {
         self.sign(&draft)
     }
 
-    /// Returns a message without a valid signature, in the liar's own or another name, and one of its own that names it
-    /// as `prev`.
+    /// Returns a message without a valid signature, in this `name` or else in the liar's own, and a voucher for it
+    /// by the liar.
     pub(crate) fn unsigned_and_voucher(
         &mut self,
         room: RoomId,

@@ -42,7 +42,7 @@ pub struct SimHost {
     /// Whether it has left for good.
     pub left: bool,
     /// Whether it has joined. This stays set while it is down, and after it has left.
-    pub present: bool,
+    pub has_joined: bool,
     /// Whether its disk was once replaced by an older copy.
     pub restored: bool,
     /// How it lies, if it does.
@@ -59,21 +59,21 @@ pub struct SimHost {
 pub struct Process {
     /// When it started. Its monotonic clock counts from there.
     pub started: Duration,
-    /// The room's task; `None` while it is down after a crash.
+    /// The room's task; `None` while it is down after a crash, or the user has left the room.
     pub replica: Option<Replica>,
     /// The supervisor's record of the task's crashes.
     pub(crate) intensity: Intensity,
     /// Whether the supervisor has given up on the task.
     pub failed: bool,
-    /// Whether the user has left the room.
-    pub away: bool,
+    /// Whether the user has left the room, so that the task is down without a crash.
+    pub has_left_room: bool,
     /// The inputs that came while the task was down.
     pub mailbox: VecDeque<Input>,
     /// The processes it is connected to: host and incarnation.
     pub connected: BTreeMap<usize, u32>,
     /// How often each process broke the protocol.
     pub(crate) offences: BTreeMap<ProcessId, u32>,
-    /// Hosts that it no longer talks to.
+    /// Hosts that it no longer talks to, because they broke the protocol too often.
     pub dropped: BTreeSet<usize>,
     /// The hashes of gossip frames that have passed here.
     pub heard: BTreeSet<u64>,
@@ -138,7 +138,7 @@ impl SimHost {
             incarnation: 0,
             tasks_started: 0,
             left: false,
-            present: plan.present,
+            has_joined: plan.present,
             restored: false,
             liar,
             slow_until: Duration::ZERO,
@@ -172,7 +172,7 @@ impl SimHost {
             replica: None,
             intensity: Intensity::default(),
             failed: false,
-            away: false,
+            has_left_room: false,
             mailbox: VecDeque::new(),
             connected: BTreeMap::new(),
             offences: BTreeMap::new(),
@@ -194,11 +194,12 @@ impl SimHost {
         let Some(process) = &mut self.process else { return };
         self.tasks_started += 1;
         process.failed = false;
-        process.away = false;
+        process.has_left_room = false;
         let own = self.author.author();
         let room = Room::restore(room_id(), own, Arc::new(Cheap), self.disk.durable.snapshot());
         let config = ReplicaConfig {
             me,
+            // Any number will do, but each host has its own.
             handle: 100 + self.number as u32,
             signer: Arc::new(self.author),
             seed,
@@ -242,7 +243,7 @@ impl SimHost {
 
     /// Whether it has joined, and has not left for good. It may be down at the moment.
     pub(crate) fn takes_part(&self) -> bool {
-        self.present && !self.left
+        self.has_joined && !self.left
     }
 
     pub(crate) fn has_on_disk(&self, key: &Key) -> bool {

@@ -1,5 +1,7 @@
 //! A peer that lies. It runs a real replica, so that it knows the room and speaks the protocol, and changes what that
 //! says.
+//!
+//! The *repair* is the moment at which the faults of network and hosts end. The replicas must then converge.
 
 use std::time::Duration;
 
@@ -81,12 +83,12 @@ impl Liar {
         let mut lies = LIES.to_vec();
         random.shuffle(&mut lies);
         lies.truncate(random.between(1, 6) as usize);
-        let lie_rate = 0.1 + 0.9 * random.share();
+        let lie_rate = 0.1 + 0.9 * random.fraction();
         Self { lies, lie_rate, random, forge: Forge::new(Author(number as u16)), memory: Vec::new(), drips: DRIPS }
     }
 
     /// Renews the liar's `DRIPS` at the repair.
-    pub fn goes_on(&mut self) {
+    pub fn renew_drips(&mut self) {
         self.drips = DRIPS;
     }
 

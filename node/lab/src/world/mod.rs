@@ -142,12 +142,12 @@ pub struct World {
     pub costs: BTreeMap<(usize, usize), usize>,
     /// How often each host was connected to each other one.
     pub meetings: BTreeMap<(usize, usize), usize>,
-    /// How many hellos each host had sent at the last [`Self::count_hellos`].
-    pub hellos: Vec<u64>,
+    /// How many hellos each host had sent at the last [`Self::restart_hello_count`].
+    pub uncounted_hellos: Vec<u64>,
     /// How many inputs the replicas have handled.
     pub steps: u64,
     /// When virtual time begins, for real code that needs an `Instant`.
-    pub(crate) epoch: tokio::time::Instant,
+    pub(crate) start_instant: tokio::time::Instant,
     /// The first invariant that was broken.
     pub(crate) broken: Option<String>,
 }
@@ -182,9 +182,9 @@ impl World {
             repaired: false,
             costs: BTreeMap::new(),
             meetings: BTreeMap::new(),
-            hellos: Vec::new(),
+            uncounted_hellos: Vec::new(),
             steps: 0,
-            epoch: tokio::time::Instant::now(),
+            start_instant: tokio::time::Instant::now(),
             broken: None,
             plan,
         }
@@ -193,7 +193,7 @@ impl World {
     /// Starts the hosts that are present, and schedules the plan's actions.
     pub fn begin(&mut self) {
         for host in 0..self.hosts.len() {
-            if self.hosts[host].present {
+            if self.hosts[host].has_joined {
                 self.power_on(host);
             }
             if self.hosts[host].liar.is_some() {
@@ -208,8 +208,8 @@ impl World {
 
     /// Starts anew the count of the hellos that the replicas need to converge. That happens at the repair, and whenever a liar
     /// writes a new message after it.
-    pub fn count_hellos(&mut self) {
-        self.hellos = self.hosts.iter().map(hellos).collect();
+    pub fn restart_hello_count(&mut self) {
+        self.uncounted_hellos = self.hosts.iter().map(hellos).collect();
     }
 
     /// Returns the hosts that tell the truth and have not left.
@@ -252,7 +252,7 @@ impl World {
     }
 
     /// Returns a new number, which a replica repeats in its answer to an input.
-    pub(crate) fn ticket(&mut self) -> u64 {
+    pub(crate) fn next_ticket(&mut self) -> u64 {
         self.last_number += 1;
         self.last_number
     }
@@ -273,9 +273,9 @@ impl World {
     fn happen(&mut self, event: SimEvent) {
         match event {
             SimEvent::Arrive { from, to, packet } => self.arrive(from, to, packet),
-            SimEvent::Connected { me, other, up } => self.connected(me, other, up),
-            SimEvent::Unanswered { me, peer, id } => self.unanswered(me, peer, id),
-            SimEvent::Written { host, power_cuts } => self.written(host, power_cuts),
+            SimEvent::Connected { me, other, up } => self.on_connection_change(me, other, up),
+            SimEvent::Unanswered { me, peer, id } => self.on_unanswered(me, peer, id),
+            SimEvent::Written { host, power_cuts } => self.on_written(host, power_cuts),
             SimEvent::Read { me, task, input } => {
                 let is_same_task = self.runs(me) && self.hosts[me.host].tasks_started == task;
                 if is_same_task {
@@ -294,14 +294,14 @@ impl World {
                     self.power_on(host);
                 }
             }
-            SimEvent::TaskOn { me, by_hand } => self.task_on(me, by_hand),
+            SimEvent::TaskOn { me, by_hand } => self.restart_task(me, by_hand),
             SimEvent::TryConnect(a, b) => self.try_connect(a, b),
             SimEvent::Mischief(host) => self.mischief(host),
         }
     }
 }
 
-/// Returns how many hellos a host's process has sent. A hello begins a round of anti-entropy.
+/// Returns how many hellos a host's process has sent. A hello begins a session of anti-entropy.
 pub fn hellos(host: &SimHost) -> u64 {
     host.process.as_ref().map_or(0, |process| process.hellos)
 }

@@ -1,4 +1,6 @@
 //! The network between hosts. Each direction of each pair is separate.
+//!
+//! The *weather* is how it loses, repeats and delays packets.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -73,11 +75,6 @@ impl SimNetwork {
         self.downlinks.clear();
     }
 
-    /// Ends all cuts.
-    pub(crate) fn mend_all(&mut self) {
-        self.cuts.clear();
-    }
-
     /// Returns whether packets pass in both directions.
     pub(crate) fn is_linked(&self, a: usize, b: usize) -> bool {
         !self.cuts.contains(&(a, b)) && !self.cuts.contains(&(b, a))
@@ -131,12 +128,12 @@ impl SimNetwork {
 
     fn draw_latency(&mut self, hits: &mut Hits) -> Duration {
         if self.random.chance(self.weather.delay) {
-            let delay = MAX_DELAY.mul_f64(self.random.share());
+            let delay = MAX_DELAY.mul_f64(self.random.fraction());
             if delay > Duration::from_secs(1) {
                 hits.hit(Fault::Delayed);
             }
             return delay;
         }
-        self.weather.latency.mul_f64(0.5 + self.random.share() / 2.)
+        self.weather.latency.mul_f64(0.5 + self.random.fraction() / 2.)
     }
 }

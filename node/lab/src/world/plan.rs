@@ -16,8 +16,6 @@ pub enum PlannedAction {
     Cut(usize, usize),
     /// Packets from the first host to the second pass again.
     Mend(usize, usize),
-    /// All cuts are mended.
-    MendAll,
     /// The host's power is cut, and comes back after this time.
     Crash(usize, Duration),
     /// The room's task panics.

@@ -42,13 +42,13 @@ impl Random {
     }
 
     /// Returns a number between 0 and 1.
-    pub fn share(&mut self) -> f64 {
+    pub fn fraction(&mut self) -> f64 {
         self.0.random_range(0. ..1.)
     }
 
     /// Returns a time between a ten-thousandth of `limit` and all of it. Each power of ten is equally likely.
     pub fn time_up_to(&mut self, limit: Duration) -> Duration {
-        limit.mul_f64(10_f64.powf(-4. * self.share()))
+        limit.mul_f64(10_f64.powf(-4. * self.fraction()))
     }
 
     /// Returns one of these, if there is any.
