@@ -105,6 +105,7 @@ impl RoomError {
 pub(crate) enum PostError {
     #[error("this token was used for another message, so nothing was posted: take a new one")]
     TokenReused,
+    /// The same for a batch of texts. It keeps the code `store`, with which it was released.
     #[error("this token was used for other texts: take a new one")]
     TokenReusedForTexts,
     #[error("this message was written in {room}: it can only be deleted, and only there")]

@@ -77,7 +77,8 @@ pub(crate) enum KindRole {
     Retraction,
     /// Adds something to its target, which may be anybody's line. The function folds all such messages into that line.
     Annotation(fn(&mut Line, &[Annotation])),
-    /// Hides its target, which may be anybody's line, or shows it again. Only a team's admins can.
+    /// Hides its target, which may be anybody's line, or shows it again. It is no `Annotation`, because it counts only
+    /// if its author is an admin of the team.
     Hide,
     /// The author's display name.
     Name,
@@ -122,7 +123,7 @@ impl KindRole {
     }
 }
 
-/// A message with a target.
+/// A message with a [target](KindRole::has_target), also one of another role than [`KindRole::Annotation`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Annotation<Text = String> {
     pub(crate) key: Key,

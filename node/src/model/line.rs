@@ -43,8 +43,8 @@ pub struct Line {
     /// Whether a member has pinned it. A deleted line is not pinned.
     #[serde(default, skip_serializing_if = "is_default")]
     pub pinned: bool,
-    /// The admin who has [hidden](crate::Post::Hide) it. Its body is then [`Body::Deleted`]. `None` once its author has
-    /// deleted it.
+    /// The admin who has [hidden](crate::Post::Hide) it. Its body is then [`Body::Deleted`]. If its author has
+    /// deleted it as well, it counts as deleted, and this is `None`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub hidden_by: Option<Person>,
     /// The line that it replies to.
@@ -79,7 +79,7 @@ pub struct Line {
     /// The room in which it was written, if that is one from which the user has moved on to this one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub earlier: Option<RoomName>,
-    /// Whether it was written there after the move, so that those who were removed may read it.
+    /// Whether it was written in the `earlier` room after the move, so that those who were removed may read it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub exposed: bool,
     /// Whether its author is no member of the room's team now. Such a line notifies nobody, and is never [`Change::Added`].
@@ -192,7 +192,7 @@ impl Line {
     /// The body as its `Display` gives it, without a bot's prefix. Of a hidden line, this says who has hidden it.
     pub fn display_text(&self) -> Cow<'_, str> {
         if let Some(admin) = &self.hidden_by {
-            let name = admin.nick.clone().unwrap_or_else(|| admin.author.short());
+            let name = admin.nick_or_digits();
             return format!("(hidden by {name})").into();
         }
         if let Body::Text(_) = self.body { self.text().into() } else { self.body.to_string().into() }

@@ -13,6 +13,13 @@ pub struct Person {
     pub nick: Option<String>,
 }
 
+impl Person {
+    /// The raw name, or else the first digits of the key.
+    pub(crate) fn nick_or_digits(&self) -> String {
+        self.nick.clone().unwrap_or_else(|| self.author.short())
+    }
+}
+
 /// A person, and from where the user knows them. This tells apart people of the same name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -45,6 +45,7 @@ pub(crate) struct RoomMarks {
     /// The line that the user has marked as unread. This is a field of its own, because `read` only moves forwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unread_from: Option<Key>,
+    /// The key up to which the room's items in the inbox were marked as read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) inbox_read: Option<Key>,
     /// See [`ProfileState::is_closed`].
@@ -64,8 +65,8 @@ impl RoomMarks {
     }
 
     fn read_up_to(&mut self, up_to: Key) {
-        // The unread mark moves along, and ends once the user is back where they had been.
-        let has_caught_up = Some(up_to) >= self.read;
+        // While the user reads the marked lines again, `unread_from` moves along. It ends when they reach `read`.
+        let has_caught_up = self.read.is_none_or(|read| up_to >= read);
         if has_caught_up {
             self.unread_from = None;
         } else if let Some(from) = self.unread_from {
@@ -211,7 +212,7 @@ impl ProfileState {
         if position.is_none() && room.is_conversation() { Some(Key::MIN) } else { position }
     }
 
-    /// The key up to which a room's items in the inbox are read.
+    /// The key up to which a room's items in the inbox are read, either in the room or in the inbox.
     pub(crate) fn inbox_position(&self, room: &RoomName) -> Option<Key> {
         self.read(room).max(self.rooms.get(room).and_then(|marks| marks.inbox_read))
     }
@@ -384,7 +385,7 @@ pub(crate) struct StoredState {
 #[serde(default)]
 pub(crate) struct ReleasedRoom {
     pub(crate) read: Option<Key>,
-    /// `None` in an entry that only a later chat has written.
+    /// `None` marks an entry from the chat of a later release, which has no state to import.
     pub(crate) muted: Option<BTreeSet<AuthorId>>,
     /// Its position in the list of joined rooms, or `None` if it is not joined.
     pub(crate) place: Option<usize>,

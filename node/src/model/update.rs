@@ -211,7 +211,8 @@ pub(crate) struct EventHub {
     channels: RwLock<Option<Channels>>,
     /// The warnings of the node's start, when nobody can subscribe yet. `None` once the first reader has taken them.
     early: Mutex<Option<VecDeque<Update>>>,
-    /// Locked while an update is sent or a reader is made, so that a reader gets each update in exactly one way.
+    /// Locked while an update is sent, and while a reader that begins with the backlog is made. So such a reader gets each
+    /// update once: from the backlog or from its channel.
     backlog: Mutex<Backlog>,
     /// Counts the subscribers: each holds a clone, besides this one.
     subscribers: Arc<()>,
@@ -268,7 +269,8 @@ impl EventHub {
         *self.backlog() = Backlog::default();
     }
 
-    /// Whether anybody wants complete lines and their changes. They cost queries. A recording backlog counts as a subscriber.
+    /// Whether anybody wants complete lines and their changes, which cost queries to the store.
+    /// A recording backlog counts as a subscriber.
     pub(crate) fn has_subscribers(&self) -> bool {
         Arc::strong_count(&self.subscribers) > 1 || self.backlog().is_recording()
     }
@@ -359,8 +361,9 @@ impl EventHub {
                 tracing::warn!(%code, "{message}");
             }
         } else if let Some(Channels { all, notices }) = &*self.channels() {
-            let has_reader = all.get().is_some() || notices.get().is_some();
-            backlog.record(&update, has_reader);
+            // A channel is made for its first reader.
+            let has_had_reader = all.get().is_some() || notices.get().is_some();
+            backlog.record(&update, has_had_reader);
             // Sending fails if all readers are gone, which is no error.
             if let Some(notices) = notices.get()
                 && update.is_notice()

@@ -17,7 +17,7 @@ use super::{error::RoomError, line::Line};
 
 /// The version of a cursor's text. The text is hex numbers with hyphens between them: this one first, and a checksum last.
 const FORMAT: u64 = 0xc1;
-/// How many pending lines a cursor remembers of each part.
+/// How many [pending](PartProgress::pending) lines a cursor remembers of each part.
 pub(crate) const MAX_PENDING: usize = 256;
 
 /// A place between two entries of an arrival log. The default is before all.
@@ -30,7 +30,7 @@ pub(crate) struct Position {
     pub(crate) stamp: i64,
 }
 
-/// How far one period or earlier room has been read.
+/// How far one part of the room has been read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PartProgress {
     pub(crate) position: Position,

@@ -63,7 +63,8 @@ pub(crate) enum Field {
     Dismissed(Topic, Topic),
     /// The name that a device prefers when it learns of a team.
     Team(distchat_crdt::team::TeamId),
-    /// Whether the user has left this room of a team, so that it is not received.
+    /// Whether the user has left this room of a team, so that it is not received. Despite the stored name, a room that the
+    /// user has *closed* is [`Self::OffList`].
     #[serde(rename = "closed")]
     Left(Topic),
     /// Whether a network is a home of this public room: the hardware address of its gateway, and one of its subnets.

@@ -5,7 +5,7 @@
 //!
 //! Nothing records a user's action when it happens. Instead each part remembers what it was when it last agreed with the
 //! [`Ledger`]. What differs from that is the user's doing, and is posted as *news*. Then the part follows the ledger,
-//! and remembers the result, so that applying a decision never causes one.
+//! and remembers the result, so that applying a decision never causes one. These steps together are a *round*.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -89,7 +89,8 @@ pub(crate) struct Agreed(BTreeMap<Field, AgreedField>);
 struct AgreedField {
     value: Option<Value>,
     /// The decisions about the field that had been applied.
-    seen: Vec<Key>,
+    #[serde(rename = "seen")]
+    applied: Vec<Key>,
 }
 
 fn by_field(values: &Values) -> BTreeMap<&Field, &Value> {
@@ -103,20 +104,21 @@ impl Agreed {
 
     /// Whether the decisions about this field have changed since the part last agreed. True if it has never agreed on it.
     pub(crate) fn has_missed(&self, field: &Field, ledger: &Ledger) -> bool {
-        self.0.get(field).is_none_or(|remembered| remembered.seen != ledger.keys(field))
+        self.0.get(field).is_none_or(|remembered| remembered.applied != ledger.keys(field))
     }
 
     /// Takes these values as agreed before all decisions, so that they are no news.
     pub(crate) fn assume(&mut self, values: Values) {
         // Fields that only grow need no entry: they are compared with the ledger alone.
         let changeable = values.into_iter().filter(|(field, _)| !field.only_grows());
-        self.0.extend(changeable.map(|(field, value)| (field, AgreedField { value: Some(value), seen: Vec::new() })));
+        self.0
+            .extend(changeable.map(|(field, value)| (field, AgreedField { value: Some(value), applied: Vec::new() })));
     }
 
     /// Returns a decision for each field that the user has removed or changed since the part last agreed.
     pub(crate) fn news(&self, values: &Values, ledger: &Ledger) -> Vec<Decision> {
         let present = by_field(values);
-        // Forgetting a room does not take back that it was replaced.
+        // When the user forgets a room, its `Replaced` field vanishes with it. That is no decision to undo the move.
         let is_forgotten =
             |field: &Field| matches!(field, Field::Replaced(room) if !present.contains_key(&Field::Room(*room)));
         let gone = self.0.keys().filter(|field| !present.contains_key(field) && !is_forgotten(field));
@@ -147,7 +149,7 @@ impl Agreed {
                 return None;
             }
             // Replace only the decisions that this device had applied. Newer ones stay, as concurrent decisions.
-            remembered.map(|remembered| remembered.seen.clone()).unwrap_or_default()
+            remembered.map(|remembered| remembered.applied.clone()).unwrap_or_default()
         };
         Some(Decision { field: field.clone(), value: value.cloned(), replaces })
     }
@@ -183,29 +185,8 @@ pub(crate) trait Follower {
     /// returned, whose decisions are in the ledger by now.
     fn agree(&mut self, posted: &Values, ledger: &Ledger) -> bool {
         let before = self.values();
-        let posted = by_field(posted);
-        let present = by_field(&before);
-        // A field is settled unless the user has changed it since it was posted. Such a change is news in the next round.
-        let is_settled = |field: &Field| {
-            let posted = posted.get(field);
-            let present = present.get(field);
-            if field.only_grows() { posted <= present } else { posted == present }
-        };
-
-        let mut wanted: FieldChanges<'_> = Vec::new();
-        for field in ledger.fields_of(Self::PART) {
-            if !is_settled(field) {
-                continue;
-            }
-            let decided = ledger.get(field);
-            let current = present.get(field).copied();
-            let is_outdated = if field.only_grows() { decided > current } else { decided != current };
-            if is_outdated {
-                wanted.push((field, decided));
-            }
-        }
-        wanted.sort_by_key(|(field, _)| ledger.place(field));
-        self.follow(&wanted, ledger);
+        let edits = EditsSincePost { posted: by_field(posted), present: by_field(&before) };
+        self.follow(&outdated_fields(Self::PART, &edits, ledger), ledger);
 
         // Remember the result, so that the next round does not take it for the user's doing.
         let after = self.values();
@@ -216,18 +197,51 @@ pub(crate) trait Follower {
             if field.only_grows() {
                 continue;
             }
-            // Of a field that the user has changed again, the posted value is remembered, so that the change remains news.
-            let values = if is_settled(field) { &followed } else { &posted };
-            let value = values.get(field).copied().cloned();
             let remembered = agreed.0.entry(field.clone()).or_default();
-            // If nothing was posted for such a field, its newer decisions were not applied, and must not count as seen.
-            if is_settled(field) || value != remembered.value {
-                *remembered = AgreedField { value, seen: ledger.keys(field) };
+            if edits.contains(field) {
+                // The field has not followed the ledger, and the user's edit must remain news. So only a newly posted value
+                // is remembered.
+                let value = edits.posted.get(field).copied().cloned();
+                if value != remembered.value {
+                    *remembered = AgreedField { value, applied: ledger.keys(field) };
+                }
+            } else {
+                let value = followed.get(field).copied().cloned();
+                *remembered = AgreedField { value, applied: ledger.keys(field) };
             }
         }
-
         let has_changed = agreed != *self.agreed() || after != before;
         *self.agreed() = agreed;
         has_changed
     }
+}
+
+/// The fields that the user has changed while the news was being posted. The ledger must not overwrite them.
+struct EditsSincePost<'a> {
+    posted: BTreeMap<&'a Field, &'a Value>,
+    present: BTreeMap<&'a Field, &'a Value>,
+}
+
+impl EditsSincePost<'_> {
+    fn contains(&self, field: &Field) -> bool {
+        let posted = self.posted.get(field);
+        let present = self.present.get(field);
+        // Growth needs no protection, because the ledger never lowers such a field. `None` is less than any value.
+        if field.only_grows() { present < posted } else { present != posted }
+    }
+}
+
+/// Returns the fields of a part for which the ledger has a newer value.
+fn outdated_fields<'a>(part: ProfilePart, edits: &EditsSincePost<'_>, ledger: &'a Ledger) -> FieldChanges<'a> {
+    let mut changes: FieldChanges<'a> = Vec::new();
+    for field in ledger.fields_of(part) {
+        let decided = ledger.get(field);
+        let present = edits.present.get(field).copied();
+        let is_outdated = if field.only_grows() { decided > present } else { decided != present };
+        if is_outdated && !edits.contains(field) {
+            changes.push((field, decided));
+        }
+    }
+    changes.sort_by_key(|(field, _)| ledger.place(field));
+    changes
 }

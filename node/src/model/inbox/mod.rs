@@ -88,8 +88,8 @@ pub(crate) struct NewsStart {
 }
 
 impl NewsStart {
-    /// Whether a line is from before the user's time. One that calls the whole room gets no allowance for a slow clock: at
-    /// worst, the user is treated as if they had joined a moment later.
+    /// Whether the user joined after a line was written. Its sender's clock may be slow, so a line from just before counts as
+    /// news, unless it is an `@all` or `@here`: missing that is no worse than having joined a moment later.
     pub(crate) fn is_after(&self, line: &Line) -> bool {
         let calls_room = matches!(line.concern, Some(Concern::All | Concern::Here));
         let start_ms = if calls_room { self.joined_ms } else { self.ms_for(line.author) };
@@ -121,9 +121,9 @@ fn can_concern(line: &Line) -> bool {
     !(line.is_by_user() || line.muted || line.after_removal || line.body.is_deleted())
 }
 
-/// Gives a line of the inbox its likely concern back if the reason is gone: a namesake has come, a name has changed, or its thread has
-/// expired. An edited line gets none, because its author may have taken the mention out.
-pub(crate) fn uphold(line: &mut Line) {
+/// Guesses why a line has got into the inbox, if that can no longer be seen: a namesake has come, a name has changed, or its
+/// thread has expired. An edited line gets no concern, because its author may have taken the mention out.
+pub(crate) fn restore_concern(line: &mut Line) {
     if line.concern.is_none() && can_concern(line) && !line.edited {
         let likely_reason = if line.quote.is_some() { Concern::Thread } else { Concern::Mention };
         line.concern = Some(likely_reason);
@@ -154,7 +154,7 @@ impl Recipient<'_> {
         } else if has_written_in_thread {
             Some(Concern::Thread)
         } else {
-            // `@all` comes before `@here`.
+            // If a line has both, `@all` counts, which sorts before `@here`.
             line.mentions.iter().filter_map(|mention| names::room_mention(&mention.text)).min()
         }
     }

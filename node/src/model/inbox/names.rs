@@ -17,8 +17,10 @@ use crate::model::{
     },
 };
 
-/// How many `@`s of a text are looked up, and how many namesakes one lists.
+/// How many `@`s of a text are looked up.
 const MAX_MENTIONS: usize = 64;
+/// How many authors one mention lists.
+const MAX_NAMESAKES: usize = 64;
 
 /// Returns the meaning of a mention of the whole room. `@channel` and `@everyone` are what other chats call `@all`.
 pub(crate) fn room_mention(typed: &str) -> Option<Concern> {
@@ -47,7 +49,8 @@ impl Names {
             }
             names.whole.entry(nick).or_default().insert(author);
         }
-        // If a guest and a member share a word, the member wins, because a guest's name stays in the room for good.
+        // If a guest and a member share a word, it means the member. A guest's name stays in the room after they have gone,
+        // and would otherwise make the word ambiguous for good.
         for (word, guests) in guest_words {
             names.words.entry(word).or_insert(guests);
         }
@@ -63,7 +66,7 @@ impl Names {
         let mut ignored = links(text);
         ignored.extend(quoted(text));
         let places = text.match_indices('@').filter_map(|(at, _)| text.split_at_checked(at));
-        // An `@` behind a letter or a digit is part of a mail address.
+        // An `@` after a letter or a digit is part of a mail address.
         let word_starts = places.filter(|(before, _)| !before.ends_with(is_in_word));
         for (before, rest) in word_starts.take(MAX_MENTIONS) {
             if rest.starts_with(SILENT_AT) || ignored.iter().any(|range| range.contains(&before.len())) {
@@ -85,7 +88,7 @@ impl Names {
 
     /// Returns everybody who has this whole name, or else the only author whose name contains it as a word.
     fn authors_called(&self, name: &str) -> Option<&BTreeSet<AuthorId>> {
-        // Invisible characters fold to nothing, which is also the name of a user without one.
+        // A name of invisible characters folds to an empty one, which must not reach the users who have no name.
         if name.is_empty() {
             return None;
         }
@@ -98,7 +101,7 @@ impl Names {
     /// Returns the longest mention with which a text begins.
     fn longest_mention(&self, text: &str) -> Option<Mention> {
         let mut longest = None;
-        // Try each length of the name behind the `@`, because a name may contain spaces.
+        // Try each length of the name after the `@`, because a name may contain spaces.
         for (at, last) in text.char_indices().skip(1).take(MAX_NICK) {
             let (typed, rest) = text.split_at_checked(at + last.len_utf8())?;
             let is_for_room = is_room_mention(typed);
@@ -110,7 +113,7 @@ impl Names {
                 Vec::new()
             } else {
                 let Some(authors) = self.authors_called(&name) else { continue };
-                authors.iter().copied().take(MAX_MENTIONS).collect()
+                authors.iter().copied().take(MAX_NAMESAKES).collect()
             };
             longest = Some(Mention { text: typed.to_owned(), authors });
         }

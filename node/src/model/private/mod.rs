@@ -4,7 +4,7 @@ pub(crate) mod relay;
 
 use distchat_crdt::{
     AuthorId, Key, RoomName,
-    private::{Lifetime, MAX_INVITED, MAX_LABEL, SECRET_LEN},
+    private::{Lifetime, MAX_INVITED, MAX_LABEL},
     relay::RelayAddressError,
 };
 use serde::{Deserialize, Serialize};
@@ -100,7 +100,7 @@ pub struct Move {
     pub is_rival: bool,
     /// Whether this rival was made before `room`. If everybody chooses the earlier one, all end up together.
     pub is_earlier: bool,
-    /// Who was left out of `room`, but not of this rival.
+    /// Whom this rival keeps as members, although they were removed in the move to `room`.
     pub kept: Vec<Person>,
     /// The host and port of the relay that the invitation names, unless `room` has that already.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -250,9 +250,11 @@ pub enum PrivateError {
 
 /// Repeats what the user has typed, but not what may be the secret of an invitation.
 fn without_secret(typed: &impl ToString) -> String {
+    // A secret has 32 digits. About half of them count as one, because it may be cut off.
+    const MIN_SECRET_DIGITS: usize = 17;
     let typed = typed.to_string();
     match typed.split_once('~') {
-        Some((label, rest)) if rest.len() >= SECRET_LEN => format!("{label}~…"),
+        Some((label, rest)) if rest.len() >= MIN_SECRET_DIGITS => format!("{label}~…"),
         _ => typed,
     }
 }

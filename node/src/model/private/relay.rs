@@ -10,8 +10,8 @@ use crate::model::serial;
 
 /// How many relays the open rooms of a node can use.
 pub(crate) const MAX_RELAYS: usize = 8;
-/// By how much a relay's clock may differ without a warning. A delayed frame cannot fake such a difference, and
-/// the warning comes before the clock is so far off that disappearing messages stop reaching others.
+/// By how much a relay's clock may differ without a warning. This is more than a delay on the network can explain,
+/// and less than the error at which disappearing messages stop reaching others.
 pub(crate) const CLOCK_TOLERANCE_MS: u64 = 3 * 60_000;
 
 /// The relay of an open private room.

@@ -63,7 +63,7 @@ pub enum TeamError {
     /// The room belongs to a team in which the user is no admin.
     #[error("only an admin of its team can take {0} to another one; if that team has no admin left, leave it first")]
     ForeignSource(RoomName),
-    /// The user was a member without the invitation.
+    /// The user is a member already, so the invitation was not used up.
     #[error(
         "you are in {0} already, so this invitation was not used, and still lets one person in: pass it on, or have an admin cancel it"
     )]

@@ -17,6 +17,7 @@ pub(crate) const PREFIX: usize = 8;
 /// A hash of the removals in a node's roster, and the members who may not have heard of them yet.
 pub(crate) type Unaware = (Epoch, BTreeSet<AuthorId>);
 
+/// One side's part in an exchange of rosters. It is unrelated to the greeting in a room's sync.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Greeting {

@@ -35,8 +35,8 @@ pub struct Team {
     pub rooms: Vec<RoomName>,
     /// The rooms that are read-only.
     pub archived: Vec<RoomName>,
-    /// The raw titles that people see in place of rooms' names. No two are the same: one of [`TwinRooms`] has a title such as
-    /// `hr (by ann)` until a member gives it another, and titles that clash end in digits.
+    /// The raw titles that people see in place of rooms' names. No two are the same: digits are added to titles that
+    /// clash, and a [twin](TwinRooms) that no member has renamed gets a title such as `hr (by ann)`.
     #[serde(default)]
     pub titles: BTreeMap<RoomName, String>,
     /// The rooms that were created under one name, until a member renames or archives them.
@@ -66,7 +66,7 @@ pub enum TeamStanding {
     Joining,
     /// A member has refused their invitation.
     Refused(JoinRefusal),
-    /// This node must hear from a member first, for example after an import.
+    /// This node's roster may be outdated, for example after an import. It must hear from a member first.
     Behind,
     /// They were removed.
     Removed,
@@ -167,7 +167,7 @@ pub enum TeamEventKind {
 impl fmt::Display for TeamEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         use TeamEventKind as Kind;
-        let name = |person: &Person| person.nick.clone().unwrap_or_else(|| person.author.short());
+        let name = Person::nick_or_digits;
         let deed = match &self.kind {
             Kind::Created => "created the team".to_owned(),
             Kind::Joined => "joined".to_owned(),

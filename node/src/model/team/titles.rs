@@ -21,7 +21,7 @@ pub(crate) fn tidy(text: &str) -> Option<String> {
     if is_visible && fits && !has_control { Some(title) } else { None }
 }
 
-/// Reads the body of a title's message. An empty title takes the earlier ones back.
+/// Reads the body of a title's message. An empty title takes the earlier ones back. `None` means that the body is malformed.
 pub(crate) fn decode(body: &[u8]) -> Option<String> {
     if body.is_empty() {
         return Some(String::new());
@@ -44,7 +44,8 @@ pub struct TwinRooms {
 
 impl fmt::Display for TwinRooms {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let rooms: Vec<String> = self.rooms.iter().map(|(room, by)| format!("{room} by {}", name_of(by))).collect();
+        let rooms: Vec<String> =
+            self.rooms.iter().map(|(room, by)| format!("{room} by {}", by.nick_or_digits())).collect();
         write!(
             f,
             "{} rooms were created as {}: on this computer they are {}, but a colleague's may have these names \
@@ -54,8 +55,4 @@ impl fmt::Display for TwinRooms {
             rooms.join(" and ")
         )
     }
-}
-
-pub(crate) fn name_of(person: &Person) -> String {
-    person.nick.clone().unwrap_or_else(|| person.author.short())
 }

@@ -75,56 +75,100 @@ fn is_address(text: &str, place: &Range<usize>) -> bool {
         return true;
     }
     let is_part_of_word = after.strip_prefix(['\'', '’', '@']).is_some_and(|rest| rest.starts_with(is_in_word));
-    !is_part_of_word && is_address_in_clause(before, name, after)
+    !is_part_of_word && NameInClause::new(before, name, after).is_address()
 }
 
-/// Decides by the neighbouring words whether a name without an `@` addresses somebody.
-fn is_address_in_clause(before: &str, name: &str, after: &str) -> bool {
-    let before = before.trim_end_matches([' ', '*']);
-    let after = after.trim_start_matches([' ', '*']);
-    let word_before = before.rsplit(|c| !is_in_word(c)).next().unwrap_or_default();
-    let word_after = after.split(|c| !is_in_word(c)).next().unwrap_or_default();
-    let begins_clause = word_before.is_empty();
-    let ends_clause = word_after.is_empty();
-    // "Will: look", or "Will, look".
-    if after.starts_with(':') || (begins_clause && ends_clause) {
-        return true;
-    }
-    let is_greeted = is_among(word_before, GREETINGS);
-    let follows_opener = is_greeted || is_among(word_before, INTERJECTIONS);
-    let precedes_request = is_among(word_after, REQUESTS);
-    let has_capital = name.starts_with(char::is_uppercase);
-    let is_lower_case_word = !has_capital && is_among(name, LOWER_CASE_WORDS);
+/// A name without an `@`, and the text around it.
+struct NameInClause<'a> {
+    before: &'a str,
+    name: &'a str,
+    after: &'a str,
+    /// The neighbouring words. Each is empty if punctuation or an end of the text comes first.
+    word_before: &'a str,
+    word_after: &'a str,
+}
 
-    // A first word has a capital anyway, also behind a log's "ERROR" or time. So only what follows can tell.
-    let follows_label = !follows_opener && word_before.chars().skip(1).any(|c| c.is_uppercase() || c.is_numeric());
-    let is_first_word = (begins_clause || follows_label) && !ends_clause;
-    if is_first_word && has_capital && is_among(name, LOWER_CASE_WORDS) {
-        let is_question = after.trim_end().ends_with('?');
-        return precedes_request || is_question || is_among(word_after, SENTENCE_STARTS);
+impl<'a> NameInClause<'a> {
+    fn new(before: &'a str, name: &'a str, after: &'a str) -> Self {
+        // The name may be in bold: `*Will*`.
+        let before = before.trim_end_matches([' ', '*']);
+        let after = after.trim_start_matches([' ', '*']);
+        let word_before = before.rsplit(|c| !is_in_word(c)).next().unwrap_or_default();
+        let word_after = after.split(|c| !is_in_word(c)).next().unwrap_or_default();
+        Self { before, name, after, word_before, word_after }
     }
 
-    let may_be_word = is_lower_case_word || is_among(name, EVERYDAY_WORDS);
-    if !may_be_word {
-        // The first word may be a greeting in any language.
-        let earlier = before.trim_end_matches(is_in_word).trim_end_matches(' ');
-        let is_among_first_two = begins_clause || !earlier.ends_with(is_in_word);
-        return is_among_first_two || ends_clause || follows_opener || precedes_request;
+    fn is_address(&self) -> bool {
+        // "Will: look", or "Will, look".
+        if self.after.starts_with(':') || (self.begins_clause() && self.ends_clause()) {
+            return true;
+        }
+        // A first word has a capital anyway. So only what follows tells "Max look" from "Max retries exceeded".
+        if self.is_first_of_several_words() && self.has_capital() && is_among(self.name, LOWER_CASE_WORDS) {
+            let is_question = self.after.trim_end().ends_with('?');
+            return self.precedes_request() || is_question || is_among(self.word_after, SENTENCE_STARTS);
+        }
+        if self.is_lower_case_word() || is_among(self.name, EVERYDAY_WORDS) {
+            return self.is_address_despite_plain_meaning();
+        }
+        // The second word counts, too, because the first may be a greeting in any language.
+        let earlier = self.before.trim_end_matches(is_in_word).trim_end_matches(' ');
+        let is_among_first_two = self.begins_clause() || !earlier.ends_with(is_in_word);
+        is_among_first_two || self.ends_clause() || self.follows_opener() || self.precedes_request()
     }
 
-    // The name is also a plain word, so it needs more evidence. "The bill" has none.
-    if is_among(word_before, ARTICLES_AND_PREPOSITIONS) {
-        return false;
+    /// A name that is also a plain word needs more evidence.
+    fn is_address_despite_plain_meaning(&self) -> bool {
+        // "The bill"
+        if is_among(self.word_before, ARTICLES_AND_PREPOSITIONS) {
+            return false;
+        }
+        if self.ends_clause() {
+            // "Good point Will", "hi will" and "good point mark", but not "I will".
+            return self.has_capital() || self.is_greeted() || self.is_lower_case_word();
+        }
+        // "Will can you look"
+        let is_request = self.precedes_request() && (self.begins_clause() || self.is_greeted());
+        // "ok Will that works", or "hi mark look at this"
+        let is_called_first =
+            (self.has_capital() && self.follows_opener()) || (self.is_lower_case_word() && self.is_greeted());
+        is_request || is_called_first
     }
-    if ends_clause {
-        // "Good point Will", "hi will" and "good point mark", but not "I will".
-        return has_capital || is_greeted || is_lower_case_word;
+
+    /// A label before the name, such as a log's "ERROR" or a time, does not count as a word.
+    fn is_first_of_several_words(&self) -> bool {
+        let is_like_label = self.word_before.chars().skip(1).any(|c| c.is_uppercase() || c.is_numeric());
+        let follows_label = is_like_label && !self.follows_opener();
+        (self.begins_clause() || follows_label) && !self.ends_clause()
     }
-    // "Will can you look"
-    let is_request = precedes_request && (begins_clause || is_greeted);
-    // "ok Will that works", or "hi mark look at this"
-    let is_called_first = (has_capital && follows_opener) || (is_lower_case_word && is_greeted);
-    is_request || is_called_first
+
+    fn begins_clause(&self) -> bool {
+        self.word_before.is_empty()
+    }
+
+    fn ends_clause(&self) -> bool {
+        self.word_after.is_empty()
+    }
+
+    fn is_greeted(&self) -> bool {
+        is_among(self.word_before, GREETINGS)
+    }
+
+    fn follows_opener(&self) -> bool {
+        self.is_greeted() || is_among(self.word_before, INTERJECTIONS)
+    }
+
+    fn precedes_request(&self) -> bool {
+        is_among(self.word_after, REQUESTS)
+    }
+
+    fn has_capital(&self) -> bool {
+        self.name.starts_with(char::is_uppercase)
+    }
+
+    fn is_lower_case_word(&self) -> bool {
+        !self.has_capital() && is_among(self.name, LOWER_CASE_WORDS)
+    }
 }
 
 fn is_among(word: &str, list: &str) -> bool {

@@ -43,7 +43,8 @@ impl BotName {
         format!("{MARK}{self}: ")
     }
 
-    /// If a text is a bot's, returns the bot and what it says. What it says is always a suffix of the text.
+    /// If a text is a bot's, returns the bot and what it says. What it says is a suffix of the text, and may
+    /// begin on the line after the prefix.
     pub(crate) fn split(text: &str) -> Option<(Self, &str)> {
         let (name, said) = text.strip_prefix(MARK)?.split_once(": ")?;
         Some((name.parse().ok()?, said.strip_prefix('\n').unwrap_or(said)))

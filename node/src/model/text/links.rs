@@ -91,7 +91,7 @@ fn measure_address(text: &str, markers: &[char]) -> (usize, usize) {
     // Punctuation at the end belongs to the sentence.
     let length =
         address.trim_end_matches(|c| ".,;:!?'*".contains(c) || WITHIN_WORDS.contains(c) || markers.contains(&c)).len();
-    // The text behind an unclosed bracket is not scanned again, so that the time stays linear.
+    // The text after an unclosed bracket is not scanned again, so that the time stays linear.
     let scanned = if first_unclosed.is_some() { end } else { length };
     (length, scanned)
 }

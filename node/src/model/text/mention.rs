@@ -6,7 +6,7 @@ use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
 use super::{is_unspaced, links::links};
 
-/// Whether a character belongs to the word beside it, whose outermost character is `edge`.
+/// Whether a character belongs to the word beside it, whose outermost character is `edge`. An empty word has none.
 pub(crate) fn continues_word(c: char, edge: Option<char>) -> bool {
     let is_one_letter_name = false;
     continues_name(c, edge, is_one_letter_name)
@@ -24,6 +24,7 @@ fn continues_name(c: char, edge: Option<char>, is_one_letter_name: bool) -> bool
         (false, false) => true,
         // In a script without spaces, a name may end anywhere. But a single character occurs in too many words for that.
         (true, true) => is_one_letter_name,
+        // A word ends where a script with spaces meets one without.
         _ => false,
     }
 }

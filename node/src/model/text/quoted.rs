@@ -46,7 +46,7 @@ fn quote_length(before: &str, rest: &str) -> Option<usize> {
     if begins_line && rest.starts_with("> ") {
         return rest.lines().next().map(str::len);
     }
-    // Behind a letter or a digit, a mark is an apostrophe, or means inches.
+    // After a letter or a digit, a mark is an apostrophe, or means inches.
     if before.ends_with(is_in_word) { None } else { quotation_length(rest) }
 }
 

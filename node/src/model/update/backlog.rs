@@ -2,7 +2,7 @@
 
 use super::{EVENT_BUFFER, Event, Update};
 
-/// How many updates are kept once the node has a reader. A second reader is rare, so it is not worth much memory.
+/// How many updates are kept once the node has had a reader. They then serve only further readers, which are rare.
 const FOR_LATER_READERS: usize = 4096;
 
 /// The first updates of a node, without a gap.
@@ -22,10 +22,10 @@ impl Backlog {
         self.is_recording
     }
 
-    pub(super) fn record(&mut self, update: &Update, has_reader: bool) {
+    pub(super) fn record(&mut self, update: &Update, has_had_reader: bool) {
         if self.is_recording && is_news(update) {
             self.updates.push(update.clone());
-            let limit = if has_reader { FOR_LATER_READERS } else { EVENT_BUFFER };
+            let limit = if has_had_reader { FOR_LATER_READERS } else { EVENT_BUFFER };
             self.is_recording = self.updates.len() < limit;
         }
     }
@@ -57,6 +57,7 @@ fn is_news(update: &Update) -> bool {
         | Update::Held(_)
         | Update::Team { event: Some(_), .. }
         | Update::Event(Event::Forked { .. }) => true,
+        // All that people write is news, and the remaining notices are not.
         _ => !update.is_notice(),
     }
 }
