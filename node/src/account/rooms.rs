@@ -175,8 +175,8 @@ impl RoomEntry {
         }
     }
 
-    /// See [`Earlier::held_ms`].
-    fn held_ms(&self, moved_ms: u64) -> u64 {
+    /// See [`Earlier::caught_up_ms`].
+    fn caught_up_ms(&self, moved_ms: u64) -> u64 {
         match self.followed_ms {
             Some(followed_ms) => followed_ms + CATCHING_UP_MS,
             None => moved_ms,
@@ -224,7 +224,7 @@ pub(crate) struct Earlier {
     pub(crate) moved_ms: u64,
     /// Messages that have arrived by this time count as having been here at the move. It is later than `moved_ms` if
     /// the user has moved on another device.
-    pub(crate) held_ms: u64,
+    pub(crate) caught_up_ms: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -463,7 +463,7 @@ impl Rooms {
                 full_name: entry.name.clone(),
                 successor: later.name.clone(),
                 moved_ms,
-                held_ms: entry.held_ms(moved_ms),
+                caught_up_ms: entry.caught_up_ms(moved_ms),
             })
         });
         let public = later.continues.clone().map(|(name, moved_ms)| Earlier {
@@ -471,7 +471,7 @@ impl Rooms {
             full_name: name.into(),
             successor: later.name.clone(),
             moved_ms,
-            held_ms: later.held_ms(moved_ms),
+            caught_up_ms: later.caught_up_ms(moved_ms),
         });
         private.chain(public)
     }

@@ -50,7 +50,7 @@ pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = sleep(backoff.failed(Instant::now())) => {}
+                () = sleep(backoff.next_pause(Instant::now())) => {}
             }
             match shared.store.try_disk().await {
                 Ok(()) => break,

@@ -148,7 +148,7 @@ impl Supervisor {
         let delay = if failure.may_load_at_once {
             StartDelay::None
         } else {
-            let backoff = slot.failed_by_disk(Instant::now());
+            let backoff = slot.next_disk_backoff(Instant::now());
             StartDelay::RefuseCommands { error: failure.error, backoff }
         };
         self.children.start(slot, delay);

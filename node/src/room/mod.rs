@@ -304,9 +304,9 @@ impl Room {
         *self.slot.statistics.borrow()
     }
 
-    /// Waits until the room's task has handled all commands given before. This is no catch-up with peers.
-    pub(crate) async fn catch_up(&self) -> Result<(), RoomError> {
-        self.call(|reply| RoomCommand::CatchUp { reply }).await
+    /// Waits until the room's task has handled all commands given before.
+    pub(crate) async fn await_commands(&self) -> Result<(), RoomError> {
+        self.call(|reply| RoomCommand::AwaitCommands { reply }).await
     }
 
     /// The store, for reads that need no task, and so do not wake a sleeping room.

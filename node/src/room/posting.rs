@@ -277,7 +277,7 @@ impl Room {
         if matches!(KindRole::of(kind), KindRole::Name) {
             // Waits until the room's status has the new name, where `own_line` reads it. If this fails, the name was
             // changed all the same.
-            let _ = self.catch_up().await;
+            let _ = self.await_commands().await;
         }
         Ok(messages)
     }

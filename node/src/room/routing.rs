@@ -135,7 +135,7 @@ impl Room {
             // Opens the period for the new time, and makes each task judge the clock again. Errors are ignored here: the post
             // itself will get them.
             self.shared.periods.due.notify_one();
-            let _ = tokio::join!(self.catch_up(), self.ask_periods(async |period| period.catch_up().await));
+            let _ = tokio::join!(self.await_commands(), self.ask_periods(async |period| period.await_commands().await));
             let until = Instant::now() + PEER_CLOCKS_TIMEOUT;
             while is_off() && Instant::now() < until {
                 tokio::time::sleep(PEER_CLOCKS_TIMEOUT / 50).await;

@@ -182,7 +182,7 @@ pub(crate) enum RoomCommand {
     Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
     Import { messages: Arc<Vec<Vec<u8>>>, is_new_mail: bool, reply: Reply<Imported> },
     Greet { when: GreetPartner, reply: Reply<()> },
-    CatchUp { reply: Reply<()> },
+    AwaitCommands { reply: Reply<()> },
     Crash,
 }
 
@@ -317,8 +317,8 @@ impl Slot {
     }
 
     /// Notes that the disk failed while the history was loaded. Returns how long to wait before the next try.
-    pub(crate) fn failed_by_disk(&self, now: Instant) -> Duration {
-        self.backoff.lock().unwrap_or_else(PoisonError::into_inner).failed(now)
+    pub(crate) fn next_disk_backoff(&self, now: Instant) -> Duration {
+        self.backoff.lock().unwrap_or_else(PoisonError::into_inner).next_pause(now)
     }
 
     /// Counts a crash of the task, and decides what to do about it.

@@ -10,9 +10,9 @@ use rusqlite::{Connection, ErrorCode, Statement, params};
 
 use super::{
     CommitJob, Frontier, RoomNo, arrivals, authors,
+    checksums::{self, Checksums, RowChange},
     error::StoreError,
     keys, mail,
-    repair::checksums::{self, Checksums, RowChange},
     rows::{NO_VOUCHED_SEQ, at},
     size, tokens,
 };

@@ -10,8 +10,8 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     RoomNo,
+    checksums::Checksums,
     error::StoreError,
-    repair::checksums::Checksums,
     rows::{at, collect, read_key},
 };
 

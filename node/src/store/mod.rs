@@ -18,6 +18,7 @@ mod about;
 mod apply;
 pub(crate) mod arrivals;
 mod authors;
+mod checksums;
 mod devices;
 mod disk;
 mod error;

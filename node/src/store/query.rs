@@ -10,10 +10,10 @@ use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
     LoadedRoom, RoomNo, Store, StoredMessage, about, authors,
+    checksums::{self, Checksums, RowChange},
     error::StoreError,
     keys,
     layout::{AUTHOR, MAX_CHECKED_BYTES, body_start},
-    repair::checksums::{self, Checksums, RowChange},
     rows::{RoomReader, at, collect, read_key, read_tip},
 };
 use crate::model::{

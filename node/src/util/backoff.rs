@@ -20,7 +20,7 @@ pub(crate) struct Backoff {
 
 impl Backoff {
     /// Records a failure. Returns how long to wait before the next test.
-    pub(crate) fn failed(&mut self, now: Instant) -> Duration {
+    pub(crate) fn next_pause(&mut self, now: Instant) -> Duration {
         self.pause = if self.has_failed_recently(now) { (self.pause * 2).clamp(PAUSE, MAX_PAUSE) } else { PAUSE };
         self.pause_end = Some(now + self.pause);
         self.pause
@@ -43,7 +43,7 @@ mod tests {
         let mut backoff = Backoff::default();
         let mut pauses = Vec::new();
         for second in failures {
-            let pause = backoff.failed(start + Duration::from_secs(*second));
+            let pause = backoff.next_pause(start + Duration::from_secs(*second));
             pauses.push(pause.as_secs());
         }
         assert_eq!(pauses, expect, "{failures:?}");

@@ -166,7 +166,7 @@ impl IntentBatch<'_> {
 
     async fn introduce(&mut self, room: &SecretName, token: PostToken) -> Result<(), RoomError> {
         let room = self.open(room).await?;
-        room.catch_up().await?;
+        room.await_commands().await?;
         let valid_nick = room.info().nick.filter(|nick| check_nick(nick).is_ok());
         let nick = valid_nick.unwrap_or_else(|| self.account.me.short());
         let (kind, body) = kinds::encode(&Post::Nick { nick })?;

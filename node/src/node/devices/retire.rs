@@ -115,7 +115,7 @@ impl Node {
         }
         let body = Retired::body(&id, self.author(), new_key, &tips);
         room.post_body(kind::RETIRED, body, None).await?;
-        room.catch_up().await
+        room.await_commands().await
     }
 }
 

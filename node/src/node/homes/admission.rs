@@ -11,7 +11,7 @@ use super::HomeNetworks;
 use crate::{
     account::plan::AccessPlan,
     model::error::RoomError,
-    net::{Gate, Visit},
+    net::{AdmissionCase, Gate},
     room::Slot,
 };
 
@@ -24,26 +24,26 @@ enum Admission {
 }
 
 pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), RoomError> {
-    let mut visits = gate.visits();
-    if visits.is_empty() {
+    let mut cases = gate.admission_cases();
+    if cases.is_empty() {
         return Ok(());
     }
     let connected = homes.network.peers();
     let plan = homes.plan.borrow().clone();
-    visits.retain(|visit| connected.iter().any(|(peer, _)| *peer == visit.peer));
+    cases.retain(|case| connected.iter().any(|(peer, _)| *peer == case.peer));
     for slot in homes.open_rooms.slots() {
         let topic = slot.id.topic();
-        for visit in &visits {
-            if visit.topic != topic {
+        for case in &cases {
+            if case.topic != topic {
                 continue;
             }
-            match judge(homes, &plan, &slot, visit).await? {
-                Admission::Admit if visit.is_waiting => {
+            match judge(homes, &plan, &slot, case).await? {
+                Admission::Admit if case.is_waiting => {
                     // Home networks play no part here, so the peer is not told that this network is no home.
                     let is_away = false;
-                    homes.network.admit(visit.peer, topic, is_away).await;
+                    homes.network.admit(case.peer, topic, is_away).await;
                 }
-                Admission::SendAway if visit.is_inside => homes.network.revoke(visit.peer).await,
+                Admission::SendAway if case.is_inside => homes.network.revoke(case.peer).await,
                 _ => {}
             }
         }
@@ -51,25 +51,30 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
     Ok(())
 }
 
-async fn judge(homes: &HomeNetworks, plan: &AccessPlan, slot: &Slot, visit: &Visit) -> Result<Admission, RoomError> {
+async fn judge(
+    homes: &HomeNetworks,
+    plan: &AccessPlan,
+    slot: &Slot,
+    case: &AdmissionCase,
+) -> Result<Admission, RoomError> {
     if slot.access.is_replaced {
         // An earlier room. There is no verdict while the peer's author is unknown, or the plan lacks the room.
         let room = slot.access.lineage.topic;
-        return Ok(match visit.author.and_then(|author| plan.admits(room, author, visit.is_far)) {
+        return Ok(match case.author.and_then(|author| plan.admits(room, author, case.is_far)) {
             Some(true) => Admission::Admit,
             Some(false) => Admission::SendAway,
             None => Admission::Undecided,
         });
     }
     // The gate lists a near peer here only on a node without home networks, where anybody may enter.
-    if !visit.is_far {
+    if !case.is_far {
         return Ok(Admission::Admit);
     }
-    let Some(author) = visit.author else { return Ok(Admission::Undecided) };
+    let Some(author) = case.author else { return Ok(Admission::Undecided) };
     if !plan.admits_from_afar(author) {
         return Ok(Admission::SendAway);
     }
-    let may_enter = visit.is_waiting && is_known(homes, slot, author).await?;
+    let may_enter = case.is_waiting && is_known(homes, slot, author).await?;
     Ok(if may_enter { Admission::Admit } else { Admission::Undecided })
 }
 

@@ -28,7 +28,7 @@ use crate::{
         home::{HomeGuard, NetworkId},
         update::{EventHub, Update},
     },
-    net::{ArrivalRoute, Gate, UnadmittedPeer},
+    net::{ArrivalRoute, Gate, PeerAtGate},
     room::Slot,
 };
 
@@ -153,12 +153,7 @@ impl Review {
     }
 
     /// Brings the survey up to date, and notes the arrivals whose network can be identified.
-    async fn place_arrivals(
-        &mut self,
-        homes: &HomeNetworks,
-        arrivals: Vec<ArrivalRoute>,
-        candidates: &[UnadmittedPeer],
-    ) {
+    async fn place_arrivals(&mut self, homes: &HomeNetworks, arrivals: Vec<ArrivalRoute>, candidates: &[PeerAtGate]) {
         let listeners = homes.network.listeners();
         let has_newer_candidate = candidates
             .iter()
@@ -179,7 +174,7 @@ impl Review {
     }
 
     /// Admits or holds each candidate. Returns whether any waits for its network to be identified.
-    async fn judge_all(&mut self, homes: &HomeNetworks, candidates: &[UnadmittedPeer]) -> Result<bool, RoomError> {
+    async fn judge_all(&mut self, homes: &HomeNetworks, candidates: &[PeerAtGate]) -> Result<bool, RoomError> {
         let mut slots = BTreeMap::new();
         if !candidates.is_empty() {
             slots.extend(homes.open_rooms.slots().into_iter().map(|slot| (slot.id.topic(), slot)));
@@ -255,7 +250,7 @@ impl Review {
 
     /// Returns where a peer is. After this host has changed networks, a connection from the old network stays open
     /// for a while, and must not pass for one on the new network.
-    fn locate(&mut self, candidate: &UnadmittedPeer) -> PeerLocation {
+    fn locate(&mut self, candidate: &PeerAtGate) -> PeerLocation {
         let place = self.survey.place(&candidate.route);
         let connected = candidate.route.since;
         if let Some(before) = self.locations.get_mut(&candidate.peer)
@@ -287,7 +282,7 @@ impl Review {
 }
 
 /// Notes who has answered at an address that the user has given.
-fn note_given_address(homes: &HomeNetworks, candidate: &UnadmittedPeer) {
+fn note_given_address(homes: &HomeNetworks, candidate: &PeerAtGate) {
     if let Some(address) = &candidate.given
         && let Some(author) = candidate.author
     {
@@ -296,7 +291,7 @@ fn note_given_address(homes: &HomeNetworks, candidate: &UnadmittedPeer) {
 }
 
 /// By giving an address, the user means whoever answers there first, and nobody who gets the address later.
-fn was_first_at_given_address(homes: &HomeNetworks, candidate: &UnadmittedPeer) -> bool {
+fn was_first_at_given_address(homes: &HomeNetworks, candidate: &PeerAtGate) -> bool {
     let Some(address) = &candidate.given else { return false };
     let Some(author) = candidate.author else { return false };
     homes.rooms.read().first_at(address) == Some(author)

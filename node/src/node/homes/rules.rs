@@ -22,7 +22,7 @@ use crate::{
         guest::GuestId,
         home::{HomeGuard, NetworkId},
     },
-    net::{ArrivalRoute, UnadmittedPeer},
+    net::{ArrivalRoute, PeerAtGate},
     room::Slot,
 };
 
@@ -140,7 +140,7 @@ impl Rules {
         &self,
         homes: &HomeNetworks,
         slot: &Slot,
-        candidate: &UnadmittedPeer,
+        candidate: &PeerAtGate,
         place: &PeerLocation,
     ) -> Result<GateDecision, RoomError> {
         let topic = slot.id.topic();
@@ -158,7 +158,7 @@ impl Rules {
         // A room that was never shared also admits those who are known from other rooms, even from beyond the router.
         let is_known_from_other_room =
             || homes.rooms.read().rooms.values().any(|other| other.authors.contains(&author));
-        let is_named_by_member = || homes.network.gate().is_some_and(|gate| gate.is_vouched(topic, author));
+        let is_named_by_member = || homes.network.gate().is_some_and(|gate| gate.is_endorsed(topic, author));
         let is_known = author == homes.account.me()
             || entry.authors.contains(&author)
             || (is_alone && is_known_from_other_room())

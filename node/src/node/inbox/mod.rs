@@ -20,7 +20,7 @@ use super::{error::NodeError, registry::OpenRooms, services::Services, state::Us
 use crate::{
     model::{
         error::RoomError,
-        inbox::{InboxItem, uphold},
+        inbox::{InboxItem, restore_concern},
         line::Line,
         state::StateChange,
         update::{EventHub, Update},
@@ -256,7 +256,7 @@ async fn read_lines(rooms: &[Room], ranks: &[Rank]) -> Result<BTreeMap<(usize, K
         let found = room.lines_at(keys).await;
         for mut line in empty_if_gone(found)? {
             // A line stays in the inbox even if, say, the name that it mentions has changed since.
-            uphold(&mut line);
+            restore_concern(&mut line);
             lines.insert((index, line.key), (room.name().clone(), line));
         }
     }

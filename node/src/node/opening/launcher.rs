@@ -99,7 +99,7 @@ impl Launcher {
         // woken.
         if slot.is_awake() {
             // The room may have failed, or may crash now. It is left all the same.
-            let _ = self.rooms.handle(slot.clone()).catch_up().await;
+            let _ = self.rooms.handle(slot.clone()).await_commands().await;
         }
         slot.stop.cancel();
         slot.close();

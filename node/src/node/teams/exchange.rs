@@ -116,7 +116,7 @@ impl Exchange {
         // If this task has crashed before, the greetings that it had begun will never finish.
         self.links.clear();
         loop {
-            let sessions = clearances.sessions();
+            let sessions = clearances.connected_since();
             let account = self.account.read();
             // A peer has a session as soon as it is connected, and is ready once the network lists it.
             let mut ready_sessions = BTreeMap::new();

@@ -138,7 +138,7 @@ struct NamedRoom {
 impl NamedRoom {
     fn title_or_default(&self) -> Option<String> {
         match &self.twin_creator {
-            Some(creator) => Some(format!("{} (by {})", self.label, titles::name_of(creator))),
+            Some(creator) => Some(format!("{} (by {})", self.label, creator.nick_or_digits())),
             None => self.title.clone(),
         }
     }

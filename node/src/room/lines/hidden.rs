@@ -18,7 +18,7 @@ use crate::{
         error::{PostError, RoomError},
         kinds::{Annotation, HIDDEN, HIDE},
         line::{Body, Line},
-        person::Person,
+        private::Person,
     },
     room::{Room, RoomContext, Slot},
     store::{PeriodId, RoomNo, Store, StoreError},

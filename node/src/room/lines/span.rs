@@ -224,8 +224,8 @@ impl<'a> Span<'a> {
             return Ok(false);
         }
         let Some(number) = self.number else { return Ok(false) };
-        // If the user has moved on another device, lines that arrived here until `held_ms` count as here at the move.
-        if line.arrived_ms <= earlier.held_ms {
+        // If the user has moved on another device, lines that arrived here until `caught_up_ms` count as here at the move.
+        if line.arrived_ms <= earlier.caught_up_ms {
             return Ok(true);
         }
 

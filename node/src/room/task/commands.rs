@@ -91,7 +91,7 @@ impl RoomTask {
                 self.handle_written().await?;
             }
             // Answered once the status includes everything written before.
-            RoomCommand::CatchUp { reply } => {
+            RoomCommand::AwaitCommands { reply } => {
                 self.handle_written().await?;
                 self.show_status();
                 reply.send(Ok(())).ok();

@@ -16,8 +16,8 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     RoomNo,
+    checksums::{Checksums, RowChange},
     error::StoreError,
-    repair::checksums::{Checksums, RowChange},
 };
 
 /// How many ranges an author's row holds at most.

@@ -15,12 +15,10 @@ use std::sync::Arc;
 use distchat_crdt::{AuthorId, KEY_LEN, Key, Message, MessageId, RoomName, Verifier, Zip215};
 use rusqlite::{Connection, params};
 
-use super::{
-    audit::{Walk, all_keys},
-    checksums::{self, Checksums, RowChange},
-};
+use super::audit::{Walk, all_keys};
 use crate::store::{
     RoomNo, authors,
+    checksums::{self, Checksums, RowChange},
     error::StoreError,
     keys,
     query::{self, BAD_COLUMN, mark_own},

@@ -2,7 +2,6 @@
 
 pub(super) mod audit;
 pub(super) mod check;
-pub(super) mod checksums;
 pub(super) mod copy;
 pub(super) mod file_watch;
 pub(super) mod indexes;

@@ -53,7 +53,7 @@ impl<'a> Trial<'a> {
             }
             tokio::time::sleep(PAUSE).await;
             // This fails once the node has shut down.
-            room.catch_up().await?;
+            room.await_commands().await?;
         }
     }
 }

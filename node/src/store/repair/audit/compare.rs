@@ -12,7 +12,7 @@ use rusqlite::Connection;
 use super::walk::Walk;
 use crate::{
     model::verify::Fault,
-    store::{authors, error::StoreError, keys, query, repair::checksums::Checksums},
+    store::{authors, checksums::Checksums, error::StoreError, keys, query},
 };
 
 /// How many keys [`all_keys`] takes from an index at once.
