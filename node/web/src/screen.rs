@@ -179,7 +179,7 @@ impl OwnerParts {
             node: web.node.clone(),
             events: web.node.events().await,
             events_due: Instant::now(),
-            view: View::new(web.node.clone()),
+            view: View::without_teams(web.node.clone()),
             counts: BTreeMap::new(),
             page_alerts: page_alerts(web, user, None),
             banners: Banners::default(),
@@ -188,7 +188,9 @@ impl OwnerParts {
                 let partners = sidebar::partners(&web.node).await.ok()?;
                 Some(json!([waiting, partners]))
             }),
-            teams: Watched::new(web.clone(), |web| async move { Some(json!(teams::list(&web.node).await.ok()?)) }),
+            teams: Watched::new((web.clone(), user.clone()), |(web, user)| async move {
+                Some(json!(teams::list(&web.node, &user).await.ok()?))
+            }),
         }
     }
 
@@ -216,8 +218,7 @@ impl OwnerParts {
                 change = self.view.changed() => match change {
                     // An outdated count is shown, too. The page does not count by itself, and in a busy room every count is outdated.
                     ViewChange::Counted(count) => return self.counted(count.room, count.unread),
-                    // The page gets the titles with its teams.
-                    ViewChange::Titles(_) => continue,
+                    ViewChange::Teams(_) => continue,
                     ViewChange::Alerts(alerts) => {
                         self.banners.of_view = Some(alerts.into_iter().map(Alert::from).collect());
                     }

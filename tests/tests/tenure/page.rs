@@ -75,6 +75,17 @@ fn new_room_on_the_page_starts_with_the_team() {
     page.click("Open the room");
     wait_entered(&mut page, "acme/salaries");
 
+    // Neither a mistyped team nor the name of another room makes a room for the whole team.
+    name_a_room(&mut page, "acne/dev");
+    page.wait_text_in("#dialog", "You have no team called acne.");
+    page.press("Enter");
+    page.fill_labelled("Room name, or an invitation", "acme/lunch");
+    page.wait_containing("#dialog", "It will be called acme/lunch.");
+    page.fill_labelled("Room name, or an invitation", "Lunch");
+    page.click("Open the public room lunch");
+    wait_entered(&mut page, "lunch");
+    page.expect_count("#rooms [data-id='acme/acne-dev']", 0);
+
     page.click_on("#show-switcher");
     page.fill_labelled("A room or a person", "layoffs");
     page.press("Enter");
@@ -114,6 +125,13 @@ fn join_in_a_team_asks_a_person_and_warns_a_script() {
     assert!(!has_room(&ann, "bonuses"));
     enter(&lines, "/join bonuses");
     lines.wait_text("bonuses is open");
+
+    // Whoever is out of the team cannot create a room there.
+    run(&ann, &["team", "leave", "acme", "--yes"]);
+    let former = ann.room(GENERAL).run(b"/join alumni\n");
+    let warning = former.stderr.concat();
+    assert!(warning.contains("alumni is a public room"), "{former:?}");
+    assert!(!warning.contains("/team room"), "{former:?}");
 }
 
 #[test]

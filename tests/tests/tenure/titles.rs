@@ -9,6 +9,7 @@ use crate::{
     common::ask_until,
     files::eventually,
     private::run,
+    slips::answer,
     team::create_team,
     tui::{click, enter, wait_gone, wait_room},
     via::{assert_has, first_of_kind, run_plain},
@@ -33,6 +34,13 @@ fn title_reaches_members_and_commands_keep_the_name() {
     assert_has(&run_plain(bob.launch(), &["team"], "", 0), "acme/dev “Design Team”");
     window.key(Key::Ctrl('k'));
     click(&window, "acme/Design Team (acme/dev)");
+    wait_room(&window, "acme/Design");
+
+    // The name that one sees leads to the room, and not to a second one.
+    enter(&window, "/join acme/general");
+    wait_room(&window, "acme/general");
+    enter(&window, "/join Design Team");
+    answer(&window, "go to acme/Design Team");
     wait_room(&window, "acme/Design");
 
     assert_has(&run_plain(ann.launch(), &["team", "rename", "acme/dve", "Typo"], "", 8), "there is no room acme/dve");
@@ -61,6 +69,9 @@ fn title_reaches_members_and_commands_keep_the_name() {
     enter(&window, "/team rename acme/dev --off");
     wait_gone(&window, "acme/Sales");
     wait_titles(&ann, &json!({}));
+
+    run(ann.launch(), &["team", "rename", "acme/dev", "Ops"]);
+    assert_has(&run_plain(ann.launch(), &["team", "room", "acme/ops"], "", 0), "already has acme/Ops (acme/dev)");
 }
 
 #[test]
@@ -83,6 +94,14 @@ fn rooms_created_apart_under_one_name_can_be_told_apart() {
     assert_has(&run_plain(bob.launch(), &["send", "acme/hr", "hello"], "", 0), "acme/hr by bob and acme/hr-2 by ann");
     let window = Terminal::start(machine.chat("ann").room("acme/hr"), (160, 24));
     window.wait_text("another room was also created as hr");
+
+    // The shared name as a title settles nothing: for Ann, `acme/hr` is the other room.
+    assert_has(&run_plain(bob.launch(), &["team", "rename", "acme/hr-2", "HR"], "", 2), "acme/hr has this name");
+    run(bob.launch(), &["team", "rename", "acme/hr", "HR"]);
+    ask_until(&ann, "/team", "teams", |list| {
+        list["teams"][0]["titles"]["acme/hr-2"].as_str().is_some_and(|title| title.starts_with("HR #"))
+    });
+    assert_has(&run_plain(ann.launch(), &["team"], "", 0), "acme/hr by ann and acme/hr-2 by bob");
 
     run(bob.launch(), &["team", "rename", "acme/hr", "Hiring"]);
     wait_titles(&ann, &json!({"acme/hr": "hr (by ann)", "acme/hr-2": "Hiring"}));

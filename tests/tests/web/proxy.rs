@@ -129,6 +129,10 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     for request in [json!({"do": "start-at-login", "on": false}), json!({"do": "quit"}), json!({"do": "make-backup"})] {
         assert_eq!(calls::call(&mut phone, request)["problem"]["code"], "forbidden");
     }
+    // So a phone is not reminded of a backup.
+    crate::private::run(&launch, &["team", "create", "acme"]);
+    let teams = calls::call(&mut phone, json!({"do": "team-list"}));
+    assert!(teams.to_string().contains(r#""needs_backup":false"#), "{teams}");
 
     phone.click("Rooms");
     phone.click("Settings");

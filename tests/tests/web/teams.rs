@@ -47,9 +47,13 @@ fn team_is_created_joined_and_managed_by_mouse() {
     let invitation = ann.run("teams.createInvitation");
     bob.fill("#text", invitation.as_str().unwrap());
     assert!(!bob.run("common.stored").to_string().contains("~team~"));
-    bob.click("Join or create a team");
-    join_team(&mut bob, &cancelled);
+    // The dialog for rooms passes a team's invitation on, also one that has lost its tildes.
+    bob.click("Join or create a room");
+    bob.fill_labelled("Room name, or an invitation", &cancelled.as_str().unwrap().replace('~', ""));
+    bob.press("Enter");
     see(&mut bob, ".results", "was cancelled");
+    bob.click_on("#dialog header button");
+    bob.click("Join or create a team");
     assert_accessible(&mut bob);
     join_team(&mut bob, &invitation);
     bob.wait_line("before Bob");

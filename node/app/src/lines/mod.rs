@@ -31,6 +31,8 @@ use distchat_client::slash;
 use distchat_client::stdio::input::{Stdin, StdinEvent};
 use distchat_client::stdio::output::OutputClosed;
 use distchat_client::system::signals::Signals;
+use distchat_client::team::rooms::TeamRooms;
+use distchat_client::view::TeamWatcher;
 use distchat_client::{clock, profile};
 use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileState, RoomName, Update};
 use futures::FutureExt;
@@ -68,6 +70,9 @@ pub(crate) struct Session {
     requests: ContactRequests,
     /// A person's mutes, closed rooms and nick. `None` for a script, to which they do not apply.
     person_state: Option<ProfileState>,
+    /// For the warning about a typed `/join`. It stays empty for a script.
+    teams: TeamRooms,
+    team_watcher: TeamWatcher,
     notices: LateNotices,
     /// Requests receipts. Only for JSON, which tells who has the messages written here.
     receipts: Option<BoxFuture<'static, Infallible>>,
@@ -157,6 +162,7 @@ impl Session {
         let holds_requests = !options.requests && !is_person;
         let requests = ContactRequests::new(&node, &options.rooms, holds_requests).await;
         let events = node.events().await;
+        let team_watcher = TeamWatcher::new(node.clone());
         let receipts = if printer.is_text() { None } else { Some(request_receipts(node.clone()).boxed()) };
         Self {
             node,
@@ -170,6 +176,8 @@ impl Session {
             events,
             requests,
             person_state: None,
+            teams: TeamRooms::default(),
+            team_watcher,
             notices: LateNotices::default(),
             receipts,
             ticks,
@@ -283,7 +291,7 @@ impl Session {
             return None;
         }
         let open: Vec<RoomName> = self.node.rooms().into_iter().map(|info| info.name).collect();
-        PublicJoin::of(command, self.destination.room(), &open).map(|join| join.warning())
+        PublicJoin::of(command, self.destination.room(), &open, &self.teams).map(|join| join.warning())
     }
 
     /// Tells the user if a line may not be meant for the current room. Returns whether the line is refused.
@@ -359,6 +367,7 @@ impl Session {
         let ticking = self.printer.needs_tick() || self.notices.needs_tick() || self.requests.is_holding();
         let has_output = self.printer.stdout.is_pending();
         let takes_input = self.takes_input();
+        let is_person = self.is_person();
         tokio::select! {
             () = self.signals.recv() => return Some(StopReason::Signal),
             sent = self.printer.stdout.send(), if has_output => return sent.err().map(StopReason::Closed),
@@ -369,6 +378,7 @@ impl Session {
             contacts = self.requests.next_contacts() => self.say_released(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
             input = self.input.next(), if takes_input => self.handle_inputs(input),
+            teams = self.team_watcher.changed(), if is_person => self.teams = teams,
             report = self.notices.next(&self.node) => self.say_if_any(report),
             never = await_if_some(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !has_output => {
@@ -397,6 +407,7 @@ impl Session {
     }
 
     fn say_event(&mut self, notification: Notification) {
+        self.team_watcher.follow(&notification);
         match notification {
             Notification::Update(update) => self.say_unless_held(update),
             Notification::Gone => self.printer.say(&Report::Gone),

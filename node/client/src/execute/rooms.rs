@@ -14,6 +14,7 @@ use crate::question::readers::PublicJoin;
 use crate::question::switch;
 use crate::report::{Report, Row};
 use crate::rpc::{Client, Problem, Room};
+use crate::team::rooms::TeamRooms;
 use crate::team::titles;
 
 pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> {
@@ -22,7 +23,7 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let already_open = node.room_info(&name);
     // This comes before entering, since it warns only of a room that is not open yet.
-    let public_warning = public_warning(run, &name);
+    let public_warning = Box::pin(public_warning(run, &name)).await;
     // Opening a conversation sends nothing, not even a name.
     let takes_nick = already_open.is_none() && !name.is_conversation();
     let nick = if takes_nick { run.context.nick.clone() } else { None };
@@ -47,13 +48,15 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
 }
 
 /// Warns a script that may mean a room of its team. A person has been asked instead.
-fn public_warning(run: &Run, name: &RoomName) -> Option<String> {
-    if run.policy().is_person_in_chat() {
+async fn public_warning(run: &Run, name: &RoomName) -> Option<String> {
+    if run.policy().is_person_in_chat() || !name.is_public() {
         return None;
     }
-    let current = run.context.current.as_ref()?;
-    let open: Vec<RoomName> = run.node().rooms().into_iter().map(|info| info.name).collect();
-    let public_join = PublicJoin::of(&Command::Join(name.clone()), Some(current), &open)?;
+    let current = run.context.current.as_ref().filter(|current| !current.is_public())?;
+    let node = run.node();
+    let teams = TeamRooms::read(&node).await?;
+    let open: Vec<RoomName> = node.rooms().into_iter().map(|info| info.name).collect();
+    let public_join = PublicJoin::of(&Command::Join(name.clone()), Some(current), &open, &teams)?;
     Some(public_join.warning())
 }
 

@@ -1,5 +1,7 @@
 //! The commands for teams: catching up, asking, acting, and letting the members hear of it.
 
+use std::time::Duration;
+
 use distchat_node::{AuthorId, RoomName};
 use futures::future::try_join_all;
 use tokio::sync::watch;
@@ -19,6 +21,9 @@ use crate::rpc::Problem;
 use crate::team::{self, TeamAction, TeamOutcome, TeamReport, sync};
 use crate::{catch_up, question};
 
+/// How long a list of the teams waits for new titles.
+const LIST_TITLES_WAIT: Duration = Duration::from_secs(1);
+
 /// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
 pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
     catch_up_for(run, &action).await?;
@@ -34,11 +39,14 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     let asking = run.policy().asking;
     // Without a terminal, a shell asks only before a removal.
     let is_removal = matches!(action, TeamAction::Remove { .. });
-    let goes_unasked = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
+    let is_unasked_in_shell = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
+    // A title that somebody gives a room must not stop a script that creates rooms.
+    let is_room_of_script = asking == Asking::Never && matches!(action, TeamAction::Room { from: None, .. });
+    let goes_unasked = is_unasked_in_shell || is_room_of_script;
     if action.is_confirmed() || goes_unasked {
         // After `--yes`, a chat shows only one warning: that `--keep` does not apply to the history from `--from`.
         let brings_history_with_keep = matches!(action, TeamAction::Room { keep: Some(_), from: Some(_), .. });
-        if run.policy().is_shell() || brings_history_with_keep {
+        if run.policy().is_shell() || is_room_of_script || brings_history_with_keep {
             run.notice(question.text).await;
         }
         return perform(run, action).await;
@@ -79,7 +87,7 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
         let teams = node.teams().await?;
         try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
         if !teams.is_empty() {
-            catch_up_titles(run).await?;
+            catch_up_titles(run, LIST_TITLES_WAIT).await?;
         }
     }
     if let Some(team) = action.team() {
@@ -95,7 +103,7 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
         {
             catch_up_source(run, source).await?;
         }
-        TeamAction::Rename { .. } if is_new_node => catch_up_titles(run).await?,
+        TeamAction::Rename { .. } if is_new_node => catch_up_titles(run, ANSWER_OF_MEMBERS).await?,
         TeamAction::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
         _ => {}
     }
@@ -132,16 +140,19 @@ async fn warn_of_short_log(run: &mut Run, team: &str) {
 }
 
 /// Titles are messages, so a node that has just started needs more than the rosters to know them.
-async fn catch_up_titles(run: &Run) -> Result<(), Problem> {
+async fn catch_up_titles(run: &Run, limit: Duration) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
-    let patience = waiting.for_members().min(ANSWER_OF_MEMBERS);
+    let patience = waiting.for_members().min(limit);
     let teams = node.teams().await?;
     let has_relay = teams.iter().any(|team| team.relay.is_some() && team.is_in_sync);
-    if has_relay {
-        waiting.fetch_mail(&node).await;
-    }
-    let fetching = try_join_all(teams.iter().map(|team| sync::rooms(&node, &team.name, patience)));
+    let fetching = async {
+        if has_relay {
+            waiting.fetch_mail(&node).await;
+        }
+        let syncing = try_join_all(teams.iter().map(|team| sync::rooms(&node, &team.name, patience)));
+        syncing.await
+    };
     // A long history is not worth waiting for.
     if let Ok(fetched) = tokio::time::timeout(patience, fetching).await {
         fetched?;

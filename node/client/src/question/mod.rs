@@ -17,6 +17,7 @@ use distchat_node::{RoomName, RoomRef};
 
 use super::rpc::Client;
 use crate::command::Command;
+use crate::team::rooms::TeamRooms;
 
 /// A question. It can always be cancelled, which does nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -136,12 +137,13 @@ pub async fn about_line(
     let command = command?;
     if matches!(command, Command::Join(_)) {
         let open: Vec<RoomName> = node.rooms().into_iter().map(|info| info.name).collect();
-        if let Some(question) = switch::check_join(line, command, &open) {
+        let teams = TeamRooms::read(node).await.unwrap_or_default();
+        if let Some(question) = switch::check_join(line, command, &open, &teams) {
             return Some(question);
         }
         // Only a typed `/join` is asked about. Beside a button, the page has already said who can read the room.
         let is_typed = line.starts_with('/');
-        let public_join = readers::PublicJoin::of(command, room, &open)?;
+        let public_join = readers::PublicJoin::of(command, room, &open, &teams)?;
         return is_typed.then(|| public_join.question(line));
     }
     let room = room.filter(|room| room.is_private())?;

@@ -6,32 +6,33 @@ use super::Question;
 use crate::command::Command;
 use crate::private::PrivateAction;
 use crate::team::TeamAction;
+use crate::team::rooms::TeamRooms;
 
 /// A `/join` of a public room, by a user who may mean a room of their team.
 pub struct PublicJoin {
     room: RoomName,
-    /// The room of the same name in the team. `None` if a team's room cannot have this name.
+    /// The room of the same name in the team. `None` if a team's room cannot have this name, or the user
+    /// cannot act in the team.
     team_room: Option<RoomName>,
-    is_team_room_open: bool,
+    /// The team's room that has this name or title already.
+    existing: Option<RoomName>,
 }
 
 impl PublicJoin {
     /// Returns `None` if the room is open already, or the user has no team or is in a public room.
-    pub fn of(command: &Command, current: Option<&RoomName>, open: &[RoomName]) -> Option<Self> {
+    pub fn of(command: &Command, current: Option<&RoomName>, open: &[RoomName], teams: &TeamRooms) -> Option<Self> {
         let Command::Join(room) = command else { return None };
         if !room.is_public() || open.contains(room) || current.is_some_and(RoomName::is_public) {
             return None;
         }
-        // The current room's team is preferred to that of any other open room.
-        let team = current.into_iter().chain(open).find_map(RoomName::team)?;
-        let team_room = RoomName::parse_local(&format!("{team}/{}", room.as_str())).ok();
-        let is_team_room_open = team_room.as_ref().is_some_and(|team_room| open.contains(team_room));
-        Some(Self { room: room.clone(), team_room, is_team_room_open })
-    }
-
-    /// The room of the same name in the team. It need not exist.
-    pub fn team_room(&self) -> Option<&RoomName> {
-        self.team_room.as_ref()
+        // The current room's team is preferred. If the user cannot act in it, no other team takes its place.
+        let other_team = open.iter().filter_map(RoomName::team).find(|team| !teams.is_read_only(team));
+        let team = current.and_then(RoomName::team).or(other_team)?;
+        let name = format!("{team}/{}", room.as_str());
+        let team_room = if teams.is_read_only(team) { None } else { RoomName::parse_local(&name).ok() };
+        let named = team_room.as_ref().filter(|name| open.contains(name) || teams.names().contains(name));
+        let existing = named.or_else(|| teams.titles.find(room.as_str())).cloned();
+        Some(Self { room: room.clone(), team_room, existing })
     }
 
     /// Asks who can read the room. The first answer creates it in the team, if that is possible.
@@ -52,10 +53,10 @@ impl PublicJoin {
     /// The warning for somebody who cannot be asked.
     pub fn warning(&self) -> String {
         let warning = format!("{} is a public room, which anybody on this network can read", self.room);
-        match &self.team_room {
-            Some(room) if self.is_team_room_open => format!("{warning}; `/join {room}` goes to your team's room"),
-            Some(room) => format!("{warning}; `/team room {room}` creates one for your team"),
-            None => warning,
+        match (&self.existing, &self.team_room) {
+            (Some(room), _) => format!("{warning}; `/join {room}` goes to your team's room"),
+            (None, Some(room)) => format!("{warning}; `/team room {room}` creates one for your team"),
+            (None, None) => warning,
         }
     }
 }

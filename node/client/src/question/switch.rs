@@ -9,6 +9,7 @@ use super::{Question, audience};
 use crate::command::Command;
 use crate::private::secret;
 use crate::slash::{self, Slash};
+use crate::team::rooms::TeamRooms;
 
 /// Where lines come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,16 +72,21 @@ pub(crate) fn namesake_warning(room: &RoomName, alias: &RoomName) -> String {
     format!("{room} is a public room, which is open to this network; it is not {alias}")
 }
 
-/// Returns the question about a `/join` of a new public room that is named like an open private one.
-pub fn check_join(line: &str, command: &Command, open: &[RoomName]) -> Option<Question> {
+/// Returns the question about a `/join` of a new public room that is named like an open private one, or like a team's room
+/// or its title.
+pub fn check_join(line: &str, command: &Command, open: &[RoomName], teams: &TeamRooms) -> Option<Question> {
     let Command::Join(room) = command else { return None };
     if open.contains(room) {
         return None;
     }
-    let alias = namesake(room, open)?.clone();
+    let named = namesake(room, open.iter().chain(teams.names()));
+    let titled = if room.is_public() { teams.titles.find(room.as_str()) } else { None };
+    let alias = named.or(titled)?.clone();
     let question = Question::new("public room", namesake_warning(room, &alias)).holding(line);
     Some(
-        question.answer(format!("go to {alias}"), Command::Join(alias)).answer("open the public room", command.clone()),
+        question
+            .answer(format!("go to {}", teams.titles.with_name(&alias)), Command::Join(alias))
+            .answer("open the public room", command.clone()),
     )
 }
 

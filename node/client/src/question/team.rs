@@ -7,6 +7,7 @@ use crate::command::{Agreed, Command};
 use crate::private::people;
 use crate::rpc::{Client, MEMBERS, Problem};
 use crate::team::report::{name, names};
+use crate::team::titles::Titles;
 use crate::team::{TeamAction, team_of};
 
 /// What the user must know before a change.
@@ -29,7 +30,14 @@ pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Opt
             if let Some(keep) = *keep {
                 warning.text += &lifetime_warning(node, source, keep).await?;
             }
+            if let Some(duplicate) = duplicate_warning(&team, target) {
+                warning.text = format!("{} {}", duplicate.text, warning.text);
+            }
             Some(warning)
+        }
+        TeamAction::Room { target, from: None, .. } => {
+            let team = node.team(team_of(target)?).await?;
+            duplicate_warning(&team, target)
         }
         TeamAction::Remove { team, who, .. } => Some(removal_warning(node, team, who).await?),
         TeamAction::Owner { team, who, .. } => Some(new_owner_warning(node, team, who).await?),
@@ -42,6 +50,18 @@ pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Opt
     let question = Question::yes_or_no(format!("{change}?"), consent).unchanged("nothing was changed");
     let question = Question { title: "team", text, ..question };
     Ok(Some(question.answer(change, Command::Agreed(Agreed::Team(action.clone().into())))))
+}
+
+/// Warns if a new room is named like the title of another one.
+fn duplicate_warning(team: &Team, target: &RoomName) -> Option<Warning> {
+    let will_be_refused = team.role.is_none() || team.rooms.contains(target);
+    if will_be_refused {
+        return None;
+    }
+    let titles = Titles::new(&team.titles);
+    let existing = titles.with_name(titles.find(target.label())?);
+    let text = format!("The team already has {existing}. {target} is another room, and rooms cannot be deleted.");
+    Some(Warning { text, change: format!("create {target}") })
 }
 
 async fn removal_warning(node: &Client, team: &str, who: &mut Vec<String>) -> Result<Warning, Problem> {

@@ -6,6 +6,7 @@ pub(crate) mod hiding;
 pub mod mentions;
 mod name;
 pub mod report;
+pub mod rooms;
 pub mod sync;
 pub mod titles;
 

@@ -21,12 +21,25 @@ pub struct Titles {
 impl Titles {
     /// Returns `None` if the node cannot tell, as one of an older release. Rooms then go by their names.
     pub(crate) async fn read(node: &Client) -> Option<Self> {
+        let titles = node.team_titles().await.ok()?;
+        Some(Self::new(&titles))
+    }
+
+    pub(crate) fn new<'a>(titles: impl IntoIterator<Item = (&'a RoomName, &'a String)>) -> Self {
         let mut shown = BTreeMap::new();
-        for (room, title) in node.team_titles().await.ok()? {
+        for (room, title) in titles {
             let with_team = format!("{}/{title}", room.team().unwrap_or_default());
-            shown.insert(room, with_team);
+            shown.insert(room.clone(), with_team);
         }
-        Some(Self { shown })
+        Self { shown }
+    }
+
+    /// Returns the room whose title is like a name, as `Design Team` is like `design-team`.
+    pub(crate) fn find(&self, name: &str) -> Option<&RoomName> {
+        let letters = |text: &str| text.to_lowercase().replace(|c: char| c == ' ' || c.is_ascii_punctuation(), "");
+        let is_alike = |shown: &str| shown.split_once('/').is_some_and(|(_, title)| letters(title) == letters(name));
+        let (room, _) = self.shown.iter().find(|(_, shown)| is_alike(shown.as_str()))?;
+        Some(room)
     }
 
     /// Returns `acme/Design Team`, or the room's name if it has no title. Not yet escaped.
@@ -43,15 +56,13 @@ impl Titles {
     }
 }
 
-/// Returns the team's room whose title a public room is named like, as `design-team` is like `Design Team`.
+/// Returns the team's room whose title a public room is named like.
 pub(crate) async fn namesake(node: &Client, room: &RoomName) -> Option<RoomName> {
     if !room.is_public() {
         return None;
     }
-    let letters = |name: &str| name.to_lowercase().replace(|c: char| c == ' ' || c.is_ascii_punctuation(), "");
-    let titles = node.team_titles().await.ok()?;
-    let (titled, _) = titles.into_iter().find(|(_, title)| letters(title) == letters(room.as_str()))?;
-    Some(titled)
+    let titles = Titles::read(node).await?;
+    titles.find(room.as_str()).cloned()
 }
 
 /// Returns a room and its twins, if it has any.
@@ -82,7 +93,7 @@ pub(super) async fn rename(node: &Client, room: RoomName, title: Option<String>)
     // The title is read back, because the node adds digits to one that clashes with another.
     let titles = node.team_titles().await?;
     let text = match titles.get(&room) {
-        Some(title) => format!("everybody now sees {room} as “{title}”; in commands it stays {room}"),
+        Some(title) => format!("{room} is now titled “{title}”; in commands it stays {room}"),
         None => format!("{room} has no title"),
     };
     Ok(TeamReport::Changed { team: team.name, text })

@@ -1,19 +1,21 @@
-//! Unread counts, alerts and titles, for the terminal chat and the page. The node's updates do not carry them, so they are read again
+//! Unread counts, alerts and teams' rooms, for the terminal chat and the page. The node's updates do not carry them, so they are read again
 //! whenever they may have changed.
 //!
 //! A front end passes the node's updates to [`View::follow`], and gets what has changed from [`View::changed`].
 
 mod counts;
+mod teams;
 mod watched;
 
 use distchat_node::{Change, Event, RoomName, Update};
 
 use self::counts::Counts;
 pub use self::counts::UnreadCount;
+pub use self::teams::TeamWatcher;
 pub use self::watched::Watched;
 use crate::question::alert::{self, Alert};
 use crate::rpc::{Client, Notification};
-use crate::team::titles::Titles;
+use crate::team::rooms::TeamRooms;
 
 /// The view of one window.
 pub struct View {
@@ -22,7 +24,8 @@ pub struct View {
     shown: Option<RoomName>,
     counts: Counts,
     alerts: Watched<Vec<Alert>>,
-    titles: Watched<Titles>,
+    teams: TeamWatcher,
+    reports_teams: bool,
 }
 
 /// A part of the view that is new.
@@ -30,13 +33,25 @@ pub struct View {
 pub enum ViewChange {
     Counted(UnreadCount),
     Alerts(Vec<Alert>),
-    Titles(Titles),
+    Teams(TeamRooms),
 }
 
 impl View {
     pub fn new(node: Client) -> Self {
-        let titles = Watched::new(node.clone(), |node| async move { Titles::read(&node).await });
-        Self { counts: Counts::new(node.clone()), titles, alerts: alerts_in(&node, None), shown: None, node }
+        let teams = TeamWatcher::new(node.clone());
+        Self {
+            counts: Counts::new(node.clone()),
+            teams,
+            reports_teams: true,
+            alerts: alerts_in(&node, None),
+            shown: None,
+            node,
+        }
+    }
+
+    /// For a front end that reads the teams by itself. It gets no [`ViewChange::Teams`].
+    pub fn without_teams(node: Client) -> Self {
+        Self { reports_teams: false, ..Self::new(node) }
     }
 
     /// Says which room is on the screen.
@@ -67,18 +82,15 @@ impl View {
 
     /// Notes what an update may have changed.
     pub fn follow(&mut self, notification: &Notification) {
+        self.teams.follow(notification);
         match notification {
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                 self.counts.invalidate_all();
-                self.titles.poll();
                 self.alerts.invalidate();
             }
             Notification::Update(update) => {
                 if let Some(room) = counted_room(update) {
                     self.counts.invalidate(room);
-                }
-                if matches!(update, Update::Team { .. }) {
-                    self.titles.poll();
                 }
                 if needs_decision(update) {
                     self.alerts.invalidate();
@@ -92,7 +104,7 @@ impl View {
     pub async fn changed(&mut self) -> ViewChange {
         tokio::select! {
             alerts = self.alerts.changed() => ViewChange::Alerts(alerts),
-            titles = self.titles.changed() => ViewChange::Titles(titles),
+            teams = self.teams.changed(), if self.reports_teams => ViewChange::Teams(teams),
             count = self.counts.next() => ViewChange::Counted(count),
         }
     }

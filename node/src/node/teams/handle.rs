@@ -20,6 +20,7 @@ use super::{
 use crate::{
     account::{
         Account, AccountInput,
+        observed::People,
         rooms::RoomEntry,
         teams::{
             Founding, TeamInput, TeamRecord,
@@ -145,16 +146,21 @@ impl Teams {
         let account = self.account.read();
         let mut all = Vec::new();
         for record in account.teams.iter() {
-            let titles = Box::pin(self.titles.read(record)).await?.titles();
-            let twins = Box::pin(self.titles.twins(record)).await?;
-            let is_in_sync = self.is_in_sync(&account, record);
-            let mut online = self.account.clearances().authors_inside(record.id());
-            online.extend(self.links.members_in_sync(record));
-            let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
-            all.push(Team { titles, twins, ..report.team(&online, is_in_sync) });
+            all.push(self.describe(&account, record, &people).await?);
         }
         all.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(all)
+    }
+
+    async fn describe(&self, account: &Account, record: &TeamRecord, people: &People) -> Result<Team, RoomError> {
+        let names = Box::pin(self.titles.read(record)).await?;
+        let is_member = record.role(account.me).is_some();
+        let twins = if is_member { names.twins() } else { Vec::new() };
+        let is_in_sync = self.is_in_sync(account, record);
+        let mut online = self.account.clearances().authors_inside(record.id());
+        online.extend(self.links.members_in_sync(record));
+        let report = Report { account, record, people, now_ms: now_ms() };
+        Ok(Team { titles: names.titles(), twins, ..report.team(&online, is_in_sync) })
     }
 
     /// Whether there are none. This is cheap.
@@ -167,10 +173,10 @@ impl Teams {
     /// # Errors
     /// As for [`Teams::list`], and if there is no such team.
     pub async fn get(&self, team: &str) -> Result<Team, PrivateError> {
-        let name = self.record(team)?.alias;
-        let all = self.list().await?;
-        let found = all.into_iter().find(|team| team.name == name);
-        Ok(found.ok_or(TeamError::Unknown(name))?)
+        let people = self.observer.people(None).await?;
+        let account = self.account.read();
+        let record = account.teams.find(team)?;
+        Ok(self.describe(&account, record, &people).await?)
     }
 
     /// Returns all changes of a team, the oldest first.
@@ -268,18 +274,20 @@ impl Teams {
         Ok(())
     }
 
-    /// The [`Team::titles`] of all teams. This is cheaper than [`Teams::list`].
+    /// The [`Team::titles`] of all teams. Only for the program, which cannot afford [`Teams::list`] for each notification.
     ///
     /// # Errors
     /// As for [`Teams::list`].
+    #[doc(hidden)]
     pub async fn titles(&self) -> Result<BTreeMap<RoomName, String>, RoomError> {
         self.titles.of_all_teams().await
     }
 
-    /// A team's [`Team::twins`]. This is cheaper than [`Teams::get`].
+    /// A team's [`Team::twins`]. Only for the program, which asks too often to afford [`Teams::get`].
     ///
     /// # Errors
     /// As for [`Teams::get`].
+    #[doc(hidden)]
     pub async fn twins(&self, team: &str) -> Result<Vec<TwinRooms>, PrivateError> {
         let record = self.record(team)?;
         Ok(self.titles.twins(&record).await?)

@@ -48,7 +48,8 @@ impl TitleReader {
             let Some(entry) = account.rooms.get(room.topic) else { continue };
             let title = titles.remove(&room.topic);
             let mut twin_creator = None;
-            if title.is_none() && shared.contains(room.name.label()) {
+            let goes_by_label = title.as_deref().is_none_or(|title| reads_alike(title, room.name.label()));
+            if goes_by_label && shared.contains(room.name.label()) {
                 let people = self.observer.people(Some(room.by)).await?;
                 let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
                 twin_creator = Some(report.person(room.by));
@@ -131,15 +132,15 @@ struct NamedRoom {
     is_archived: bool,
     /// The title that a member has given it.
     title: Option<String>,
-    /// Its creator, if it has no title, and another room has the same label.
+    /// Its creator, if another room has the same label, and no title tells this one from it.
     twin_creator: Option<Person>,
 }
 
 impl NamedRoom {
     fn title_or_default(&self) -> Option<String> {
-        match &self.twin_creator {
-            Some(creator) => Some(format!("{} (by {})", self.label, creator.nick_or_digits())),
-            None => self.title.clone(),
+        match (&self.title, &self.twin_creator) {
+            (None, Some(creator)) => Some(format!("{} (by {})", self.label, creator.nick_or_digits())),
+            _ => self.title.clone(),
         }
     }
 }
@@ -164,7 +165,7 @@ impl RoomNames {
     }
 
     /// The twins that nobody has renamed or archived yet.
-    fn twins(&self) -> Vec<TwinRooms> {
+    pub(super) fn twins(&self) -> Vec<TwinRooms> {
         let mut by_label = BTreeMap::<String, BTreeMap<RoomName, Person>>::new();
         for room in self.rooms.iter().filter(|room| !room.is_archived) {
             if let Some(creator) = &room.twin_creator {
@@ -182,7 +183,9 @@ impl RoomNames {
             let is_its_title = other.title_or_default().is_some_and(|its| reads_alike(&its, title));
             // A twin may take the label that it shares as its title.
             let is_its_label = other.label != room.label && reads_alike(&other.label, title);
-            is_its_title || is_its_label
+            // Whoever types the title that they see must not get to the other room.
+            let is_its_alias = reads_alike(other.alias.label(), title);
+            is_its_title || is_its_label || is_its_alias
         })
     }
 }

@@ -28,7 +28,7 @@ pub(crate) enum EffectResult {
     Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
     /// A reading position has reached the node, or has failed to.
     PositionReported { room: RoomName, is_saved: bool },
-    /// The view has new alerts or titles, or a new count of a room's unread lines.
+    /// The view has new alerts or teams, or a new count of a room's unread lines.
     View(ViewChange),
     /// Something else that was asked about a room.
     Fetched(RoomName, Fetched),
@@ -102,7 +102,7 @@ impl App {
             }
             EffectResult::Contacts(contacts) => self.node.contacts = contacts,
             EffectResult::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
-            EffectResult::View(ViewChange::Titles(titles)) => self.node.titles = titles,
+            EffectResult::View(ViewChange::Teams(teams)) => self.node.teams = teams,
             EffectResult::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             EffectResult::Ran { from, outcome } => {
                 // At the start, the first room is opened as a command. Its result sets off the opening of the others.

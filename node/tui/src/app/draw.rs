@@ -199,7 +199,7 @@ fn divide_screen(screen: Rect, input_rows: usize, app: &App) -> Panes {
 fn rooms_width(app: &App, rows: usize, screen_width: u16) -> u16 {
     let name_width = |room: &RoomView| {
         let mark = if room.is_silenced { SILENCED_MARK_WIDTH } else { 0 };
-        columns(&visible(app.node.titles.shown(&room.name))) + mark
+        columns(&visible(app.node.teams.titles.shown(&room.name))) + mark
     };
     let shown = app.rooms.iter().skip(first_room(app, rows)).take(rows);
     let widest = shown.map(name_width).max().unwrap_or(0);
@@ -356,7 +356,7 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
     }
     buffer.set_style(area, app.theme.bar);
     let Some(room) = app.room() else { return };
-    let name = visible(&app.node.titles.with_name(&room.name)).into_owned();
+    let name = visible(&app.node.teams.titles.with_name(&room.name)).into_owned();
     let topic = room.topic.as_ref().map(|topic| visible(topic.text.lines().next().unwrap_or_default()).into_owned());
     let mut line = Line::from(vec![Span::styled(format!(" {name}"), Style::new().add_modifier(Modifier::BOLD))]);
     if let Some(topic) = topic.filter(|topic| !topic.is_empty()) {

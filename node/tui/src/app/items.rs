@@ -58,7 +58,7 @@ impl App {
             }
             (ListSource::Lines(room, page), ListContent::Lines(lines)) => self.line_items(room, page, lines),
             (ListSource::Files(room), ListContent::Files(report)) => {
-                (format!("files of {}", self.node.titles.shown(room)), self.file_items(report))
+                (format!("files of {}", self.node.teams.titles.shown(room)), self.file_items(report))
             }
             (ListSource::Invitees(room), _) => (
                 format!("invite to {}", room.team().unwrap_or(room.as_str())),
@@ -98,7 +98,7 @@ impl App {
             "{} {} {} ",
             self.clock.date(millis),
             self.clock.time(millis),
-            visible(self.node.titles.shown(room))
+            visible(self.node.teams.titles.shown(room))
         );
         let head = vec![
             (place, self.theme.dim),
@@ -112,7 +112,7 @@ impl App {
 
     fn line_items(&self, room: &RoomName, page: &Page, lines: &[Line]) -> (String, Vec<Item>) {
         let shown = lines.iter().filter(|line| !line.muted && (line.own || !line.future));
-        let place = self.node.titles.shown(room);
+        let place = self.node.teams.titles.shown(room);
         // `/history` shows whole messages, and other lists only the start of each.
         if let Page::Newest(_) = page {
             let items: Vec<_> =
@@ -131,7 +131,7 @@ impl App {
 
     /// The best match comes first, then what is unread, and last the teams' rooms and conversations that are not listed.
     fn room_items(&self, content: &ListContent, filter: &str) -> Vec<Item> {
-        let titles = &self.node.titles;
+        let titles = &self.node.teams.titles;
         let typed = fold(filter.trim_start_matches(['#', '@']));
         let mut rooms: Vec<_> =
             self.rooms.iter().filter(|room| matches_filter(&titles.with_name(&room.name), filter)).collect();

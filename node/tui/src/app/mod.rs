@@ -26,7 +26,7 @@ use std::collections::VecDeque;
 use distchat_client::clock::Clock;
 use distchat_client::command::Command;
 use distchat_client::rpc::Capabilities;
-use distchat_client::team::titles::Titles;
+use distchat_client::team::rooms::TeamRooms;
 use distchat_client::text::TextView;
 use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
 
@@ -139,7 +139,7 @@ pub(super) struct NodeFacts {
     /// How far its clock is ahead of the others', if that is worth telling.
     clock_offset_ms: Option<i64>,
     contacts: Vec<Contact>,
-    titles: Titles,
+    teams: TeamRooms,
     state: ProfileState,
 }
 
@@ -150,7 +150,7 @@ impl Default for NodeFacts {
             peers: 0,
             clock_offset_ms: None,
             contacts: Vec::new(),
-            titles: Titles::default(),
+            teams: TeamRooms::default(),
             state: ProfileState::default(),
         }
     }

@@ -12,7 +12,7 @@ const SEPARATORS: [char; 4] = ['-', '_', '.', ' '];
 
 /// Returns a listed room's title, or else its name, in at most `width` columns.
 pub(super) fn of_room(app: &App, room: &RoomName, width: usize) -> String {
-    let titles = &app.node.titles;
+    let titles = &app.node.teams.titles;
     let listed = app.rooms.names().map(|listed| titles.shown(listed));
     label(titles.shown(room), listed, width)
 }

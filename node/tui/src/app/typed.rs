@@ -75,15 +75,9 @@ impl App {
 
     /// Returns a question if `/join plans` would open a public room, though the user may mean `p/plans` or `acme/plans`.
     fn check_join(&self, text: &str, command: &Command) -> Option<Question> {
-        let mut rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
-        let public_join = PublicJoin::of(command, self.rooms.current_name(), &rooms);
-        // The team's room of that name may be closed, and so not listed. The user is offered to go there, and not to create it.
-        if let Some(team_room) = public_join.as_ref().and_then(PublicJoin::team_room)
-            && self.node.state.is_closed(team_room)
-        {
-            rooms.push(team_room.clone());
-        }
-        let about_namesake = switch::check_join(text, command, &rooms);
+        let rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
+        let public_join = PublicJoin::of(command, self.rooms.current_name(), &rooms, &self.node.teams);
+        let about_namesake = switch::check_join(text, command, &rooms, &self.node.teams);
         about_namesake.or_else(|| public_join.map(|join| join.question(text)))
     }
 

@@ -14,6 +14,7 @@ import { LIFETIMES, roomLabel } from "../words.js";
  * @property {string} note
  * @property {HTMLElement[]} fields The further fields that apply.
  * @property {Button} button
+ * @property {string} [refusal] Why the form cannot be sent.
  */
 /** @typedef {{id: string, label: string, plan: (name: string) => Plan}} Audience */
 /** @typedef {{element: HTMLElement, value: () => string | null}} LifetimeField */
@@ -28,6 +29,28 @@ function lifetimeField() {
   const select = h("select", { id: "keep" }, ...options(Object.entries(LIFETIMES)));
   const element = h("label", {}, "Disappearing messages (cannot be changed later)", select);
   return { element, value: () => select.value || null };
+}
+
+/**
+ * Returns the plan to open a room outside of the team, such as `p/plans`, if the user has typed its name or title.
+ * @type {(typed: string, prefix: string, rooms: Room[]) => Plan | undefined}
+ */
+function namesakePlan(typed, prefix, rooms) {
+  const wanted = plainName(typed);
+  if (!wanted || typed.startsWith(prefix)) return undefined;
+  /** @type {(name: string) => boolean} */
+  const isMeant = (name) => plainName(name.slice(name.indexOf("/") + 1)) === wanted;
+  const outside = rooms.filter(({ name }) => !name.startsWith(prefix));
+  const namesakes = outside.filter(({ name }) => isMeant(name) || isMeant(roomLabel(name)));
+  const room = namesakes.find(({ kind }) => kind !== "public") ?? namesakes[0];
+  if (!room) return undefined;
+  const shown = room.kind === "public" ? `the public room ${room.name}` : roomLabel(room.name);
+  return {
+    label: `Open ${shown}`,
+    note: `You already have ${shown}. For a new room in the team, type ${prefix}${wanted}.`,
+    fields: [],
+    button: { do: "join", room: room.name },
+  };
 }
 
 /** @type {(team: Team, rooms: Room[], lifetime: LifetimeField) => Audience} */
@@ -49,9 +72,13 @@ function wholeTeam(team, rooms, lifetime) {
         fields: [],
         button: { do: "join", room },
       };
+    const ofNamesake = namesakePlan(typed, prefix, rooms);
+    if (ofNamesake) return ofNamesake;
+    const typedTeam = teamNameOf(typed) ?? team.name;
     return {
       label: CREATE,
       note: name ? `It will be called ${name}.` : "",
+      refusal: typedTeam === team.name ? undefined : `You have no team called ${typedTeam}.`,
       fields: [lifetime.element, history.element],
       button: { do: "create_team_room", name, from: history.room(), keep: lifetime.value() },
     };

@@ -15,6 +15,16 @@ import { firstAudienceId, listAudiences, teamAudienceId } from "./audiences.js";
 const REFRESH_MS = 2000;
 
 /**
+ * Whether an invitation is to a team. Messengers drop the tildes of `~team~`, so the length of what follows decides.
+ * @type {(invitation: string) => boolean}
+ */
+function isToTeam(invitation) {
+  // The `@` stays, so that a relay's address does not count.
+  const compact = invitation.replace(/[^a-z0-9@]/gi, "");
+  return /team[a-z0-9]{78}/i.test(compact);
+}
+
+/**
  * Returns the plan for a text that leaves no choice of readers: an invitation, or a name such as `p/plans` or `acme/dev`.
  * @type {(text: string, audiences: Audience[]) => Plan | undefined}
  */
@@ -52,16 +62,16 @@ function roomForm(chat, firstId, done) {
     const plan = currentPlan();
     if (!plan) return;
     question.hidden = fixedPlan(typed(), audiences) !== undefined;
-    note.textContent = plan.note;
+    note.textContent = plan.refusal ?? plan.note;
     fields.replaceChildren(...plan.fields);
     fields.hidden = plan.fields.length === 0;
     send.textContent = plan.label;
     const lacksName = "name" in plan.button && !plan.button.name;
-    input.setCustomValidity(lacksName ? "A name needs a letter or a digit." : "");
+    input.setCustomValidity(lacksName ? "A name needs a letter or a digit." : (plan.refusal ?? ""));
   };
   const carryOut = async () => {
     const plan = currentPlan();
-    if (/~team~/i.test(typed())) await chat.joinTeam(typed());
+    if (plan?.button.do === "accept" && isToTeam(typed())) await chat.joinTeam(typed());
     else if (plan) await chat.command(plan.button);
     done();
   };

@@ -9,6 +9,7 @@ use distchat_node::{AuthorId, RoomName, TeamStanding};
 use serde::Serialize;
 
 pub(super) use self::export::TeamExporter;
+use super::access::User;
 use super::desktop::backup;
 use super::{calls::Caller, lines::escaped};
 
@@ -25,7 +26,7 @@ pub(super) struct Team {
     joining: bool,
     /// Whether this node must catch up with a member before the user can act in the team.
     behind: bool,
-    /// Whether the user owns it, and no backup would give it back to them.
+    /// Whether the user owns it, and no backup would give it back to them. False on a phone, which cannot make one.
     needs_backup: bool,
     members: Vec<TeamMember>,
     /// Who has left it, or was removed.
@@ -117,16 +118,17 @@ operations! {
 
     #[operation("team-list", Read, page = Owner)]
     fn team_list(&self) -> Vec<Team> {
-        list(&self.web.node).await
+        list(&self.web.node, &self.user).await
     }
 }
 
-pub(super) async fn list(node: &Client) -> Result<Vec<Team>, Problem> {
+pub(super) async fn list(node: &Client, user: &User) -> Result<Vec<Team>, Problem> {
     if !node.capabilities().teams {
         return Ok(Vec::new());
     }
     let of_node = node.teams().await?;
-    let at_risk = backup::teams_at_risk(node, &of_node).await?;
+    let can_make_backup = matches!(user, User::Owner);
+    let at_risk = if can_make_backup { backup::teams_at_risk(node, &of_node).await? } else { Vec::new() };
     let known_people = former::list(node, None).await;
     let mut teams = Vec::new();
     for team in of_node {
