@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use distchat_node::{AuthorId, Member, Page, Post, RoomError, RoomInfo, RoomName, Standing, StateChange, check_nick};
 
-use super::private::people;
+use super::private::people::{self, Scope};
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 
@@ -135,6 +135,9 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
         let recent = room.lines(Page::Newest(SEARCHED_LINES)).await?;
         found.extend(recent.iter().filter(|line| line.nick == who).map(|line| line.author));
     }
+    if found.is_empty() {
+        found.extend(people::resolve(node, Scope::Room(&members), who).await?);
+    }
     let authors: Vec<AuthorId> = found.into_iter().collect();
     let notice = match authors[..] {
         [] => return Err(Problem::new("unknown-person", format!("nobody here is called {who}; /who lists everybody"))),
@@ -152,8 +155,8 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
     Ok(Report::Notice(notice))
 }
 
-/// Returns the members with this name, or else those whose key begins with these digits. Unlike in `people::resolve`,
-/// a name wins over a key, and must match exactly.
+/// Returns the members with this name, or else those whose key begins with these digits. This comes before
+/// `people::resolve`, because scripts may rely on it: `Ana` is not `ana`, a name wins over a key, and fewer digits do.
 fn called(members: &[Member], who: &str) -> BTreeSet<AuthorId> {
     let by_name: BTreeSet<AuthorId> =
         members.iter().filter(|member| member.nick == who).map(|member| member.author).collect();
@@ -226,6 +229,7 @@ mod tests {
             (Some("me"), true, "that is you"),
             (Some("twin"), true, "there is more than one twin"),
             (Some("old"), true, "old's messages are hidden now"),
+            (Some("@New"), true, "that changes nothing"),
             (Some("new"), true, "that changes nothing"),
             (None, true, &format!("muted here: new·{renamed}")),
             (Some(&twin.to_uppercase()), true, "hidden now"),

@@ -196,18 +196,50 @@ pub(crate) fn others_called(account: &Account, author: AuthorId, who: &str, peop
 /// An unbound nick means all who go by it. A bound one means its key, and also the members of the user's teams who go
 /// by it now, since it may have been bound years ago. Strangers do not count then, or anybody could make a name
 /// ambiguous by taking it. `dm/NICK` means only the bound key.
-pub(crate) fn people_called(account: &Account, who: &str, people: &People) -> Vec<AuthorId> {
+fn people_called(account: &Account, who: &str, people: &People) -> Vec<AuthorId> {
     let Some(nick) = Alias::of_nick(without_prefix(who)) else { return Vec::new() };
     let mut called = people.called_in_rooms(&nick);
     called.remove(&account.me);
     let Some(bound) = bound_contact(&account.rooms, &nick) else { return called.into_iter().collect() };
     let mut meant = vec![bound.author];
-    let names_conversation = who.trim().trim_start_matches('@').starts_with("dm/");
-    if !names_conversation {
+    if !names_conversation(who) {
         called.remove(&bound.author);
         meant.extend(called.into_iter().filter(|author| colleagues::is_colleague(account, *author)));
     }
     meant
+}
+
+/// Fails if a nick has led to a former colleague, and may also mean anybody else.
+///
+/// Here strangers count, because a new colleague is one at first. So does somebody whose name is not known yet, and who
+/// is invited to a team.
+pub(crate) fn refuse_former_with_namesake(
+    account: &Account,
+    found: AuthorId,
+    who: &str,
+    people: &People,
+    now_ms: u64,
+) -> Result<(), PrivateError> {
+    let Some(nick) = Alias::of_nick(without_prefix(who)) else { return Ok(()) };
+    let is_exact = names_conversation(who) && bound_contact(&account.rooms, &nick).is_some();
+    if is_exact || !colleagues::former(account).contains(&found) {
+        return Ok(());
+    }
+    let mut others = people.called(&nick);
+    let invited = colleagues::invited(account, now_ms);
+    others.extend(invited.into_iter().filter(|author| people.person(*author).nick.is_none()));
+    others.remove(&found);
+    others.remove(&account.me);
+    if others.is_empty() {
+        return Ok(());
+    }
+    let mut authors = vec![found];
+    authors.extend(others);
+    Err(PrivateError::Ambiguous { who: without_prefix(who).to_owned(), authors })
+}
+
+fn names_conversation(who: &str) -> bool {
+    who.trim().trim_start_matches('@').starts_with("dm/")
 }
 
 /// Whom a name or a key means.

@@ -30,6 +30,8 @@ pub struct Acquaintance {
     pub teams: Vec<String>,
     /// The user's teams that they have left, or were removed from.
     pub former_teams: Vec<String>,
+    /// The user's teams to which they have an open invitation.
+    pub invited_to: Vec<String>,
     /// The earliest time at which they joined one of `teams`, in milliseconds since 1970.
     pub joined_ms: Option<u64>,
     /// The alias of the user's conversation with them.

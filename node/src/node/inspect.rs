@@ -93,13 +93,17 @@ pub fn forgetting(profile: &Path) -> io::Result<Vec<RoomName>> {
     Ok(aliases)
 }
 
-/// Returns the author of the profile in a directory and the names of their teams, or `None` if they have no team. Blocks.
+/// Returns the author of the profile in a directory and the teams that they are in, or `None` if there is none. Blocks.
+///
+/// This serves the program's backups, and is no part of the library's interface.
 ///
 /// # Errors
 /// If the profile cannot be read.
+#[doc(hidden)]
 pub fn memberships(profile: &Path) -> io::Result<Option<(AuthorId, Vec<String>)>> {
     let account = peek(profile)?;
-    let names: Vec<String> = account.teams.iter().map(|team| team.alias.clone()).collect();
+    let joined = account.teams.iter().filter(|team| team.role(account.me).is_some());
+    let names: Vec<String> = joined.map(|team| team.alias.clone()).collect();
     Ok(if names.is_empty() { None } else { Some((account.me, names)) })
 }
 

@@ -1,12 +1,17 @@
 //! Reads what the account needs to know of the history, and of who is online.
 
-use std::sync::Arc;
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 
 use distchat_crdt::{AuthorId, RoomId};
+use tokio::time::Instant;
 
 use super::{account_file::AccountFile, registry::OpenRooms};
 use crate::{
     account::{
+        Account,
         observed::{Observed, People},
         rooms::RoomEntry,
     },
@@ -16,12 +21,24 @@ use crate::{
     store::Store,
 };
 
+/// For how long [`Observer::recent`] reuses what it has read.
+const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(30);
+
+/// What the history said at one time, with the account of that time.
+#[derive(Clone)]
+struct Snapshot {
+    account: Arc<Account>,
+    observed: Arc<Observed>,
+    taken_at: Instant,
+}
+
 pub(super) struct Observer {
     account: Arc<AccountFile>,
     rooms: OpenRooms,
     store: Store,
     network: Network,
     retirements: Arc<Retirements>,
+    snapshot: Mutex<Option<Snapshot>>,
 }
 
 impl Observer {
@@ -32,6 +49,7 @@ impl Observer {
             store: shared.store.clone(),
             network: shared.network.clone(),
             retirements: shared.retirements.clone(),
+            snapshot: Mutex::new(None),
         }
     }
 
@@ -122,6 +140,23 @@ impl Observer {
             self.with_people(observed).await
         });
         reading.await
+    }
+
+    /// Like [`Self::all`], but reuses a recent result until the account changes. This is for what front ends poll, and
+    /// must never decide about access.
+    pub(super) async fn recent(&self) -> Result<Arc<Observed>, RoomError> {
+        let account = self.account.read();
+        let last = self.snapshot.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        if let Some(last) = last
+            && Arc::ptr_eq(&last.account, &account)
+            && last.taken_at.elapsed() < MAX_SNAPSHOT_AGE
+        {
+            return Ok(last.observed);
+        }
+        let observed = self.all().await?;
+        let snapshot = Snapshot { account, observed: observed.clone(), taken_at: Instant::now() };
+        *self.snapshot.lock().unwrap_or_else(PoisonError::into_inner) = Some(snapshot);
+        Ok(observed)
     }
 
     /// Like [`Self::all`], but spares reading the authors if no plan and no report depends on them.

@@ -4,7 +4,7 @@ mod addressee;
 mod erasing;
 mod invitations;
 mod page;
-mod prompts;
+pub(crate) mod prompts;
 mod requests;
 mod sharing;
 mod switching;

@@ -3,7 +3,7 @@
 use super::*;
 
 /// A script that replaces itself with the command.
-const EXEC: &str = r#"sh -c 'exec "$@"' sh "$@""#;
+pub(crate) const EXEC: &str = r#"sh -c 'exec "$@"' sh "$@""#;
 
 /// The ways in which a script gives a command a process group of its own. Each runs in an interactive shell.
 const SCRIPTS: [(&str, &str); 4] = [
@@ -13,7 +13,7 @@ const SCRIPTS: [(&str, &str); 4] = [
     ("background", r#""$@" & wait $!"#),
 ];
 
-fn start(launch: &Launch, script: &str, command: &[&str]) -> Terminal {
+pub(crate) fn start(launch: &Launch, script: &str, command: &[&str]) -> Terminal {
     let mut shell = launch.shell("sh");
     shell.args(["-mc", &format!("{script}; echo code $?"), "sh", "distchat", "--linger", "0"]).args(command);
     Terminal::run(launch.clone(), shell, (300, 30))
@@ -74,7 +74,8 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
     slow.wait_text("type the answer again");
     slow.key(Key::Backspace);
     slow.key(Key::Enter);
-    assert!(slow.wait_text("code 2").contains("nothing was sent"));
+    let declined = slow.wait_text("code 2");
+    assert!(declined.contains("nothing was sent") && !declined.contains("--yes"), "{declined}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use distchat_tests::{Chat, Machine, is};
 use crate::{
     common::ask_until,
     private::{self, greet, run, wait_event},
-    slips::answer,
+    slips::{answer, prompts},
     team::{create_team, invite},
     tui::{enter, sit, wait_room},
     via::{assert_has, first_of_kind, run_plain},
@@ -58,6 +58,47 @@ fn name_of_a_removed_member_and_a_new_one_invites_neither() {
     let on_purpose = run(ann.launch(), &["invite", "p/salaries", "dm/cy"]);
     assert_eq!(first_of_kind(&on_purpose, "invitation_sent")["to"], old.author());
     assert_eq!(first_of_kind(&on_purpose, WARNING)["author"], old.author());
+}
+
+#[test]
+#[ignore = "slow"]
+fn name_of_a_removed_member_is_refused_before_the_new_one_has_joined() {
+    let machine = Machine::loopback();
+    let [ann, old] = ["ann", "cy"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &old], "");
+    run(ann.launch(), &["send", "dm/cy", "welcome"]);
+    ann.ask("/team remove acme cy --yes", "team_removed");
+    ann.ask("/team create hr", "joined");
+    let by_name = ["team", "invite", "hr", "cy"];
+
+    // No namesake is known yet, so a person is asked. They do not answer.
+    let shell = prompts::start(ann.launch(), prompts::EXEC, &by_name);
+    shell.wait_text("invite them anyway?");
+    let screen = shell.wait_text("code 2");
+    assert!(screen.contains("nobody was invited"), "{screen}");
+    assert!(!screen.contains("--yes"), "{screen}");
+
+    let assert_refused = |newcomer: &str, fact: &str| {
+        let refusal = run_plain(ann.launch(), &by_name, "", 2);
+        assert_has(&refusal, &format!("cy ({}) {LEFT}", &old.author()[..8]));
+        assert_has(&refusal, &format!("({}) {fact}", &newcomer[..8]));
+    };
+    let invited = private::author(&machine.chat("invited"));
+    ann.ask(&format!("/team invite acme {invited}"), "team_invitation_sent");
+    assert_refused(&invited, "is invited to acme");
+
+    let new = machine.chat("hired").nick("cy").room("lobby").start();
+    new.send(&format!("/join dm/{}", ann.author()));
+    new.say("my first day");
+    let conversation = private::room_of(&ann, "my first day");
+    ann.send(&format!("/join {conversation}"));
+    private::wait_complete(&ann);
+    assert_refused(&new.author(), &format!("is {conversation} in your direct messages"));
+
+    private::team(&[&ann, &new]);
+    greet(&[&ann, &new]);
+    assert_refused(&new.author(), "is in the room p/team");
+    assert!(ann.ask("/team invitations hr", "team_invitations")["invitations"].as_array().unwrap().is_empty());
 }
 
 #[test]

@@ -152,9 +152,11 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     };
     let named = resolved.as_deref().unwrap_or_default();
     let by_keys = |keys| Command::Private(PrivateAction::Invite(Some(Invitees::Listed(keys))));
-    if let Some(question) = question::former::before_inviting(&node, run.policy(), named, by_keys).await
-        && !was_asked_about_move(run, &room).await
-    {
+    if let Some(question) = question::former::before_inviting(&node, run.policy(), named, by_keys).await {
+        if was_asked_about_move(run, &room).await {
+            let why = question.text.replace('\n', " ");
+            return Err(Problem::new("usage", format!("nobody was invited: {why}")));
+        }
         return run.ask(question).await;
     }
     let authors: Vec<AuthorId> = named.iter().map(|invitee| invitee.author).collect();

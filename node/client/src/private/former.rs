@@ -9,6 +9,7 @@ use futures::future::BoxFuture;
 
 use super::report::{PrivateReport, person};
 use crate::rpc::Client;
+use crate::rpc::namesakes::departure;
 
 /// Returns all former colleagues, or those who can read a room. A node of an older release knows of none.
 pub async fn list(node: &Client, room: Option<&RoomName>) -> Vec<Acquaintance> {
@@ -40,12 +41,6 @@ pub async fn warnings(node: &Client, room: &RoomName) -> Vec<PrivateReport> {
 
 pub(crate) fn reports(former: Vec<Acquaintance>, room: Option<&RoomName>) -> Vec<PrivateReport> {
     former.into_iter().map(|known| PrivateReport::Former { known: Box::new(known), room: room.cloned() }).collect()
-}
-
-/// Returns words such as "has left the team acme".
-pub(crate) fn departure(known: &Acquaintance) -> String {
-    let noun = if known.former_teams.len() == 1 { "team" } else { "teams" };
-    format!("has left the {noun} {}", known.former_teams.join(", "))
 }
 
 /// Says that somebody has left, and what they still get. The caller must escape it.

@@ -10,6 +10,7 @@ use crate::private::invitees::Invitee;
 use crate::private::report::person;
 use crate::private::{former, people};
 use crate::rpc::Client;
+use crate::rpc::namesakes::departure;
 use crate::team::report::name;
 
 const TITLE: &str = "former colleague";
@@ -39,8 +40,9 @@ pub(crate) async fn before_inviting(
         facts.join("; ")
     );
     let keys = invitees.iter().map(|invitee| invitee.author.to_string()).collect();
-    let consent = Consent::Assumed { fallback: "they are invited" };
-    let question = Question::yes_or_no("invite them anyway?", consent).unchanged("nobody was invited");
+    let consent = Consent::Withheld { fallback: "nobody is invited" };
+    let question =
+        Question::yes_or_no("invite them anyway?", consent).unchanged("nobody was invited").without_yes_flag();
     let question = Question { title: TITLE, text, ..question };
     Some(question.answer("invite them anyway", invite(keys)))
 }
@@ -50,7 +52,7 @@ pub(super) async fn alert(node: &Client, room: &RoomName) -> Option<Alert> {
     let readers = former::list(node, Some(room)).await;
     let summary = match &readers[..] {
         [] => return None,
-        [known] => format!("{} {}, but can still read this", name(&known.person), former::departure(known)),
+        [known] => format!("{} {}, but can still read this", name(&known.person), departure(known)),
         several => format!("{} people who have left your team can still read this", several.len()),
     };
     let lines: Vec<String> = readers.iter().map(|known| format!("{}.", former::notice(known, Some(room)))).collect();

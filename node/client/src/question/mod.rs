@@ -41,6 +41,8 @@ pub struct Prompt {
     pub consent: Consent,
     /// What the user is told after a no, such as "nothing was changed".
     pub unchanged: String,
+    /// Whether the command takes `--yes` in place of an answer.
+    pub has_yes_flag: bool,
 }
 
 /// Who is asked in a shell, and what it means if they do not answer.
@@ -76,7 +78,8 @@ impl Question {
 
     /// Returns a question that only a command in a shell asks.
     pub fn yes_or_no(text: impl Into<String>, consent: Consent) -> Self {
-        let prompt = Prompt { text: text.into(), consent, unchanged: "nothing was done".to_owned() };
+        let prompt =
+            Prompt { text: text.into(), consent, unchanged: "nothing was done".to_owned(), has_yes_flag: true };
         Self { prompt: Some(prompt), ..Self::new("", "") }
     }
 
@@ -84,6 +87,14 @@ impl Question {
     pub fn unchanged(mut self, text: impl Into<String>) -> Self {
         if let Some(prompt) = &mut self.prompt {
             prompt.unchanged = text.into();
+        }
+        self
+    }
+
+    /// Marks the question of a command that has no `--yes`.
+    pub fn without_yes_flag(mut self) -> Self {
+        if let Some(prompt) = &mut self.prompt {
+            prompt.has_yes_flag = false;
         }
         self
     }

@@ -18,6 +18,7 @@ mod compat;
 mod connection;
 mod events;
 mod holder;
+pub(crate) mod namesakes;
 mod operation;
 mod operations;
 mod problem;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use distchat_crdt::{AuthorId, team::Action};
 
-use super::{TeamRecord, report};
+use super::{TeamRecord, invitations, report};
 use crate::{
     account::{Account, observed::Observed},
     model::private::Acquaintance,
@@ -26,11 +26,21 @@ pub(crate) fn former(account: &Account) -> BTreeSet<AuthorId> {
     own_teams(account).flat_map(|record| record.team().former.keys().copied()).collect()
 }
 
-pub(crate) fn describe(account: &Account, observed: &Observed, author: AuthorId) -> Acquaintance {
+/// Who has an open invitation to a team of the user.
+pub(crate) fn invited(account: &Account, now_ms: u64) -> BTreeSet<AuthorId> {
+    own_teams(account).flat_map(|record| invitees(record, now_ms)).collect()
+}
+
+fn invitees(record: &TeamRecord, now_ms: u64) -> impl Iterator<Item = AuthorId> {
+    invitations::open(record, now_ms).filter_map(|(_, invite)| invite.to)
+}
+
+pub(crate) fn describe(account: &Account, observed: &Observed, author: AuthorId, now_ms: u64) -> Acquaintance {
     let mut known = Acquaintance {
         person: observed.people.person(author),
         teams: Vec::new(),
         former_teams: Vec::new(),
+        invited_to: Vec::new(),
         joined_ms: None,
         conversation: account.rooms.conversation_with(author).map(|entry| entry.alias.name()),
         rooms: report::rooms_with(account, observed, author),
@@ -44,12 +54,16 @@ pub(crate) fn describe(account: &Account, observed: &Observed, author: AuthorId)
         } else if team.former.contains_key(&author) {
             known.former_teams.push(record.alias.clone());
         }
+        if invitees(record, now_ms).any(|invitee| invitee == author) {
+            known.invited_to.push(record.alias.clone());
+        }
         if known.person.nick.is_none() {
             known.person.nick = team.nicks.get(&author).filter(|nick| !nick.is_empty()).cloned();
         }
     }
     known.teams.sort();
     known.former_teams.sort();
+    known.invited_to.sort();
     known
 }
 

@@ -13,6 +13,7 @@ use crate::{
         private::{Contact, Person, PrivateError, Trust},
     },
     node::Node,
+    util::time::now_ms,
 };
 
 impl Node {
@@ -47,14 +48,22 @@ impl Node {
 
     /// Finds a person for [`Node::invite`] or [`Node::rebind`] like [`Node::contact`], but changes nothing. A nick that is
     /// known only from a contact request does not count, because any stranger can choose it.
-    /// A bound nick is ambiguous if a member of the user's teams has it, too: see [`Node::people_called`].
+    ///
+    /// A bound nick is ambiguous if a member of the user's teams has it, too. That of a
+    /// [former colleague](Node::former_colleagues) is ambiguous if anybody else has it, or if somebody whose name is not
+    /// known is invited to a team. `dm/NICK` means only the bound key.
     ///
     /// # Errors
     /// If nobody fits or several do, or the person is blocked or can have no conversation.
     pub async fn find_person(&self, who: &str) -> Result<Person, PrivateError> {
         let (found, people) = self.inner.driver.contacts.look_up(who).await?;
         let account = self.inner.account.read();
-        found.invitable(&account, who, &people, self.inner.account.keys())
+        let person = found.invitable(&account, who, &people, self.inner.account.keys())?;
+        // A retired key has left its teams, too. But inviting it fails anyway, with an error of its own.
+        if !self.inner.shared.retirements.has(&person.author) {
+            contacts::refuse_former_with_namesake(&account, person.author, who, &people, now_ms())?;
+        }
+        Ok(person)
     }
 
     /// Accepts an author's contact request, or undoes [`Node::block`].

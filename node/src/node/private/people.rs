@@ -8,38 +8,27 @@ use crate::{
     account::{Account, contacts, members, observed::Observed, teams::colleagues},
     model::{error::RoomError, private::Acquaintance},
     node::Node,
+    util::time::now_ms,
 };
 
 impl Node {
-    /// Everybody whom a nick may mean in an invitation. If they are several, [`Node::find_person`] refuses it.
-    ///
-    /// A nick that is bound to a key means that key, and the members of the user's teams who go by it. Any other nick
-    /// means all who go by it in the user's rooms.
-    ///
-    /// # Errors
-    /// If the history cannot be read or the node has shut down.
-    pub async fn people_called(&self, nick: &str) -> Result<Vec<AuthorId>, RoomError> {
-        let people = self.inner.observer.people(None).await?;
-        Ok(contacts::people_called(&self.inner.account.read(), nick, &people))
-    }
-
     /// Says from where the user knows each of these authors.
     ///
     /// # Errors
-    /// As for [`Node::people_called`].
+    /// If the history cannot be read or the node has shut down.
     pub async fn acquaintances(&self, authors: &[AuthorId]) -> Result<Vec<Acquaintance>, RoomError> {
         let observed = self.inner.observer.all().await?;
         let account = self.inner.account.read();
-        Ok(authors.iter().map(|author| colleagues::describe(&account, &observed, *author)).collect())
+        Ok(authors.iter().map(|author| colleagues::describe(&account, &observed, *author, now_ms())).collect())
     }
 
     /// The people who have left a team of the user, or were removed from it. For retired keys, see [`Node::retirements`].
     ///
     /// With a room, only those who are in that conversation or private room, or are invited to it. A public room and a
-    /// team's room have none.
+    /// team's room have none. Their names and [`Acquaintance::rooms`] may be half a minute old.
     ///
     /// # Errors
-    /// As for [`Node::people_called`].
+    /// If the history cannot be read or the node has shut down.
     pub async fn former_colleagues(&self, room: Option<&RoomName>) -> Result<Vec<Acquaintance>, RoomError> {
         let account = self.inner.account.read();
         let mut former = colleagues::former(&account);
@@ -52,12 +41,17 @@ impl Node {
             return Ok(Vec::new());
         }
 
-        let observed = self.inner.observer.all().await?;
+        let observed = self.inner.observer.recent().await?;
         if let Some(room) = room {
-            let readers = readers(&account, &observed, room);
+            let mut readers = readers(&account, &observed, room);
+            // Somebody may have joined since `observed` was read. Whoever joins writes their name.
+            if let Some(entry) = account.rooms.find(room) {
+                let named = self.inner.shared.store.named(Some(entry.name.expose().clone())).await?;
+                readers.extend(named.iter().map(|named| named.author));
+            }
             former.retain(|author| readers.contains(author));
         }
-        Ok(former.into_iter().map(|author| colleagues::describe(&account, &observed, author)).collect())
+        Ok(former.into_iter().map(|author| colleagues::describe(&account, &observed, author, now_ms())).collect())
     }
 }
 

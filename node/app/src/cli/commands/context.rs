@@ -169,8 +169,9 @@ impl Context {
         if self.agrees(question).await? {
             return Ok(());
         }
-        let unchanged = question.prompt.as_ref().map_or("nothing was done", |prompt| &prompt.unchanged);
-        Err(Failure::usage(format!("{unchanged}: answer y, or give --yes")))
+        let Some(prompt) = &question.prompt else { return Err(Failure::usage("nothing was done".to_owned())) };
+        let advice = if prompt.has_yes_flag { ": answer y, or give --yes" } else { "" };
+        Err(Failure::usage(format!("{}{advice}", prompt.unchanged)))
     }
 
     /// Whether a person seems to be there, who can see a question and answer it.
@@ -194,7 +195,7 @@ impl Context {
             self.notice(lookalike.warning).await?;
             if if_new == IfNewRoom::Ask && lookalike.is_new {
                 let consent = Consent::Assumed { fallback: "it is posted there" };
-                let question = Question::yes_or_no("post in the public room anyway?", consent);
+                let question = Question::yes_or_no("post in the public room anyway?", consent).without_yes_flag();
                 self.confirm(&question.unchanged("nothing was sent")).await?;
             }
         }

@@ -6,7 +6,7 @@ use distchat_node::{
 };
 
 use super::ClientSession;
-use crate::rpc::{Problem, operations};
+use crate::rpc::{Problem, namesakes, operations};
 
 // Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
@@ -122,22 +122,20 @@ operations! {
     /// Finds a person, and makes a contact of them. `find-contact` and `find-person` change nothing.
     #[operation("contact", Idempotent)]
     fn contact(&self, who: String) -> Contact {
-        Ok(self.node.contact(&who).await?)
+        let found = self.node.contact(&who).await;
+        namesakes::described(&self.node, found).await
     }
 
     #[operation("find-contact", Idempotent, answer = "contact")]
     fn find_contact(&self, who: String) -> Contact {
-        Ok(self.node.find_contact(&who).await?)
+        let found = self.node.find_contact(&who).await;
+        namesakes::described(&self.node, found).await
     }
 
     #[operation("find-person", Idempotent, answer = "person")]
     fn find_person(&self, who: String) -> Person {
-        Ok(self.node.find_person(&who).await?)
-    }
-
-    #[operation("people-called", Read, answer = "authors")]
-    fn people_called(&self, who: String) -> Vec<AuthorId> {
-        Ok(self.node.people_called(&who).await?)
+        let found = self.node.find_person(&who).await;
+        namesakes::described(&self.node, found).await
     }
 
     #[operation("acquaintances", Read)]

@@ -7,7 +7,7 @@ use distchat_node::{
 };
 
 use super::ClientSession;
-use crate::rpc::{Problem, operations};
+use crate::rpc::{Problem, namesakes, operations};
 
 // Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
 operations! {
@@ -61,7 +61,8 @@ operations! {
 
     #[operation("team-member", Read, answer = "person")]
     fn team_member(&self, team: String, who: String) -> Person {
-        Ok(self.node.teams().find_member(&team, &who).await?)
+        let found = self.node.teams().find_member(&team, &who).await;
+        namesakes::described(&self.node, found).await
     }
 
     #[operation("team-check", Read)]
