@@ -18,7 +18,7 @@ use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{TaskTracker, task_tracker::TaskTrackerToken};
 
-use super::compat::{UpdateStream, Watcher, teams};
+use super::compat::{UpdateStream, Watcher, hides, teams};
 use super::operation::{encode, verb_of};
 use super::operations::ClientSession;
 use super::operations::Shared;
@@ -129,6 +129,8 @@ struct RpcConnection<'a> {
     watcher: Watcher,
     /// Whether a request has shown that the client can decode the names of teams' rooms.
     knows_teams: bool,
+    /// Whether a request has said that the client can tell hidden lines from deleted ones.
+    knows_hides: bool,
     /// Whether the node has ever had a team. Events may follow after the last one is forgotten.
     has_had_team: bool,
     sent_state: NodeSummary,
@@ -150,6 +152,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
         events: None,
         watcher: Watcher::default(),
         knows_teams: false,
+        knows_hides: false,
         has_had_team: false,
         sent_state: NodeSummary::default(),
         state_sent_at: Instant::now(),
@@ -210,12 +213,17 @@ impl RpcConnection<'_> {
         !self.knows_teams && (self.has_had_team || json.contains(r#""is_team":"#))
     }
 
+    fn adapt_hidden_lines(&self, json: String) -> String {
+        if self.knows_hides { json } else { hides::as_texts(json) }
+    }
+
     fn send(&mut self, outgoing: &FromNode) {
         let mark = |line| match outgoing {
             FromNode::Update { .. } | FromNode::Event { .. } => unaccepted::mark_update(&self.host.node, line),
             _ => line,
         };
-        match encode(outgoing).map(mark).and_then(|line| limited(line, MAX_ANSWER)) {
+        let encoded = encode(outgoing).map(mark).map(|line| self.adapt_hidden_lines(line));
+        match encoded.and_then(|line| limited(line, MAX_ANSWER)) {
             Ok(line) => {
                 let hides_teams = self.hides_teams(&line);
                 if hides_teams {
@@ -258,6 +266,7 @@ impl RpcConnection<'_> {
     }
 
     fn answer_line(&mut self, id: u64, mut answer: String) -> Result<String, Problem> {
+        answer = self.adapt_hidden_lines(answer);
         let hides_teams = self.hides_teams(&answer);
         // If nothing is left without teams, the client has asked about a team, and gets the whole answer.
         if hides_teams && let Some(without_teams) = teams::hidden(&answer) {
@@ -342,6 +351,7 @@ impl RpcConnection<'_> {
         };
         self.last_request = Some(id);
         self.knows_teams |= teams::are_asked_for(&request);
+        self.knows_hides |= request["hides"] == true;
         if verb_of(&request) == "watch" && self.events.is_none() {
             self.watcher = Watcher::deserialize(&request).unwrap_or_default();
             self.events = Some(self.watcher.watch(&self.host.node));

@@ -5,6 +5,7 @@
 
 mod candidates;
 pub(super) mod capabilities;
+pub(super) mod hides;
 mod lines;
 pub(super) mod state;
 pub(super) mod teams;
@@ -170,10 +171,10 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
 
 /// Returns the JSON fields that are appended to each request for a node of this level.
 ///
-/// `teams` says that this client knows teams. `exact` says that it keeps a key's 64-bit time exact, unlike JavaScript,
-/// so the node need not check its keys.
+/// `teams` and `hides` say that this client knows these. `exact` says that it keeps a key's 64-bit time exact, unlike
+/// JavaScript, so the node need not check its keys.
 pub(super) fn flags_for(level: u32) -> &'static str {
-    if level >= LEVEL_0_6 { r#","teams":true,"exact":true"# } else { "" }
+    if level >= LEVEL_0_6 { r#","teams":true,"hides":true,"exact":true"# } else { "" }
 }
 
 /// Turns "invalid request" into `node-too-old`. This client sends only valid requests, so the node must lack the operation.
