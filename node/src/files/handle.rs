@@ -174,7 +174,9 @@ impl Files {
     /// # Errors
     /// If there is no such file, or what has arrived cannot be removed.
     pub async fn cancel(&self, key: Key) -> Result<bool, FileError> {
-        let id = self.copy_id(&self.file(key).await?);
+        // The file may have been hidden since its fetch began.
+        let found = self.undeleted(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
+        let id = self.copy_id(&found.stored.file);
         let was_wanted = lock(&self.service.wants).contains(&id);
         self.service.end(&id, Err(FileError::Cancelled));
         if self.service.catalog.get(&id).is_some_and(|copy| !copy.state().role.is_finished()) {

@@ -79,6 +79,7 @@ async fn reconcile(service: &Arc<FileService>, topic: Topic, change: FileChange)
 }
 
 /// Removes a copy whose file was deleted, resumes one that the user has asked for, and repairs a damaged one.
+/// The fetch of a hidden file ends, and what has arrived is kept.
 async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Result<(), FileError> {
     let _posting = service.posting.lock().await;
     let copy = service.catalog.get(&id);
@@ -94,8 +95,15 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
     if files.is_empty() {
         return Ok(());
     }
-    let Some(StoredFile { file, .. }) = files.into_iter().find(|stored| !stored.is_deleted) else {
+    files.retain(|stored| !stored.is_deleted);
+    if files.is_empty() {
         return service.remove_deleted(id).await;
+    }
+    let keys: BTreeSet<Key> = files.iter().map(|stored| stored.file.key).collect();
+    let hidden = HiddenLines::in_slot(slot, &service.shared, &keys).await.map_err(RoomError::from)?;
+    let Some(StoredFile { file, .. }) = files.into_iter().find(|stored| !hidden.contains(stored.file.key)) else {
+        service.end(&id, Err(FileError::Unknown));
+        return Ok(());
     };
 
     let Some(copy) = copy else { return Ok(()) };

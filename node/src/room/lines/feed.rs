@@ -197,9 +197,9 @@ impl CommitReport {
     /// Wakes each service that may have work because of these messages.
     fn wake_services(&self, reader: &LineReader<'_>, messages: &[&Message]) {
         let LineReader { slot, shared, .. } = *reader;
-        // `new.lines` lacks a non-member's file, and one that an admin shows again.
-        let may_have_unlisted_file = self.has_non_member || has_hide(messages);
-        if self.has_deletion {
+        // `new.lines` lacks a non-member's file.
+        let may_have_unlisted_file = self.has_non_member;
+        if self.has_deletion || has_hide(messages) {
             shared.changed_files.mark(slot.id.topic(), FileChange::Any);
         } else if may_have_unlisted_file || self.new.lines.iter().any(|line| matches!(line.body, Body::File(_))) {
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
