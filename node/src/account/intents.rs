@@ -51,6 +51,10 @@ pub(crate) enum IntentKind {
     },
     /// Repeat the topic of a room. Its text is not here, because the room may be one that forgets.
     Topic { room: SecretName, successor: SecretName },
+    /// Repeat the hides of a team's room in its successor, whose team does not know the old admins.
+    Hides { room: SecretName, successor: SecretName },
+    /// Repeat the title of a team's room in its successor.
+    Title { room: SecretName, successor: SecretName },
     /// Post an invitation in a conversation.
     InviteToTeam { room: SecretName, invitation: distchat_crdt::team::Invitation },
     /// Say in a room that a team has taken it over.
@@ -75,7 +79,10 @@ impl Intent {
         match &self.task {
             IntentKind::Introduce(room) | IntentKind::Propose(room) => room,
             IntentKind::InviteToTeam { room, .. } | IntentKind::Farewell { room, .. } => room,
-            IntentKind::Cut { successor, .. } | IntentKind::Topic { successor, .. } => successor,
+            IntentKind::Cut { successor, .. }
+            | IntentKind::Topic { successor, .. }
+            | IntentKind::Hides { successor, .. }
+            | IntentKind::Title { successor, .. } => successor,
             IntentKind::Announce { room, .. } | IntentKind::Invite { room, .. } | IntentKind::Erase { room, .. } => {
                 room
             }

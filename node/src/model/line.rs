@@ -73,7 +73,7 @@ pub struct Line {
     #[serde(default, skip_serializing_if = "is_default")]
     pub future: bool,
     /// Whether its author's key is [retired](crate::Retirement), and the line or its edit is not known to be from before
-    /// that. A thief may have written it.
+    /// that. A thief may have written it. This is also set if a thief may have [hidden](Self::hidden_by) it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub retired: bool,
     /// The room in which it was written, if that is one from which the user has moved on to this one.

@@ -52,17 +52,18 @@ impl Store {
         .await
     }
 
-    /// Like [`Self::about`], but returns for each key only the last message that `counts` accepts.
+    /// Like [`Self::about`], but returns for each key only the last message that `counts` accepts. Without `keys`, all
+    /// targets are read.
     pub(crate) async fn last_about(
         &self,
         room: RoomNo,
         kind: u32,
-        keys: BTreeSet<Key>,
+        keys: Option<BTreeSet<Key>>,
         horizon: Timestamp,
         counts: impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static,
     ) -> Result<Vec<Annotation>, StoreError> {
-        let Some(&first) = keys.first() else { return Ok(Vec::new()) };
-        let Some(&last) = keys.last() else { return Ok(Vec::new()) };
+        let first = keys.as_ref().and_then(BTreeSet::first).copied().unwrap_or(Key::MIN);
+        let last = keys.as_ref().and_then(BTreeSet::last).copied().unwrap_or(MAX_KEY);
         self.read_room(room, move |reader| {
             let mut found: Vec<Annotation> = Vec::new();
             // Rows are not limited: otherwise many messages that do not count could push out the one that does.
@@ -71,7 +72,8 @@ impl Store {
                 let Annotation { key, author, seq, to, text } = message;
                 // The messages about a key come together, newest first. So the first one that counts decides.
                 let is_decided = found.last().is_some_and(|newer| newer.to == to);
-                if is_decided || !keys.contains(&to) || !counts(&message) {
+                let is_wanted = keys.as_ref().is_none_or(|keys| keys.contains(&to));
+                if is_decided || !is_wanted || !counts(&message) {
                     return Ok(());
                 }
                 if let Some(text) = text_start(text, EMOJI_BYTES) {

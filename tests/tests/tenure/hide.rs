@@ -102,6 +102,12 @@ fn hidden_text_and_file_show_nowhere_until_they_are_shown_again() {
     wait_hidden(&bob, GENERAL, &text, "ann");
     wait_hidden(&bob, GENERAL, &file, "ann");
     run(bob.launch(), &["edit", GENERAL, "@ann the door still opens with swordfish"]);
+    // An edit of a hidden message shows nowhere, so Ann waits until she has all that Bob has.
+    let fingerprint = |chat: &Chat| {
+        let response = ask_socket(chat, json!({"do": "fingerprint", "room": GENERAL}));
+        response.get("answer").unwrap().clone()
+    };
+    eventually("Ann has the edit", || fingerprint(&ann) == fingerprint(&bob));
     for chat in [&ann, &bob] {
         for view in views(chat, &text) {
             assert!(!view.contains(SECRET), "{view}");
@@ -109,6 +115,12 @@ fn hidden_text_and_file_show_nowhere_until_they_are_shown_again() {
     }
     assert_has(&run_plain(bob.launch(), &["history", GENERAL], "", 0), "(hidden by ann)");
     run_plain(bob.launch(), &["get", GENERAL, "swordfish.txt", "-o", "-"], "", 8);
+    assert_eq!(ask_socket(&ann, json!({"do": "cancel-fetch", "room": GENERAL, "key": file}))["answer"], "done");
+    // A client of 0.6 would skip a deleted message when it looks for the author's latest.
+    let mut request = json!({"do": "lines", "room": GENERAL, "page": {"these": [text]}});
+    assert_eq!(ask_socket(&bob, request.clone())["answer"]["lines"][0]["body"], json!({"text": "(hidden by ann)"}));
+    request["hides"] = true.into();
+    assert_eq!(ask_socket(&bob, request)["answer"]["lines"][0]["body"], json!({"deleted": {"action": false}}));
     // What is hidden does not use up a limit.
     let found = first_of_kind(&run(bob.launch(), &["search", "-n", "1", "door"]), "found");
     assert_eq!(found["messages"][0]["text"], "the door is green");
@@ -160,6 +172,52 @@ fn hides_in_earlier_and_disappearing_messages_outlast_their_admin() {
         run(ann.launch(), &["team", "hide", room, "--id", &id, "--off"]);
         assert_eq!(wait_id(&ann, room, SECRET), id);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn hides_and_title_outlast_a_stolen_key_and_a_new_team() {
+    let machine = Machine::loopback();
+    let [mut ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &bob], "");
+    run(ann.launch(), &["team", "rename", GENERAL, "Front Desk"]);
+    let [secret, harmless, after_theft] = [SECRET, "harmless", "after the theft"].map(|text| {
+        bob.say(text);
+        let id = wait_id(&ann, GENERAL, text);
+        hide(&ann, GENERAL, &id, 0);
+        wait_hidden(&bob, GENERAL, &id, "ann");
+        id
+    });
+    run(ann.launch(), &["team", "hide", GENERAL, "--id", &harmless, "--off"]);
+    wait_id(&bob, GENERAL, "harmless");
+
+    let last = wait_message(&ann, GENERAL, |message| message["id"] == after_theft);
+    ann.stop();
+    run(ann.launch(), &["retire", "--yes", "--since", last["time"].as_str().unwrap()]);
+    ann.restart();
+    wait_message(&bob, GENERAL, |message| message["id"] == after_theft && message["retired"] == true);
+    wait_message(&bob, GENERAL, |message| message["id"] == secret && message["retired"].is_null());
+
+    // A plain member's hides would not count in Bob's team.
+    run(bob.launch(), &["team", "create", "fresh"]);
+    let invited = bob.ask("/team invite fresh", "team_invitation");
+    ann.ask(&format!("/accept {}", invited["invitation"].as_str().unwrap()), "joined");
+    let bring_along = ["team", "room", "fresh/desk", "--from", GENERAL, "--yes"];
+    assert_has(&run_plain(ann.launch(), &bring_along, "", 2), "has hidden messages");
+
+    let new_key = private::author(ann.launch());
+    run(bob.launch(), &["team", "admin", "fresh", &new_key, "--yes"]);
+    eventually("Ann is an admin", || {
+        let list = first_of_kind(&run(ann.launch(), &["team", "members", "fresh"]), "team_members");
+        list["members"].as_array().unwrap().iter().any(|member| member["role"] == "admin")
+    });
+    run(ann.launch(), &bring_along);
+    for chat in [&ann, &bob] {
+        wait_hidden(chat, "fresh/desk", &secret, "ann");
+        wait_id(chat, "fresh/desk", "harmless");
+        run_plain(chat.launch(), &["search", SECRET], "", 8);
+    }
+    assert_has(&run_plain(ann.launch(), &["team"], "", 0), "fresh/desk “Front Desk”");
 }
 
 #[test]

@@ -52,6 +52,10 @@ pub(super) fn create(
     step.room = Some(room.topic);
 
     let Some(source) = source else { return Ok(()) };
+    if source.expose().team_id().is_some() {
+        step.intend(IntentKind::Hides { room: source.clone(), successor: room.clone() });
+        step.intend(IntentKind::Title { room: source.clone(), successor: room.clone() });
+    }
     step.intend(IntentKind::Cut { room: source.clone(), successor: room.clone(), at_ms });
     step.intend(IntentKind::Topic { room: source.clone(), successor: room });
     // Another team's room is archived, and a private one gets a farewell. A public room stays in use.

@@ -127,6 +127,11 @@ pub enum TeamError {
     /// This other room has the wanted title as its name or title.
     #[error("{0} has this name or title already: choose another")]
     TitleTaken(RoomName),
+    /// A room that is to be brought into this team has hidden lines, which the user cannot hide there.
+    #[error(
+        "that room has hidden messages, and only an admin of {0} can keep them hidden: ask its owner for that role"
+    )]
+    HiddenInSource(String),
 }
 
 impl TeamError {
@@ -142,7 +147,9 @@ impl TeamError {
             Self::Behind(_) | Self::Unheard => "team-behind",
             Self::NoMember(_) => "unknown-person",
             Self::IsMember(_) | Self::Unused(_) => "already-member",
-            Self::ForeignSource(_) | Self::NeedsAdmin | Self::NeedsOwner | Self::IsOwner => "not-allowed",
+            Self::ForeignSource(_) | Self::HiddenInSource(_) | Self::NeedsAdmin | Self::NeedsOwner | Self::IsOwner => {
+                "not-allowed"
+            }
             Self::Invitation => "bad-invitation",
             Self::Waiting(_) => "team-waiting",
             Self::Refused(_) => "invitation-refused",

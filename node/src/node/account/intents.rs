@@ -14,9 +14,8 @@ use crate::{
     },
     model::{
         error::RoomError,
-        kinds::{self, CUT},
+        kinds::{self, CUT, HIDE, TITLE},
         post::{Post, PostToken, check_nick},
-        update::EventHub,
     },
     node::{
         account_file::AccountFile,
@@ -26,10 +25,12 @@ use crate::{
         registry::OpenRooms,
         wiring::Wiring,
     },
-    room::{Retirements, Room},
-    store::{PeriodStores, Store},
+    room::{HiddenLines, Room, RoomContext},
     util::time::now_ms,
 };
+
+/// How many hides are repeated in one commit.
+const HIDES_PER_COMMIT: usize = 256;
 
 pub(super) struct Poster {
     account: Arc<AccountFile>,
@@ -38,10 +39,7 @@ pub(super) struct Poster {
     resolver: Arc<Resolver>,
     opener: Arc<Opener>,
     homes: Arc<HomeNetworks>,
-    store: Store,
-    periods: Arc<PeriodStores>,
-    retirements: Arc<Retirements>,
-    events: Arc<EventHub>,
+    shared: Arc<RoomContext>,
 }
 
 impl Poster {
@@ -58,10 +56,7 @@ impl Poster {
             resolver: resolver.clone(),
             opener: opener.clone(),
             homes: homes.clone(),
-            store: wiring.shared.store.clone(),
-            periods: wiring.shared.periods.clone(),
-            retirements: wiring.shared.retirements.clone(),
-            events: wiring.shared.events.clone(),
+            shared: wiring.shared.clone(),
         }
     }
 
@@ -79,7 +74,7 @@ impl Poster {
         let mut done = Vec::new();
         let mut result = Ok(());
         for intent in due {
-            let is_retired = self.retirements.has(&self.account.me());
+            let is_retired = self.shared.retirements.has(&self.account.me());
             let posted = if is_retired { Ok(()) } else { Box::pin(batch.post(intent)).await };
             match posted.or_else(|error| self.give_up_if_refused(&intent.task, error)) {
                 Ok(()) => done.push(intent.token),
@@ -98,10 +93,10 @@ impl Poster {
     fn give_up_if_refused(&self, task: &IntentKind, error: RoomError) -> Result<(), RoomError> {
         let is_refused = matches!(error, RoomError::Paused { .. } | RoomError::TooLong { .. });
         // A failing disk pauses rooms, too, but that passes.
-        let disk_works = self.store.disk_error().borrow().is_none();
+        let disk_works = self.shared.store.disk_error().borrow().is_none();
         match warning_for(task) {
             Some((code, consequence)) if is_refused && disk_works => {
-                self.events.warn(code, format!("{consequence}: {error}"));
+                self.shared.events.warn(code, format!("{consequence}: {error}"));
                 Ok(())
             }
             _ => Err(error),
@@ -116,6 +111,8 @@ fn warning_for(task: &IntentKind) -> Option<(&'static str, &'static str)> {
         IntentKind::Cut { .. } => ("cut-unsent", "members may see different messages of the old room"),
         IntentKind::Announce { .. } => ("move-unmarked", "only its invitation tells the others of the new room"),
         IntentKind::Topic { .. } => ("topic-unsent", "the new room lacks the topic of the old one"),
+        IntentKind::Hides { .. } => ("hides-unsent", "the new room shows messages that were hidden in the old one"),
+        IntentKind::Title { .. } => ("title-unsent", "the new room lacks the title of the old one"),
         IntentKind::Propose(_) => ("proposal-unsent", "the members are not told of the relay"),
         IntentKind::Farewell { .. } => {
             ("move-unmarked", "those outside of the team are not told where the room continues")
@@ -155,6 +152,8 @@ impl IntentBatch<'_> {
                 successor.post_bodies(CUT, bodies, Some(token)).await.map(drop)
             }
             IntentKind::Topic { room, successor } => self.copy_topic(room, successor, token).await,
+            IntentKind::Hides { room, successor } => Box::pin(self.copy_hides(room, successor)).await,
+            IntentKind::Title { room, successor } => self.copy_title(room, successor, token).await,
             IntentKind::Farewell { room, text } => {
                 let room = self.open(room).await?;
                 let part = room.current_part().await?;
@@ -180,7 +179,7 @@ impl IntentBatch<'_> {
         token: PostToken,
     ) -> Result<(), RoomError> {
         // Opening a room that was forgotten meanwhile would bring it back.
-        let is_stored = self.poster.store.find_room(room.expose()).await?.is_some();
+        let is_stored = self.poster.shared.store.find_room(room.expose()).await?.is_some();
         if !is_stored {
             return Ok(());
         }
@@ -194,6 +193,44 @@ impl IntentBatch<'_> {
         let Some(text) = topic.as_ref().and_then(|topic| topic.current()) else { return Ok(()) };
         let part = successor.current_part().await?;
         part.post_body(kind::TOPIC, text.into(), Some(token)).await.map(drop)
+    }
+
+    /// Needs no token: a second attempt skips the lines for which the successor has a hide.
+    async fn copy_hides(&mut self, room: &SecretName, successor: &SecretName) -> Result<(), RoomError> {
+        let lines = HiddenLines::missing_in_successor(room.expose(), successor.expose(), &self.poster.shared).await?;
+        let successor = self.open(successor).await?;
+        for batch in lines.chunks(HIDES_PER_COMMIT) {
+            let mut bodies = Vec::new();
+            for &to in batch {
+                let (_, body) = kinds::encode(&Post::Hide { to, hidden: true })?;
+                bodies.push(body);
+            }
+            successor.post_bodies(HIDE, bodies, None).await?;
+        }
+        Ok(())
+    }
+
+    async fn copy_title(
+        &mut self,
+        room: &SecretName,
+        successor: &SecretName,
+        token: PostToken,
+    ) -> Result<(), RoomError> {
+        let Some(title) = self.title_of(room).await? else { return Ok(()) };
+        let has_own_title = self.title_of(successor).await?.is_some();
+        if has_own_title {
+            return Ok(());
+        }
+        let successor = self.open(successor).await?;
+        successor.post_body(TITLE, title.into_bytes(), Some(token)).await.map(drop)
+    }
+
+    async fn title_of(&self, room: &SecretName) -> Result<Option<String>, RoomError> {
+        let Some(team) = room.expose().team_id() else { return Ok(None) };
+        let Some(record) = self.account.teams.get(team) else { return Ok(None) };
+        let horizon = Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS);
+        let mut titles = self.poster.shared.store.titles(record.roster.clone(), horizon).await?;
+        Ok(titles.remove(&room.topic))
     }
 
     /// Posts the messages that the account makes for an intent. One conversation's failure does not hold up the others.
@@ -212,12 +249,12 @@ impl IntentBatch<'_> {
     /// Returns the messages of the cut of a room and its periods.
     async fn cut(&self, room: &SecretName, until: Timestamp) -> Result<Vec<Vec<u8>>, RoomError> {
         let name = room.expose();
-        let Some(number) = self.poster.store.find_room(name).await? else { return Ok(Vec::new()) };
-        let tips = self.poster.store.tips(number, until).await?;
+        let Some(number) = self.poster.shared.store.find_room(name).await? else { return Ok(Vec::new()) };
+        let tips = self.poster.shared.store.tips(number, until).await?;
         let mut bodies = cut::bodies(&room.mark, &tips);
         if let Some(lifetime) = name.lifetime() {
             for period in lifetime.periods_at(now_ms()) {
-                let Some((store, number)) = self.poster.periods.get(name, period).await? else { continue };
+                let Some((store, number)) = self.poster.shared.periods.get(name, period).await? else { continue };
                 let mark = Invitation::mark(&period.name(name));
                 let tips = store.tips(number, until).await?;
                 bodies.extend(cut::bodies(&mark, &tips));

@@ -51,7 +51,7 @@ use crate::{
         state::UserState,
         wiring::Wiring,
     },
-    room::{Retirements, Room},
+    room::{HiddenLines, Retirements, Room, RoomContext},
     util::time::now_ms,
 };
 
@@ -94,6 +94,7 @@ pub struct Teams {
     stored: Arc<StoredRooms>,
     periods: Arc<Periods>,
     retirements: Arc<Retirements>,
+    shared: Arc<RoomContext>,
     state: Arc<UserState>,
     services: Services,
     default_nick: Option<String>,
@@ -127,6 +128,7 @@ impl Teams {
             stored: wiring.stored.clone(),
             periods: periods.clone(),
             retirements: wiring.shared.retirements.clone(),
+            shared: wiring.shared.clone(),
             state: wiring.state.clone(),
             services: wiring.services.clone(),
             default_nick: wiring.shared.default_nick.clone(),
@@ -240,7 +242,8 @@ impl Teams {
     /// room**, and unless it is public, members no longer write there. A `lifetime` applies only to new messages.
     ///
     /// # Errors
-    /// If the user is no member, the name is taken or not valid, or there are too many rooms.
+    /// If the user is no member, the name is taken or not valid, or there are too many rooms. If `from` has hidden lines,
+    /// which are hidden again in the new room, and the user is no admin of this team.
     pub async fn create_room(
         &self,
         room: &RoomName,
@@ -250,7 +253,14 @@ impl Teams {
         let team = room.team().ok_or_else(|| TeamError::NotTeamRoom(room.clone()))?;
         let record = self.record(team)?;
         let label = RoomName::parse(room.label()).map_err(|_| PrivateError::Label)?;
-        rooms::check_new(&self.account.read(), &record, &label, from)?;
+        let source = rooms::check_new(&self.account.read(), &record, &label, from)?;
+        let may_hide = has_admin_rights(record.role(self.account.me()));
+        if !may_hide && let Some(source) = source {
+            let hidden = Box::pin(HiddenLines::all_in(source.expose(), &self.shared)).await.map_err(RoomError::from)?;
+            if !hidden.is_empty() {
+                return Err(TeamError::HiddenInSource(record.alias).into());
+            }
+        }
         if lifetime.is_some() {
             self.periods.check_limit()?;
         }

@@ -3,31 +3,47 @@
 //! The invariant: the result depends only on the messages, the roster and the horizon. A later roster can change it, so it
 //! is decided at each read, and nothing is erased: neither words in the search index, nor copies of files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use distchat_crdt::{
     AuthorId, Key, RoomId, RoomName, Timestamp, Topic,
     clock::Clocks,
     private::{self, Period},
-    team::{Action, Role, Team},
+    team::{Action, Role, Team, TeamId},
 };
 
 use super::view::{View, shown_nick};
 use crate::{
+    account::{Account, rooms::RoomEntry},
     model::{
         error::{PostError, RoomError},
         kinds::{Annotation, HIDDEN, HIDE},
         line::{Body, Line},
         private::Person,
     },
-    room::{Room, RoomContext, Slot},
+    room::{Room, RoomContext, Slot, retirements::Vouched},
     store::{PeriodId, RoomNo, Store, StoreError},
     util::time::now_ms,
 };
 
-/// The hidden ones among some lines. Each has the admin who hid it, under their name in the roster.
+/// The hide that holds for a line.
+struct Hide {
+    key: Key,
+    /// Its author, under their name in the roster.
+    admin: Person,
+    /// False if it shows the line again.
+    is_hidden: bool,
+    /// Whether the thief of a retired key may have hidden the line. The hide counts all the same: a key that is retired
+    /// from an old backup casts doubt on honest hides, too.
+    is_doubted: bool,
+}
+
+/// The hidden ones among some lines.
 #[derive(Default)]
-pub(crate) struct HiddenLines(BTreeMap<Key, Person>);
+pub(crate) struct HiddenLines(BTreeMap<Key, Hide>);
 
 impl HiddenLines {
     pub(crate) async fn in_slot(slot: &Slot, shared: &RoomContext, keys: &BTreeSet<Key>) -> Result<Self, StoreError> {
@@ -36,58 +52,47 @@ impl HiddenLines {
         if keys.is_empty() || is_public {
             return Ok(Self::default());
         }
-        Box::pin(Self::in_room(slot.access.lineage.topic, shared, keys)).await
+        Box::pin(Self::among(slot.access.lineage.topic, Some(slot), shared, keys)).await
     }
 
     /// The room need not be open. If it is an earlier room, the team of its last successor decides.
     pub(crate) async fn in_room(room: Topic, shared: &RoomContext, keys: &BTreeSet<Key>) -> Result<Self, StoreError> {
-        let account = shared.account();
-        let Some(entry) = account.rooms.last_of(room) else { return Ok(Self::default()) };
-        let team_id = entry.team;
-        let Some(team) = account.teams.state(team_id) else { return Ok(Self::default()) };
-
-        let mut sources = sources_of(entry.name.expose(), shared).await?;
-        for earlier in account.rooms.earlier(entry) {
-            let name = earlier.full_name.expose();
-            // Hides are posted only in a team's rooms.
-            if name.team_id().is_some() {
-                sources.extend(sources_of(name, shared).await?);
-            }
-        }
-
-        let horizon = Clocks::default().read(shared.now()).horizon;
-        let mut hides: Vec<Annotation> = Vec::new();
-        for Source { store, number, topic, period } in sources {
-            // `counts` runs on the store's thread, so it cannot borrow `team`, and looks it up again.
-            let account = account.clone();
-            let counts = move |hide: &Annotation<&[u8]>| {
-                let Some(team) = account.teams.state(team_id) else { return false };
-                let was_member = team.vouches_for(topic, hide.author, hide.key.time, hide.seq);
-                was_member && may_hide(team, hide.author, hide.key.time)
-            };
-            match store.last_about(number, HIDE, keys.clone(), horizon, counts).await {
-                Ok(found) => hides.extend(found),
-                // The period has just been erased, and its lines with it.
-                Err(_) if period.is_some_and(|period| period.expiry_ms() <= now_ms()) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(Self::from_hides(hides, team))
+        Self::among(room, None, shared, keys).await
     }
 
-    /// Applies hides that count, in the room's order.
-    fn from_hides(mut hides: Vec<Annotation>, team: &Team) -> Self {
-        hides.sort_by_key(|hide| hide.key);
-        let mut hidden = BTreeMap::new();
-        for Annotation { author, to, text, .. } in hides {
-            if text == HIDDEN {
-                let nick = team.nicks.get(&author).map(|nick| shown_nick(nick.as_bytes(), &author));
-                hidden.insert(to, Person { author, nick });
-            } else {
-                hidden.remove(&to);
-            }
-        }
-        Self(hidden)
+    async fn among(
+        room: Topic,
+        slot: Option<&Slot>,
+        shared: &RoomContext,
+        keys: &BTreeSet<Key>,
+    ) -> Result<Self, StoreError> {
+        let account = shared.account();
+        let Some(entry) = account.rooms.last_of(room) else { return Ok(Self::default()) };
+        let reader = HideReader { shared, account: &account, team_id: entry.team, slot, lines: Some(keys) };
+        reader.hidden_in(entry).await
+    }
+
+    /// Returns all lines that are hidden in a room by the team in which it was created, even if another has it by now.
+    pub(crate) async fn all_in(full_name: &RoomName, shared: &RoomContext) -> Result<Vec<Key>, StoreError> {
+        let account = shared.account();
+        let Some(entry) = account.rooms.find(full_name) else { return Ok(Vec::new()) };
+        let reader = HideReader { shared, account: &account, team_id: full_name.team_id(), slot: None, lines: None };
+        let hidden = reader.hidden_in(entry).await?;
+        Ok(hidden.0.into_keys().collect())
+    }
+
+    /// Returns the hidden lines of a room that its successor in another team has neither hidden nor shown again yet.
+    pub(crate) async fn missing_in_successor(
+        room: &RoomName,
+        successor: &RoomName,
+        shared: &RoomContext,
+    ) -> Result<Vec<Key>, StoreError> {
+        let account = shared.account();
+        let reader = HideReader { shared, account: &account, team_id: successor.team_id(), slot: None, lines: None };
+        let decided = reader.last_hides(&[successor]).await?;
+        let mut lines = Self::all_in(room, shared).await?;
+        lines.retain(|line| !decided.contains_key(line));
+        Ok(lines)
     }
 
     pub(crate) fn contains(&self, line: Key) -> bool {
@@ -97,7 +102,8 @@ impl HiddenLines {
     /// Takes the content out of the hidden lines. Call it after their edits, which would put a text back.
     pub(super) fn fold(&self, view: &View, lines: &mut [Line]) {
         for line in lines.iter_mut().filter(|line| !line.body.is_deleted()) {
-            let Some(mut admin) = self.0.get(&line.key).cloned() else { continue };
+            let Some(hide) = self.0.get(&line.key) else { continue };
+            let mut admin = hide.admin.clone();
             let (nick_in_room, _) = view.nick_now(&admin.author);
             // An author without a name is shown by the digits of their key.
             let has_name_in_room = nick_in_room != admin.author.short();
@@ -106,6 +112,7 @@ impl HiddenLines {
             }
             line.body = Body::Deleted { action: line.body.is_action() };
             line.edited = false;
+            line.retired |= hide.is_doubted;
             line.hidden_by = Some(admin);
         }
     }
@@ -119,20 +126,109 @@ struct Source {
     period: Option<Period>,
 }
 
-async fn sources_of(full_name: &RoomName, shared: &RoomContext) -> Result<Vec<Source>, StoreError> {
-    let mut sources = Vec::new();
-    if let Some(number) = shared.store.find_room(full_name).await? {
-        let topic = RoomId::of(full_name).topic();
-        sources.push(Source { store: shared.store.clone(), number, topic, period: None });
-    }
-    let Some(lifetime) = private::lifetime(full_name) else { return Ok(sources) };
-    for period in lifetime.periods_at(now_ms()) {
-        if let Some((store, number)) = shared.periods.get(full_name, period).await? {
-            let topic = PeriodId::of(full_name, period).topic;
-            sources.push(Source { store, number, topic, period: Some(period) });
+/// Reads hides, and judges them by one team's roster.
+struct HideReader<'a> {
+    shared: &'a RoomContext,
+    account: &'a Arc<Account>,
+    team_id: Option<TeamId>,
+    /// An open room, whose number need not be looked up.
+    slot: Option<&'a Slot>,
+    /// The lines whose hides are wanted, or `None` for all.
+    lines: Option<&'a BTreeSet<Key>>,
+}
+
+impl HideReader<'_> {
+    async fn hidden_in(&self, entry: &RoomEntry) -> Result<HiddenLines, StoreError> {
+        if self.team_id.is_none() {
+            return Ok(HiddenLines::default());
         }
+        let earlier_rooms = self.account.rooms.earlier(entry);
+        let mut rooms = vec![entry.name.expose()];
+        for earlier in &earlier_rooms {
+            let name = earlier.full_name.expose();
+            // Hides are posted only in a team's rooms.
+            if name.team_id().is_some() {
+                rooms.push(name);
+            }
+        }
+        let mut hides = self.last_hides(&rooms).await?;
+        hides.retain(|_, hide| hide.is_hidden);
+        Ok(HiddenLines(hides))
     }
-    Ok(sources)
+
+    /// Returns for each line the last hide that counts, in any of these rooms.
+    async fn last_hides(&self, full_names: &[&RoomName]) -> Result<BTreeMap<Key, Hide>, StoreError> {
+        let mut sources = Vec::new();
+        for full_name in full_names {
+            sources.extend(self.sources_of(full_name).await?);
+        }
+        let mut last = BTreeMap::<Key, Hide>::new();
+        for source in sources {
+            let found = match self.read(&source).await {
+                Ok(found) => found,
+                // The period has just been erased, and its lines with it.
+                Err(_) if source.period.is_some_and(|period| period.expiry_ms() <= now_ms()) => continue,
+                Err(error) => return Err(error),
+            };
+            for (line, hide) in found {
+                if last.get(&line).is_none_or(|other| other.key < hide.key) {
+                    last.insert(line, hide);
+                }
+            }
+        }
+        Ok(last)
+    }
+
+    async fn read(&self, source: &Source) -> Result<BTreeMap<Key, Hide>, StoreError> {
+        let team_id = self.team_id;
+        let Some(team) = self.account.teams.state(team_id) else { return Ok(BTreeMap::new()) };
+        let topic = source.topic;
+        // `counts` runs on the store's thread, so it cannot borrow `team`, and looks it up again.
+        let account = Arc::clone(self.account);
+        let counts = move |hide: &Annotation<&[u8]>| {
+            let Some(team) = account.teams.state(team_id) else { return false };
+            let was_member = team.vouches_for(topic, hide.author, hide.key.time, hide.seq);
+            was_member && may_hide(team, hide.author, hide.key.time)
+        };
+        let horizon = Clocks::default().read(self.shared.now()).horizon;
+        let found = source.store.last_about(source.number, HIDE, self.lines.cloned(), horizon, counts).await?;
+
+        let retirements = &self.shared.retirements;
+        let is_any_by_retired_key = found.iter().any(|hide| hide.text == HIDDEN && retirements.has(&hide.author));
+        let vouched = if is_any_by_retired_key {
+            Vouched::read(&source.store, source.number, self.shared).await?
+        } else {
+            Vouched::default()
+        };
+        let mut hides = BTreeMap::new();
+        for Annotation { key, author, to, text, .. } in found {
+            let nick = team.nicks.get(&author).map(|nick| shown_nick(nick.as_bytes(), &author));
+            let is_hidden = text == HIDDEN;
+            let is_doubted = is_hidden && vouched.doubts(retirements, &author, key);
+            hides.insert(to, Hide { key, admin: Person { author, nick }, is_hidden, is_doubted });
+        }
+        Ok(hides)
+    }
+
+    async fn sources_of(&self, full_name: &RoomName) -> Result<Vec<Source>, StoreError> {
+        let topic = RoomId::of(full_name).topic();
+        let number = match self.slot {
+            Some(slot) if slot.id.topic() == topic => Some(slot.number),
+            _ => self.shared.store.find_room(full_name).await?,
+        };
+        let mut sources = Vec::new();
+        if let Some(number) = number {
+            sources.push(Source { store: self.shared.store.clone(), number, topic, period: None });
+        }
+        let Some(lifetime) = private::lifetime(full_name) else { return Ok(sources) };
+        for period in lifetime.periods_at(now_ms()) {
+            if let Some((store, number)) = self.shared.periods.get(full_name, period).await? {
+                let topic = PeriodId::of(full_name, period).topic;
+                sources.push(Source { store, number, topic, period: Some(period) });
+            }
+        }
+        Ok(sources)
+    }
 }
 
 /// Whether an author's hide of this time counts. All those of a present admin do. Those of a former admin count up to the

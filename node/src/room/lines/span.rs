@@ -156,11 +156,17 @@ impl<'a> Span<'a> {
         let keys: BTreeSet<Key> = stored.chain(others.iter().map(|line| line.key)).collect();
         let keys_on_page: Vec<Key> = trim_to_page(page, keys.into_iter().collect());
 
-        let mut lines = Vec::new();
-        for (part, mut stored) in found {
+        let mut keys_to_fold = BTreeSet::new();
+        for (_, stored) in &mut found {
             stored.retain(|stored| keys_on_page.binary_search(&stored.key).is_ok());
+            keys_to_fold.extend(stored.iter().map(|stored| stored.key));
+        }
+        let hidden = HiddenLines::in_slot(self.slot, self.shared, &keys_to_fold).await?;
+
+        let mut lines = Vec::new();
+        for (part, stored) in found {
             if !stored.is_empty() {
-                lines.extend(self.fold(part, &stored).await?);
+                lines.extend(self.fold(part, &stored, &hidden).await?);
             }
         }
         lines.sort_by_key(|line| line.key);
@@ -237,7 +243,12 @@ impl<'a> Span<'a> {
         Ok(is_member)
     }
 
-    async fn fold(&self, part: &RoomPart, stored: &[StoredMessage]) -> Result<Vec<Line>, StoreError> {
+    async fn fold(
+        &self,
+        part: &RoomPart,
+        stored: &[StoredMessage],
+        hidden: &HiddenLines,
+    ) -> Result<Vec<Line>, StoreError> {
         let RoomPart { store, number, .. } = part;
         let mut nicks = store.nicks(*number).await?;
         // A name that two members use is marked, even if one of them has not written in this period. The anchor has all names.
@@ -258,7 +269,6 @@ impl<'a> Span<'a> {
         let mut lines: Vec<Line> = stored.iter().map(line).collect();
         super::team::RosterView::of(self.slot, self.shared).in_part(part.topic).mark_outsiders(&mut lines);
         let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
-        let hidden = HiddenLines::in_slot(self.slot, self.shared, &keys).await?;
         // The horizon and the cut limit only edits. A retraction counts after the move, too.
         let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), cut_filter(part)).await?;
         fold_revisions(self.shared, &view, &mut lines, &revisions);
