@@ -16,7 +16,7 @@ use distchat_crdt::{
 };
 
 use super::{
-    copy::{CopyId, CopyRole, CopyState, FileCopy, Location},
+    copy::{CopyId, CopyRole, CopyState, FileCopy, Location, SPARE_RANK},
     lock,
     medium::Medium,
     ranges::ByteRanges,
@@ -111,16 +111,39 @@ impl Catalog {
         let _changing = lock(&self.changing);
         let state = copy.state();
         if !state.is_allocated {
-            self.evict(copy.id.content.size, state.rank_ms)?;
+            match state.role {
+                CopyRole::Spare => self.evict_spare_copies(copy.id.content.size)?,
+                _ => self.evict(copy.id.content.size, state.rank_ms)?,
+            }
         }
         copy.allocate()
     }
 
+    /// Returns the copies that count towards the quota.
+    fn counted(&self) -> Vec<(CopyState, CopyId)> {
+        let all: Vec<Arc<FileCopy>> = lock(&self.copies).values().cloned().collect();
+        let mut counted: Vec<(CopyState, CopyId)> = all.iter().map(|copy| (copy.state(), copy.id)).collect();
+        counted.retain(|(state, _)| state.is_allocated && !matches!(state.role, CopyRole::Own | CopyRole::Spare));
+        counted
+    }
+
+    /// Evicts spare copies until `size` more bytes fit, or none is left. So one spare copy may exceed the quota.
+    fn evict_spare_copies(&self, size: u64) -> Result<(), FileError> {
+        let counted = self.counted();
+        let mut used: u64 = counted.iter().map(|(_, id)| id.content.size).sum();
+        for (state, id) in counted {
+            let fits = used + size <= self.quota;
+            if !fits && state.rank_ms == SPARE_RANK {
+                self.remove_while_locked(&id)?;
+                used -= id.content.size;
+            }
+        }
+        Ok(())
+    }
+
     /// Evicts copies ranked below `rank_ms` until `size` more bytes fit. Evicts none if they would still not fit.
     fn evict(&self, size: u64, rank_ms: u64) -> Result<(), FileError> {
-        let all: Vec<Arc<FileCopy>> = lock(&self.copies).values().cloned().collect();
-        let mut fetched: Vec<(CopyState, CopyId)> = all.iter().map(|copy| (copy.state(), copy.id)).collect();
-        fetched.retain(|(state, _)| state.is_allocated && state.role != CopyRole::Own);
+        let mut fetched = self.counted();
         let used: u64 = fetched.iter().map(|(_, id)| id.content.size).sum();
 
         fetched.retain(|(state, _)| state.role != CopyRole::Wanted && state.rank_ms < rank_ms);
@@ -224,7 +247,7 @@ impl Catalog {
     }
 }
 
-/// Adds the copies that are on disk to `copies`, and removes the uploads of a process that was killed.
+/// Adds the copies that are on disk to `copies`, and removes the uploads and spare copies that were left unfinished.
 fn load_copies(folder: &Path, copies: &mut BTreeMap<CopyId, Arc<FileCopy>>) -> io::Result<()> {
     for room in fs::read_dir(folder)? {
         let room = room?.path();
@@ -235,7 +258,10 @@ fn load_copies(folder: &Path, copies: &mut BTreeMap<CopyId, Arc<FileCopy>>) -> i
             continue;
         }
         for file in fs::read_dir(&room)? {
-            if let Some(copy) = load_copy(&file?)? {
+            let Some(copy) = load_copy(&file?)? else { continue };
+            if copy.state().role == CopyRole::Spare {
+                copy.remove()?;
+            } else {
                 copies.insert(copy.id, copy);
             }
         }

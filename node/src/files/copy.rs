@@ -31,6 +31,9 @@ pub(super) type ReadFn = fn(&Blob, &Range<u64>) -> Result<Vec<u8>, Range<u64>>;
 
 /// For [`FileCopy::update`], which never lowers a rank.
 pub(super) const KEEP_RANK: u64 = 0;
+/// The rank of a *spare* copy, which was fetched only to be read once. It is the year 2000: before any file was shared, and
+/// a time that every file system can store.
+pub(super) const SPARE_RANK: u64 = 946_684_800_000;
 
 /// A copy belongs to one room, so that no other room can get at it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,6 +48,8 @@ pub(super) enum CopyRole {
     Partial,
     /// Unfinished, and the user has asked for it.
     Wanted,
+    /// Unfinished, and fetched with [`SPARE_RANK`]. It does not count towards the quota yet, and a restart removes it.
+    Spare,
     /// Finished, and shared by somebody else.
     Fetched,
     /// Shared by this node's user.
@@ -73,13 +78,16 @@ impl CopyRole {
         match self {
             Self::Partial => "part",
             Self::Wanted => "wanted",
+            Self::Spare => "spare",
             Self::Fetched => "fetched",
             Self::Own => "own",
         }
     }
 
     fn from_extension(extension: &str) -> Option<Self> {
-        [Self::Partial, Self::Wanted, Self::Fetched, Self::Own].into_iter().find(|role| role.extension() == extension)
+        [Self::Partial, Self::Wanted, Self::Spare, Self::Fetched, Self::Own]
+            .into_iter()
+            .find(|role| role.extension() == extension)
     }
 
     pub(super) fn is_finished(self) -> bool {
@@ -112,7 +120,7 @@ pub(super) struct CopyState {
     pub(super) role: CopyRole,
     /// The bytes that are here. `None` until an unfinished copy from an earlier run has been scanned.
     pub(super) held: Option<ByteRanges>,
-    /// Whether its space on disk is reserved. From then on, any but an own copy counts towards the quota.
+    /// Whether its space on disk is reserved. From then on, any but an own or a spare copy counts towards the quota.
     pub(super) is_allocated: bool,
     /// When it was shared or asked for, in milliseconds since 1970. The lowest rank is evicted first.
     pub(super) rank_ms: u64,
@@ -231,8 +239,9 @@ impl FileCopy {
     pub(super) fn update(&self, role: CopyRole, rank_ms: u64) -> Result<(), FileError> {
         let mut location = lock(&self.location);
         let old = self.state();
-        let keeps_role = old.role.is_finished() && role != CopyRole::Own;
-        let role = if keeps_role { old.role } else { role };
+        let stays_finished = old.role.is_finished() && role != CopyRole::Own;
+        let stays_wanted = old.role == CopyRole::Wanted && role == CopyRole::Spare;
+        let role = if stays_finished || stays_wanted { old.role } else { role };
         let rank_ms = rank_ms.max(old.rank_ms);
 
         if let Medium::Disk(file) = location.open(OpenOptions::new().create(true))? {

@@ -11,7 +11,7 @@ use libp2p::PeerId;
 
 use super::{
     FileInPart, FileService, Upload, blob,
-    copy::{CopyId, CopyRole},
+    copy::{CopyId, CopyRole, SPARE_RANK},
     lock,
     plan::QUESTION,
     ranges,
@@ -129,6 +129,28 @@ impl Files {
     /// # Errors
     /// If there is no such file, or it does not fit into the quota or on the disk.
     pub async fn fetch(&self, key: Key) -> Result<(), FileError> {
+        self.begin_fetch(key, CopyRole::Wanted, now_ms()).await
+    }
+
+    /// Begins to fetch a file that is only read once. Its copy evicts only others of this kind, even if it then exceeds
+    /// the quota, and is the first to be evicted. The fetch does not go on after a restart.
+    ///
+    /// # Errors
+    /// As for [`Files::fetch`], and [`FileError::NotHeld`] if neither this node nor a peer has the whole file.
+    #[doc(hidden)]
+    pub async fn fetch_spare(&self, key: Key) -> Result<(), FileError> {
+        let (slot, file) = self.source(key).await?;
+        if self.service.state(self.room.slot(), &file) == FileState::Held {
+            return Ok(());
+        }
+        let slot = slot.ok_or(FileError::NotHeld)?;
+        if self.service.ask_for_holders(&slot, &file, None).await.is_empty() {
+            return Err(FileError::NotHeld);
+        }
+        self.begin_fetch(key, CopyRole::Spare, SPARE_RANK).await
+    }
+
+    async fn begin_fetch(&self, key: Key, role: CopyRole, rank_ms: u64) -> Result<(), FileError> {
         let (slot, file) = self.source(key).await?;
         if !self.room.is_accepted().await? {
             return Err(FileError::NotAccepted);
@@ -145,12 +167,12 @@ impl Files {
         }
 
         let job = match slot {
-            Some(slot) if !slot.access.is_thinned => FetchJob::new(&slot, file, now_ms()),
+            Some(slot) if !slot.access.is_thinned => FetchJob::new(&slot, file, rank_ms),
             // A room that is closed, or from which an author's messages were deleted, has no peers to fetch from.
             _ => return Err(FileError::NotHeld),
         };
-        let FetchJob { id, rank_ms, .. } = job;
-        let is_whole = self.service.blocking(move |service| service.mark_wanted(id, rank_ms)).await?;
+        let id = job.id;
+        let is_whole = self.service.blocking(move |service| service.mark_wanted(id, role, rank_ms)).await?;
         if is_whole { Ok(()) } else { self.service.want(job, FetchCause::UserRequest) }
     }
 
@@ -221,19 +243,8 @@ impl Files {
             return Ok(self.room.receipt(key).await?.on);
         }
         let Some(slot) = slot else { return Ok(Vec::new()) };
-        let id = CopyId { topic: slot.id.topic(), content: file.content() };
-        let peers = slot.status.borrow().peers.clone();
-        let mut questions = Vec::new();
-        for peer in peers.iter() {
-            if peer.author != self.service.shared.signer.author() {
-                questions.push(async move {
-                    let holds_all = self.service.ask_whether_whole(peer.peer, id).await;
-                    if holds_all { Some(peer.author) } else { None }
-                });
-            }
-        }
-        let holders: BTreeSet<AuthorId> = join_all(questions).await.into_iter().flatten().collect();
-        Ok(holders.into_iter().collect())
+        let user = self.service.shared.signer.author();
+        Ok(self.service.ask_for_holders(&slot, &file, Some(user)).await)
     }
 
     fn copy_id(&self, file: &SharedFile) -> CopyId {
@@ -298,7 +309,7 @@ impl FileService {
     }
 
     /// Records on disk that the user wants a file. Returns whether its copy is whole already. Blocks.
-    fn mark_wanted(&self, id: CopyId, rank_ms: u64) -> Result<bool, FileError> {
+    fn mark_wanted(&self, id: CopyId, role: CopyRole, rank_ms: u64) -> Result<bool, FileError> {
         let is_new = self.catalog.get(&id).is_none();
         if is_new {
             self.catalog.check_quota(id.content.size)?;
@@ -311,8 +322,25 @@ impl FileService {
                 return Err(error);
             }
         }
-        copy.update(CopyRole::Wanted, rank_ms)?;
+        copy.update(role, rank_ms)?;
         Ok(copy.is_whole())
+    }
+
+    /// Returns the authors whose nodes say that they hold all of a file. The nodes of `except` are not asked.
+    async fn ask_for_holders(&self, slot: &Slot, file: &SharedFile, except: Option<AuthorId>) -> Vec<AuthorId> {
+        let id = CopyId { topic: slot.id.topic(), content: file.content() };
+        let peers = slot.status.borrow().peers.clone();
+        let mut questions = Vec::new();
+        for peer in peers.iter() {
+            if Some(peer.author) != except {
+                questions.push(async move {
+                    let holds_all = self.ask_whether_whole(peer.peer, id).await;
+                    if holds_all { Some(peer.author) } else { None }
+                });
+            }
+        }
+        let holders: BTreeSet<AuthorId> = join_all(questions).await.into_iter().flatten().collect();
+        holders.into_iter().collect()
     }
 
     /// Asks a peer whether it holds all of a file. Silence counts as no.

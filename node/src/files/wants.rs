@@ -137,7 +137,7 @@ impl Wants {
         if let Some(want) = self.wants.get_mut(&job.id).filter(|want| !want.job.stop.is_cancelled()) {
             if is_requested {
                 want.is_requested = true;
-                want.job.rank_ms = job.rank_ms;
+                want.job.rank_ms = want.job.rank_ms.max(job.rank_ms);
                 want.due = now;
             }
             return Ok(());

@@ -102,6 +102,11 @@ operations! {
         Ok(self.files(room)?.fetch(key).await?)
     }
 
+    #[operation("fetch-spare", Idempotent)]
+    fn fetch_spare(&self, room: RoomName, key: Key) {
+        Ok(self.files(room)?.fetch_spare(key).await?)
+    }
+
     #[operation("cancel-fetch", Idempotent, page = Owner)]
     fn cancel_fetch(&self, room: RoomName, key: Key) {
         Ok(self.files(room)?.cancel(key).await.map(drop)?)
