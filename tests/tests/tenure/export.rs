@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use distchat_tests::{Browser, Launch, Machine, skip};
+use distchat_tests::{Browser, Launch, Machine, Terminal, skip};
 use serde_json::{Value, json};
 
 use crate::files::eventually;
@@ -11,7 +11,7 @@ use crate::private::{run, texts};
 use crate::team::{GENERAL, create_team};
 use crate::via::{assert_has, first_of_kind, run_plain};
 use crate::web::Server;
-use crate::years::{files, line, share};
+use crate::years::{files, get, line, share};
 
 const MARKUP: &str = "<script>alert(\"x\")</script> & `<i>`";
 
@@ -45,7 +45,10 @@ fn export_has_what_members_see_and_names_the_rest() {
     let mut bob = machine.chat("bob").nick("<b>Bob").start();
     create_team(&[&ann, &bob], "");
     run(ann.launch(), &["team", "rename", GENERAL, "<u>Lobby"]);
-    run(ann.launch(), &["team", "room", "acme/alerts", "--keep", "1h"]);
+    run(ann.launch(), &["private", "alerts"]);
+    run(ann.launch(), &["send", "p/alerts", "here to stay"]);
+    run(ann.launch(), &["team", "room", "acme/alerts", "--from", "p/alerts", "--keep", "1h"]);
+    run(ann.launch(), &["topic", "acme/alerts", "zqtopic"]);
     run(ann.launch(), &["send", "acme/alerts", "zqfleeting"]);
 
     // Each line gets a reply, which quotes it.
@@ -75,11 +78,12 @@ fn export_has_what_members_see_and_names_the_rest() {
     let parent = machine.directory().join("exports");
     let folder = parent.join("first");
     let summary = export(ann.launch(), &folder);
-    assert_eq!(summary["messages"], 8, "{summary}");
+    assert_eq!(summary["messages"], 9, "{summary}");
     assert_eq!(summary["files"], 2, "{summary}");
     assert_eq!(summary["left_out"]["deleted"], 2);
     assert_eq!(summary["left_out"]["hidden"], 1);
     assert_eq!(summary["left_out"]["disappearing_rooms"], json!(["acme/alerts"]));
+    assert_has(&read(folder.join("rooms/alerts/pages/1.html")), "here to stay");
     for path in files(&parent) {
         let relative = path.strip_prefix(&folder).unwrap().to_str().unwrap();
         let content = read(path.clone());
@@ -120,6 +124,45 @@ fn export_has_what_members_see_and_names_the_rest() {
 
 #[test]
 #[ignore = "slow"]
+fn export_evicts_no_download_and_skips_files_that_the_volume_refuses() {
+    let machine = Machine::loopback();
+    // The quota has space for one of the files.
+    let ann = machine.chat("ann").options(["--file-quota", "10M"]).start();
+    let mut bob = machine.chat("bob").start();
+    create_team(&[&ann, &bob], "");
+    for (name, byte) in [("first.bin", 1), ("second.bin", 2), ("kept.bin", 3)] {
+        share(bob.launch(), GENERAL, name, &vec![byte; 6 << 20]);
+        eventually(name, || texts(ann.launch(), GENERAL).concat().contains(name));
+    }
+    get(ann.launch(), GENERAL, "kept.bin");
+    share(bob.launch(), GENERAL, "last.bin", &vec![4; 6 << 20]);
+    eventually("last.bin", || texts(ann.launch(), GENERAL).concat().contains("last.bin"));
+    assert_eq!(export(ann.launch(), &machine.directory().join("whole"))["files"], 4);
+
+    // Ann still has her download, and of the export's copies only the last.
+    bob.stop();
+    let alone = machine.directory().join("alone");
+    assert_eq!(export(ann.launch(), &alone)["files"], 2);
+    for name in ["first.bin", "second.bin"] {
+        assert_has(&read(alone.join("missing-files.txt")), name);
+    }
+
+    // A write beyond this limit fails, as it does beyond 4 GB on FAT.
+    let script = r#"trap '' XFSZ; ulimit -f 2048; exec distchat team export acme "$0""#;
+    let stick = machine.directory().join("stick");
+    let output = ann.launch().shell("sh").args(["-c", script]).arg(&stick).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert_has(&read(stick.join("missing-files.txt")), "kept.bin");
+    assert_eq!(messages(&stick).len(), messages(&alone).len());
+
+    // Without a folder for downloads, the export goes to the home folder, and not to the current one.
+    let script = "unset DISTCHAT_DOWNLOAD_DIR XDG_DOWNLOAD_DIR; distchat team export acme && ls ~/acme-*/index.html";
+    let output = ann.launch().shell("sh").args(["-c", script]).current_dir(&stick).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn long_room_is_paged_and_nothing_is_replaced() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").options(["--linger", "0"]);
@@ -150,6 +193,16 @@ fn long_room_is_paged_and_nothing_is_replaced() {
     assert_eq!(again.parent(), Some(folder.as_path()));
     assert_eq!(messages(again), messages(&folder));
     assert_eq!(read(index), "mine");
+
+    // A terminal shows a bar. It is erased at the end, so the screen no longer has it.
+    let downloads = machine.directory().join("downloads");
+    let command = ["--download-dir", downloads.to_str().unwrap(), "team", "export", "acme"];
+    let mut terminal = Terminal::start(ann.options(command), (120, 24));
+    assert_eq!(terminal.wait_exit(), Some(0));
+    for part in ["exporting", " of 1,024"] {
+        assert_has(&String::from_utf8_lossy(&terminal.raw()), part);
+    }
+    assert!(files(&downloads).iter().any(|path| path.ends_with("index.html")));
 }
 
 #[test]
@@ -161,7 +214,7 @@ fn page_exports_by_mouse_and_a_browser_reads_the_result() {
     }
     let host = lan.host(0);
     let downloads = host.directory().join("exports");
-    let ann = host.chat("me").nick("Ann").env("XDG_DOWNLOAD_DIR", downloads.to_str().unwrap());
+    let ann = host.chat("me").nick("Ann").env("DISTCHAT_DOWNLOAD_DIR", downloads.to_str().unwrap());
     let server = Server::start(ann.clone(), &[]);
     run(&ann, &["team", "create", "acme"]);
     run(&ann, &["send", GENERAL, MARKUP]);

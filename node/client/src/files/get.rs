@@ -32,6 +32,8 @@ pub(super) enum Mode {
     Copy,
     /// Save the file, unless the folder has it already.
     CopyIfMissing,
+    /// Like `Copy`, but the node fetches a spare copy, which evicts none of the user's.
+    Export,
     Extract,
 }
 
@@ -201,6 +203,7 @@ pub(super) async fn get(
     // A folder that cannot be written to is an error before the fetch, which may take hours.
     target.check().await?;
     let mut pieces = Pieces::new(room, file, patient_until, progress);
+    pieces.is_spare = mode == Mode::Export;
     let is_stream = mode == Mode::Extract || matches!(target, SaveTarget::Stdout);
     let mut order = if is_stream { PieceOrder::Ascending } else { PieceOrder::Any };
     loop {

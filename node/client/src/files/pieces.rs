@@ -73,6 +73,8 @@ enum FetchStage {
 pub(super) struct Pieces<'a, P> {
     room: &'a Room,
     file: &'a SharedFile,
+    /// Whether the node is asked for a spare copy.
+    pub(super) is_spare: bool,
     /// Before this, the file is not reported to have no holder.
     patient_until: Instant,
     next_sender_check: Instant,
@@ -86,6 +88,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         Self {
             room,
             file,
+            is_spare: false,
             patient_until,
             next_sender_check: patient_until,
             progress,
@@ -97,7 +100,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     /// Waits until the node holds the file. For a large file with [`PieceOrder::Any`], waits only until it soon will.
     pub(super) async fn fetch(&mut self, order: PieceOrder) -> Result<(), Problem> {
         let saves_early = order == PieceOrder::Any && self.file.size >= MIN_SIZE_TO_SAVE_EARLY;
-        self.room.fetch_file(self.file.key).await?;
+        self.begin_fetch().await?;
         loop {
             match self.follow_fetch().await? {
                 FetchStage::Held => return Ok(()),
@@ -152,6 +155,11 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         Ok(sent)
     }
 
+    async fn begin_fetch(&mut self) -> Result<(), Problem> {
+        let key = self.file.key;
+        if self.is_spare { self.room.fetch_spare(key).await } else { self.room.fetch_file(key).await }
+    }
+
     async fn state(&mut self) -> Result<FileState, Problem> {
         let mut statuses = self.room.files_among(vec![self.file.key]).await?;
         let status = statuses.pop().ok_or(FileError::Unknown)?;
@@ -174,7 +182,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
             FileState::Held => {}
             FileState::Failed { code, message } => return Err(Problem { code: code.into(), message }),
             // Another process may have taken over the profile, and not know of this fetch.
-            FileState::Remote => self.room.fetch_file(self.file.key).await?,
+            FileState::Remote => self.begin_fetch().await?,
             FileState::Waiting { .. } if Instant::now() > self.patient_until => {
                 self.check_sender().await?;
                 (self.progress)(TransferProgress::NoHolder)?

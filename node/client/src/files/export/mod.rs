@@ -41,6 +41,8 @@ pub struct ExportRequest {
 pub struct ExportProgress {
     pub done: u64,
     pub of: u64,
+    /// How many bytes of files have been downloaded or saved. Only this grows during a large file.
+    pub bytes: u64,
 }
 
 /// Exports a team. If this fails or is cancelled, nothing of the export stays. `download_dir` is `None` for the usual folder.
@@ -56,19 +58,15 @@ pub async fn run(
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
     let mut left_out = LeftOut::default();
-    let mut rooms = open_rooms(node, &team, &mut left_out).await?;
-    // Disappearing messages would outlive their lifetime in an export. They are left out only now, because the node
-    // notes a room's lifetime when it opens the room.
+    let rooms = open_rooms(node, &team, &mut left_out).await?;
+    // This is read only now, because the node notes a room's lifetime when it opens the room.
     let disappearing: Vec<RoomName> = node.profile_state().await?.lifetimes().map(|(room, _)| room.clone()).collect();
-    for room in rooms.extract_if(.., |room| disappearing.contains(room.name())) {
-        left_out.disappearing_rooms.insert(room.name().clone());
-    }
     left_out.rooms_behind = Box::pin(catch_up_rooms(node, &team, &rooms)).await?;
     let mut total = 0;
     for room in &rooms {
         total += counts::in_room(node, room.name()).await.unwrap_or(0);
     }
-    progress.send_replace(ExportProgress { done: 0, of: total });
+    progress.send_replace(ExportProgress { done: 0, of: total, bytes: 0 });
 
     let mut reader = TeamReader::new(&team, destination.output(), disappearing, progress, &mut left_out);
     let mut exported = Vec::new();

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use distchat_node::{FileState, FileStatus, Key, Line, Page, RoomName, Team};
+use distchat_node::{FileError, FileState, FileStatus, Key, Line, Page, RoomName, Team};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -22,7 +22,7 @@ const BATCH: usize = 256;
 pub(super) struct TeamReader<'a> {
     team: &'a Team,
     output: Output,
-    /// The profile's rooms that forget.
+    /// The profile's rooms that forget. Their lines would outlive their lifetime in an export.
     disappearing: Vec<RoomName>,
     progress: &'a watch::Sender<ExportProgress>,
     left_out: &'a mut LeftOut,
@@ -40,7 +40,13 @@ impl<'a> TeamReader<'a> {
     }
 
     pub(super) async fn export(&mut self, room: &Room) -> Result<ExportedRoom, Problem> {
-        let topic = room.topic().await?.and_then(|topic| topic.current().map(str::to_owned));
+        let topic = if self.disappearing.contains(room.name()) {
+            // The topic disappears, too. The room is still read, for the history that it has brought along.
+            self.left_out.disappearing_rooms.insert(room.name().clone());
+            None
+        } else {
+            room.topic().await?.and_then(|topic| topic.current().map(str::to_owned))
+        };
         let members = room.members(MEMBERS).await?;
         let names: Names = members.into_iter().map(|member| (member.author, member.nick)).collect();
         let exported = ExportedRoom::new(self.team, room.name(), topic);
@@ -78,24 +84,23 @@ impl<'a> TeamReader<'a> {
     async fn prepare_entries(&mut self, room: &Room, lines: Vec<Line>, folder: &Path) -> Result<Vec<Entry>, Problem> {
         let mut entries = Vec::new();
         for mut line in lines {
-            if self.is_left_out(&line) {
+            if self.is_left_out(room.name(), &line) {
                 self.left_out.note_line(&line);
                 continue;
             }
             if let Some(quote) = &mut line.quote {
-                quote.line.take_if(|quoted| self.is_left_out(quoted));
+                quote.line.take_if(|quoted| self.is_left_out(room.name(), quoted));
             }
             let mut file_problem = None;
-            if let Some(status) = line.body.file() {
-                match Box::pin(save_file(room, status, folder)).await {
-                    Ok(()) => {}
-                    // The export's folder has failed, and not only this file.
-                    Err(problem) if problem.code == "unwritable" => return Err(problem),
-                    Err(problem) => {
-                        self.left_out.note_file(&status.file.name);
-                        file_problem = Some(problem.message);
-                    }
+            if let Some(status) = line.body.file()
+                && let Err(problem) = Box::pin(save_file(room, status, folder, self.progress)).await
+            {
+                if problem.code == "unwritable" {
+                    // If the folder can still be written to, its volume has refused only this name or this size.
+                    SaveTarget::File(folder.join(entry::file_path(&status.file))).check().await?;
                 }
+                self.left_out.note_file(&status.file.name);
+                file_problem = Some(problem.message);
             }
             entries.push(Entry { line, file_problem });
         }
@@ -103,26 +108,36 @@ impl<'a> TeamReader<'a> {
     }
 
     /// Whether a line is deleted, hidden or will disappear. `is_deleted` covers the first two.
-    fn is_left_out(&self, line: &Line) -> bool {
-        let will_disappear = line.earlier.as_ref().is_some_and(|room| self.disappearing.contains(room));
-        line.body.is_deleted() || will_disappear
+    fn is_left_out(&self, room: &RoomName, line: &Line) -> bool {
+        let written_in = line.earlier.as_ref().unwrap_or(room);
+        line.body.is_deleted() || self.disappearing.contains(written_in)
     }
 }
 
 /// Saves a file, which is fetched first if somebody who is online has it.
-async fn save_file(room: &Room, status: &FileStatus, folder: &Path) -> Result<(), Problem> {
+async fn save_file(
+    room: &Room,
+    status: &FileStatus,
+    folder: &Path,
+    progress: &watch::Sender<ExportProgress>,
+) -> Result<(), Problem> {
     let file = &status.file;
-    // Without this check, each of a thousand lost files would be waited for.
-    if status.state != FileState::Held && !may_have_holder(room, file.key).await? {
-        return Err(no_holder());
-    }
     let target = SaveTarget::File(folder.join(entry::file_path(file)));
-    let give_up_without_holder = |progress: TransferProgress| match progress {
+    let bytes_before = progress.borrow().bytes;
+    let report_or_give_up = |step: TransferProgress| match step {
         TransferProgress::NoHolder => Err(no_holder()),
+        TransferProgress::Fetching(FileState::Fetching { done, .. }) | TransferProgress::Saving(done) => {
+            // Saving counts the fetched bytes again, from 0.
+            progress.send_modify(|progress| progress.bytes = progress.bytes.max(bytes_before + done));
+            Ok(())
+        }
         _ => Ok(()),
     };
     let patient_until = Instant::now() + NO_HOLDER_TIMEOUT;
-    let saved = Box::pin(get::get(room, file, &target, Mode::Copy, patient_until, give_up_without_holder)).await;
+    let saved = Box::pin(get::get(room, file, &target, Mode::Export, patient_until, report_or_give_up)).await;
+    if saved.as_ref().is_err_and(|problem| problem.code == FileError::NotHeld.code()) {
+        return Err(no_holder());
+    }
     // The node would keep trying. So a fetch that the export has begun is cancelled, but none that the user had begun.
     let was_fetched_for_export = status.state == FileState::Remote;
     if saved.is_err()
@@ -132,12 +147,6 @@ async fn save_file(room: &Room, status: &FileStatus, folder: &Path) -> Result<()
         tracing::debug!(%problem, "the fetch for an export is not cancelled");
     }
     saved.map(drop)
-}
-
-async fn may_have_holder(room: &Room, key: Key) -> Result<bool, Problem> {
-    // The node does not list the user's own devices as holders.
-    let is_own_device_online = room.client().peers().iter().any(|peer| peer.author == Some(room.own_author()));
-    Ok(is_own_device_online || !room.file_holders(key).await?.is_empty())
 }
 
 fn no_holder() -> Problem {

@@ -66,7 +66,7 @@ impl ExportSummary {
 }
 
 impl LeftOut {
-    /// Records why a line is left out. One that is neither hidden nor deleted is from an earlier room that forgets.
+    /// Records why a line is left out. One that is neither hidden nor deleted will disappear.
     pub(super) fn note_line(&mut self, line: &Line) {
         if line.hidden_by.is_some() {
             self.hidden += 1;
@@ -97,7 +97,7 @@ impl LeftOut {
             let files = count(self.files, "file");
             let names = self.first_files.join(", ");
             let more = if self.files > NAMED_FILES as u64 { ", …" } else { "" };
-            phrases.push(format!("{files} that could not be downloaded ({names}{more}); {MISSING_FILES} says why"));
+            phrases.push(format!("{files} that could not be saved ({names}{more}); {MISSING_FILES} says why"));
         }
         if !self.disappearing_rooms.is_empty() {
             phrases.push(format!("the disappearing messages of {}", listed(&self.disappearing_rooms)));
