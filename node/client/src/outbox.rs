@@ -255,6 +255,7 @@ impl Outbox {
         }
         let mut context = ExecutionContext::new(self.node.clone(), from.clone(), self.policy);
         context.nick.clone_from(&self.nick);
+        context.download_dir.clone_from(&self.transfers.download_dir);
         self.start_command(from, execute::execute(context, command));
     }
 

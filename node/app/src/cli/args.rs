@@ -140,7 +140,7 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) keep_files: bool,
 
-    /// Where /get saves files, instead of your Downloads folder
+    /// Where /get and `team export` save files, instead of your Downloads folder
     #[arg(long, value_name = "DIR")]
     pub(crate) download_dir: Option<PathBuf>,
 

@@ -27,12 +27,7 @@ pub fn save_to_downloads(service: &Service) -> Result<PathBuf, Problem> {
 
 /// Returns the folder for downloads, or else the home folder.
 fn destination() -> Result<PathBuf, Problem> {
-    let folder = downloads::folder();
-    // A relative path is the fallback to the current folder, which might be shared, or under version control.
-    if folder.is_absolute() {
-        return Ok(folder);
-    }
-    std::env::home_dir().ok_or_else(|| failed("you have no home folder, so run `distchat backup FILE`"))
+    downloads::folder_or_home().ok_or_else(|| failed("you have no home folder, so run `distchat backup FILE`"))
 }
 
 /// The name has no date, so that the attempt after a killed one uses the same name. `distchat backup` then removes the

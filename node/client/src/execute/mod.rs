@@ -49,11 +49,13 @@ pub struct ExecutionContext {
     pub guest: Option<GuestId>,
     /// Lets the caller retry a post: with the same token, it is stored only once.
     pub token: Option<PostToken>,
+    /// The folder that the options name for downloads.
+    pub download_dir: Option<std::path::PathBuf>,
 }
 
 impl ExecutionContext {
     pub fn new(node: Client, current: Option<RoomName>, policy: Policy) -> Self {
-        Self { node, current, policy, nick: None, has_name: false, guest: None, token: None }
+        Self { node, current, policy, nick: None, has_name: false, guest: None, token: None, download_dir: None }
     }
 }
 

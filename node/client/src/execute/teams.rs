@@ -236,7 +236,7 @@ async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Proble
     }
     let node = run.node();
     let (sender, mut progress) = watch::channel(ExportProgress::default());
-    let mut exporting = Box::pin(export::run(&node, request, None, &sender));
+    let mut exporting = Box::pin(export::run(&node, request, run.context.download_dir.clone(), &sender));
     let summary = loop {
         tokio::select! {
             summary = &mut exporting => break summary?,

@@ -7,19 +7,29 @@ const VARIABLE: &str = "XDG_DOWNLOAD_DIR";
 
 /// Returns the folder that the environment or the desktop names, or else `~/Downloads`, or else the current one. Blocks.
 pub(crate) fn folder() -> PathBuf {
+    find().unwrap_or_else(|| ".".into())
+}
+
+/// Like [`folder`], but falls back to the home folder. That is for private data, since the current folder might be shared,
+/// or under version control. Blocks.
+pub(crate) fn folder_or_home() -> Option<PathBuf> {
+    find().filter(|folder| folder.is_absolute()).or_else(env::home_dir)
+}
+
+fn find() -> Option<PathBuf> {
     let home = env::home_dir().unwrap_or_default();
     if let Ok(value) = env::var(VARIABLE)
         && let Some(folder) = absolute_path(&value, &home)
     {
-        return folder;
+        return Some(folder);
     }
     if let Some(folder) = of_desktop(&home)
         && folder.is_dir()
     {
-        return folder;
+        return Some(folder);
     }
     let usual = home.join("Downloads");
-    if usual.is_dir() { usual } else { ".".into() }
+    usual.is_dir().then_some(usual)
 }
 
 /// Reads `user-dirs.dirs`, which has the assignments of a shell. A folder that is set to the home directory is switched off.

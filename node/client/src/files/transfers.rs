@@ -331,8 +331,9 @@ impl TransferJob {
                 None => return Err(FileError::Cancelled.into()),
                 Some(Ok(summary)) => return Ok(Report::TeamExported(summary?.into())),
                 Some(Err(_elapsed)) => {
-                    let latest = *progress.borrow();
-                    self.tell(Report::Notice(format!("{activity}: {} of {} messages", latest.done, latest.of))).await;
+                    let ExportProgress { done, of, bytes } = *progress.borrow();
+                    let news = format!("{activity}: {done} of {of} messages, and {} of files", ByteSize(bytes));
+                    self.tell(Report::Notice(news)).await;
                 }
             }
         }

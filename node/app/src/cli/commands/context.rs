@@ -10,7 +10,7 @@ use distchat_client::question::{Consent, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::Client;
 use distchat_client::stdio::output::OutputClosed;
-use distchat_node::RoomName;
+use distchat_node::{ByteSize, RoomName};
 use tokio::sync::mpsc;
 
 use super::progress::ProgressDisplay;
@@ -63,6 +63,7 @@ impl Context {
         let mut execution = execute::ExecutionContext::new(self.client.clone(), room.cloned(), self.policy);
         execution.nick = self.args.session(&self.client).nick;
         execution.has_name = self.args.nick.is_some();
+        execution.download_dir.clone_from(&self.args.download_dir);
         execution
     }
 
@@ -105,9 +106,11 @@ impl Context {
                 continue;
             }
             if let Report::Exporting(latest) = report {
-                progress
-                    .get_or_insert_with(|| ProgressDisplay::new("exporting", latest.of))
-                    .set(latest.done, latest.of);
+                let bar = progress.get_or_insert_with(|| ProgressDisplay::new("exporting", latest.of));
+                bar.set(latest.done, latest.of);
+                if latest.bytes > 0 {
+                    bar.set_label(&format!("exporting ({})", ByteSize(latest.bytes)));
+                }
                 continue;
             }
             progress = None;

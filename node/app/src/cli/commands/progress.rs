@@ -64,6 +64,10 @@ impl ProgressDisplay {
         }
     }
 
+    pub(super) fn set_label(&self, what: &str) {
+        self.0.set_message(escape::visible(what).into_owned());
+    }
+
     pub(super) fn set(&self, done: u64, total: u64) {
         self.0.set_length(total);
         self.0.set_position(done);

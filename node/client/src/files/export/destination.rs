@@ -37,7 +37,9 @@ impl Destination {
     /// Begins in the folder that the user has `named`, or else in `download_dir`, or else in the usual one for downloads.
     pub(super) fn begin(named: Option<PathBuf>, download_dir: Option<PathBuf>) -> Result<Self, Problem> {
         let is_named = named.is_some();
-        let folder = named.or(download_dir).unwrap_or_else(downloads::folder);
+        let Some(folder) = named.or(download_dir).or_else(downloads::folder_or_home) else {
+            return Err(Problem::new("usage", "you have no home folder, so run `distchat team export TEAM DIR`"));
+        };
         if folder == Path::new("-") || folder.is_file() {
             let why = format!("an export has many files, and {} is no folder: name a folder", folder.display());
             return Err(Problem::new("usage", why));
