@@ -58,7 +58,7 @@ export interface Operations {
   "start-at-login": { takes: { on: boolean }; returns: null };
   "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: Reply | null; partner?: string | null }; returns: Output };
   "team-changes": { takes: { team: string }; returns: TeamEvent[] };
-  "team-export-progress": { takes: {}; returns: [number, number] };
+  "team-export-progress": { takes: {}; returns: [number, number, number] };
   "team-list": { takes: {}; returns: Team[] };
   "thread": { takes: { room: string; key: string; before?: string | null }; returns: Thread };
   "typing": { takes: { room: string; typing: boolean }; returns: null };

@@ -40,6 +40,7 @@ mod tests;
 mod welcome;
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use distchat_client::files::blocking;
@@ -72,6 +73,8 @@ pub struct WebOptions {
     pub guest_public_url: Option<PublicUrl>,
     /// `None` without a profile on disk.
     pub service: Option<Service>,
+    /// Where a team's export goes. `None` for the usual folder for downloads.
+    pub download_dir: Option<PathBuf>,
 }
 
 /// What all connections share.
@@ -138,7 +141,7 @@ impl Server {
             roster,
             solitude,
             uploads: files::Uploads::default(),
-            exporter: teams::TeamExporter::default(),
+            exporter: teams::TeamExporter::new(options.download_dir),
         });
         if let Some(room) = options.guests {
             web.hosting.begin(&web, room).await?;

@@ -62,6 +62,18 @@ export class CommandDialog {
     this.#setBusy(true);
     if (meanwhile) this.tell([meanwhile]);
     try {
+      return await this.runAlongside(button);
+    } finally {
+      this.#setBusy(false);
+    }
+  }
+
+  /**
+   * Like `run`, but the dialog takes other commands meanwhile. The caller guards against a double click.
+   * @type {(button: Button) => Promise<Output | null>}
+   */
+  async runAlongside(button) {
+    try {
       const output = await press(button, null, (question) => this.#ask(question));
       await loadTeams().catch(tryLater);
       // A user who has closed the dialog may be typing in another room by now.
@@ -75,8 +87,6 @@ export class CommandDialog {
       const isOnlyWaiting = error instanceof Problem && error.code === "team-waiting";
       this.tell([messageOf(error)], { isError: !isOnlyWaiting });
       return null;
-    } finally {
-      this.#setBusy(false);
     }
   }
 

@@ -1,7 +1,7 @@
 // Exporting all rooms of a team.
 
 import { call, tryLater } from "../connection.js";
-import { button, h } from "../dom.js";
+import { button, byteSize, h } from "../dom.js";
 
 /** @import { CommandDialog } from "./command-dialog.js" */
 
@@ -10,21 +10,24 @@ const PROGRESS_INTERVAL_MS = 500;
 /** @type {(dialog: CommandDialog, team: string) => HTMLElement} */
 export function exportSection(dialog, team) {
   const bar = h("progress", { hidden: true, "aria-label": "Exported messages" });
+  const files = h("span", { class: "dim", hidden: true });
 
   async function showProgress() {
-    const [done, total] = await call("team-export-progress");
+    const [done, total, bytes] = await call("team-export-progress");
     if (total > 0) bar.value = done / total;
+    if (bytes > 0) files.textContent = `${byteSize(bytes)} of files`;
   }
 
   async function start() {
     const isRunning = !bar.hidden;
     if (isRunning) return;
     bar.removeAttribute("value");
-    bar.hidden = false;
+    files.textContent = "";
+    bar.hidden = files.hidden = false;
     const timer = setInterval(() => showProgress().catch(tryLater), PROGRESS_INTERVAL_MS);
-    await dialog.run({ do: "export_team", team });
+    await dialog.runAlongside({ do: "export_team", team });
     clearInterval(timer);
-    bar.hidden = true;
+    bar.hidden = files.hidden = true;
   }
 
   const explanation =
@@ -37,5 +40,6 @@ export function exportSection(dialog, team) {
     h("p", {}, explanation),
     h("div", {}, button("Export all rooms", start)),
     bar,
+    files,
   );
 }

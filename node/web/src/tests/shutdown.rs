@@ -42,6 +42,7 @@ async fn page_keeps_its_rooms_while_the_node_shuts_down() {
         guest_listen: None,
         guest_public_url: None,
         service: None,
+        download_dir: None,
     };
     let server = Server::bind(node.clone(), options).await.unwrap();
     let address = server.owner.address;

@@ -106,7 +106,8 @@ impl Web {
         let Addresses { port, public_url, guest_listen, guest_public_url } = addresses;
         let guests = self.guests.clone();
         let background = service.clone().filter(Service::is_background);
-        let options = WebOptions { port, public_url, guests, guest_listen, guest_public_url, service };
+        let download_dir = context.args.download_dir.clone();
+        let options = WebOptions { port, public_url, guests, guest_listen, guest_public_url, service, download_dir };
         let server = match Box::pin(Server::bind(context.client.clone(), options)).await {
             // Another process serves the page already. The error is not logged, because its message contains the token.
             Err(problem) if self.is_background && problem.code == "web-in-use" => return Ok(()),
