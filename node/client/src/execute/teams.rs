@@ -131,9 +131,8 @@ async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(),
 }
 
 /// Says so if the node can list only the latest changes of a team.
-async fn warn_of_short_log(run: &mut Run, team: &str) {
-    let node = run.node();
-    if node.is_release_0_6(team).await {
+async fn warn_of_short_log(run: &mut Run) {
+    if !run.node().capabilities().team_upkeep {
         let text = "the distchat that is running is an older release, which shows at most 50 changes: restart it";
         run.notice(text.to_owned()).await;
     }
@@ -198,7 +197,7 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     }
     match &action {
         TeamAction::List => closed::list(run).await?,
-        TeamAction::Log { team } => warn_of_short_log(run, team).await,
+        TeamAction::Log { .. } => warn_of_short_log(run).await,
         // A chat needs no test: it gets the node's warning if the relay does not answer.
         TeamAction::Via { team, .. } if run.policy().is_shell() => test_relay(run, team).await?,
         _ => {}

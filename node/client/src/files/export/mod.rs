@@ -53,7 +53,7 @@ pub async fn run(
     progress: &watch::Sender<ExportProgress>,
 ) -> Result<ExportSummary, Problem> {
     let team = node.team(request.team).await?;
-    check_exportable(node, &team).await?;
+    check_exportable(node, &team)?;
     let folder = request.folder;
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
@@ -81,8 +81,8 @@ pub async fn run(
     .await
 }
 
-async fn check_exportable(node: &Client, team: &Team) -> Result<(), Problem> {
-    if node.is_release_0_6(&team.name).await {
+fn check_exportable(node: &Client, team: &Team) -> Result<(), Problem> {
+    if !node.capabilities().team_upkeep {
         let why = "an older distchat is running, which would export hidden messages: restart it, and try again";
         return Err(Problem::new("node-too-old", why));
     }
