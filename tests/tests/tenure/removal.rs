@@ -56,16 +56,30 @@ fn removal_names_the_files_at_risk_and_fetches_them_on_request() {
 
     let before_leaving = eve.ask("/team leave acme", "error").to_string();
     let before_removal = run_plain(ann.launch(), &["team", "remove", "acme", "eve"], "n\n", 2);
-    for question in [&before_leaving, &before_removal] {
+    for (question, advice) in [(&before_leaving, "unless a colleague"), (&before_removal, "--fetch")] {
+        // The program does not wait for a stalled machine, and then says that its list is not exact.
+        if question.contains("could not check who has the files of acme/general") {
+            continue;
+        }
         assert_has(question, "plans.bin (8.0 MB) in acme/general");
+        assert_has(question, advice);
         assert!(!question.contains("copied.bin"), "{question}");
     }
-    assert_has(&before_removal, "--fetch");
 
     assert_has(&run_plain(ann.launch(), &["team", "remove", "acme", "eve", "--fetch"], "y\n", 0), "you removed eve");
     drop(eve);
     assert_gets(&bob, "plans.bin");
     assert_gets(&ann, "copied.bin");
+
+    // No download begins if the sender is offline.
+    share(&bob, "late.bin", &[&ann]);
+    drop(bob);
+    eventually("Bob is offline", || {
+        run_plain(ann.launch(), &["team", "remove", "acme", "bob"], "n\n", 2).contains("their sender is offline")
+    });
+    let said = run_plain(ann.launch(), &["team", "remove", "acme", "bob", "--fetch", "--yes"], "", 0);
+    assert_has(&said, "you removed bob");
+    assert!(!said.contains("downloading"), "{said}");
 }
 
 #[test]

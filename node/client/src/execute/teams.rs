@@ -254,6 +254,11 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
     let node = run.node();
     let team = node.team(team.to_owned()).await?;
     let departing = team::files::departing(&team, keys);
+    // A node that has just started may not have met them yet, and a removal loses their files for good.
+    let is_new_node = run.policy().waiting.ends_node(&node);
+    if !is_new_node && !team::files::is_any_online(&team, &departing) {
+        return Ok(());
+    }
     let at_risk = team::files::survey(&node, &team, &departing).await.at_risk;
     if at_risk.is_empty() {
         return Ok(());

@@ -60,6 +60,26 @@ struct PutOff {
     first_asked_at: Instant,
     /// Whether the user has heard that the file has no holder.
     is_told: bool,
+    holder_wait: HolderWait,
+}
+
+/// Decides when a former member's file has been without a holder for too long.
+#[derive(Clone, Copy)]
+struct HolderWait {
+    /// When the file last had a holder, or else when it was first asked for.
+    since: Instant,
+}
+
+impl HolderWait {
+    fn note(&mut self, step: &TransferProgress, now: Instant) {
+        if matches!(step, TransferProgress::Fetching(FileState::Fetching { .. })) {
+            self.since = now;
+        }
+    }
+
+    fn is_over(self, now: Instant) -> bool {
+        now >= self.since + FORMER_MEMBER_WAIT
+    }
 }
 
 impl Batch {
@@ -188,10 +208,13 @@ impl Batch {
         let patient_until = self.patient_until(first_asked_at, now);
         let others_wait = !self.files.is_empty();
         let may_give_up = !self.never_gives_up;
-        let give_up_at = first_asked_at.unwrap_or(now) + FORMER_MEMBER_WAIT;
+        let mut holder_wait =
+            self.put_off.get(&file.key).map_or(HolderWait { since: now }, |put_off| put_off.holder_wait);
         // An error from this closure ends the turn.
-        let report_or_end_turn = |step| match step {
-            TransferProgress::SenderGone if may_give_up && Instant::now() >= give_up_at => Err(sender_gone(file)),
+        let report_or_end_turn = |step: TransferProgress| match step {
+            TransferProgress::SenderGone if may_give_up && holder_wait.is_over(Instant::now()) => {
+                Err(sender_gone(file))
+            }
             // The user is told only from a file's second turn on, when the other files have had their first.
             TransferProgress::NoHolder if others_wait => {
                 if was_put_off {
@@ -199,12 +222,17 @@ impl Batch {
                 }
                 Err(Problem::new(PUT_OFF_CODE, ""))
             }
-            step => progress(step),
+            step => {
+                holder_wait.note(&step, Instant::now());
+                progress(step)
+            }
         };
         let saved = get::get(room, file, &self.target, mode, patient_until, report_or_end_turn).await;
         if saved.as_ref().is_err_and(|problem| problem.code == PUT_OFF_CODE) {
-            self.put_off
-                .insert(file.key, PutOff { first_asked_at: first_asked_at.unwrap_or(now), is_told: was_put_off });
+            self.put_off.insert(
+                file.key,
+                PutOff { first_asked_at: first_asked_at.unwrap_or(now), is_told: was_put_off, holder_wait },
+            );
             self.absent_senders.insert(file.author);
             self.files.push_back(file.clone());
         }
@@ -249,4 +277,22 @@ fn existing_copy(folder: &Path, file: &SharedFile) -> Option<PathBuf> {
     let mut existing = paths.take_while(|path| path.symlink_metadata().is_ok());
     let copy = existing.find(|path| get::is_copy(path, file))?;
     std::path::absolute(copy).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wait_for_a_holder_counts_from_the_last_one() {
+        let start = Instant::now();
+        let later = start + 2 * FORMER_MEMBER_WAIT;
+        let mut wait = HolderWait { since: start };
+        wait.note(&TransferProgress::NoHolder, later);
+        assert!(wait.is_over(later));
+
+        wait.note(&TransferProgress::Fetching(FileState::Fetching { done: 1, rate: 1 }), later);
+        assert!(!wait.is_over(later + NO_HOLDER_TIMEOUT));
+        assert!(wait.is_over(later + FORMER_MEMBER_WAIT));
+    }
 }

@@ -43,8 +43,7 @@ async fn before_removal(
     let names = files::names(&survey.at_risk);
     question.text += &format!(" The team may lose these files, which nobody else online seems to have: {names}.");
 
-    let is_online = team.members.iter().any(|member| member.online && departing.contains(&member.person.author));
-    if !is_online {
+    if !files::is_any_online(&team, &departing) {
         question.text += " They cannot be downloaded now, because their sender is offline.";
         return Ok(question);
     }
@@ -63,6 +62,9 @@ async fn before_leaving(node: &Client, mut question: Question, team: &str) -> Re
         return Ok(question);
     }
     let survey = files::survey(node, &team, &[node.author()]).await;
+    if let Some(notice) = survey.unchecked_notice() {
+        question.text += &format!(" {notice}");
+    }
     if !survey.at_risk.is_empty() {
         let names = files::names(&survey.at_risk);
         question.text +=

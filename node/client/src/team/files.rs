@@ -34,7 +34,7 @@ pub struct FileAtRisk {
 #[derive(Default)]
 pub(crate) struct Survey {
     pub(crate) at_risk: Vec<FileAtRisk>,
-    /// The rooms that are not open here, or could not be read in time.
+    /// The rooms that are not open here, or could not be read in time, or whose peers have not answered in time.
     unchecked: Vec<RoomName>,
 }
 
@@ -62,6 +62,10 @@ pub(crate) fn departing(team: &Team, keys: &[String]) -> Vec<AuthorId> {
     departing
 }
 
+pub(crate) fn is_any_online(team: &Team, departing: &[AuthorId]) -> bool {
+    team.members.iter().any(|member| member.online && departing.contains(&member.person.author))
+}
+
 /// Finds the files at risk. It cannot fail, because no error here may prevent a removal.
 pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -> Survey {
     let deadline = Instant::now() + SURVEY_TIME;
@@ -85,7 +89,11 @@ pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -
         }
         let answers = join_all(questions).await;
         for (candidate, holders) in round.iter().zip(answers) {
-            if holders.iter().all(|holder| departing.contains(holder)) {
+            if holders.is_none() && !survey.unchecked.contains(&candidate.room) {
+                survey.unchecked.push(candidate.room.clone());
+            }
+            // Without an answer, the file counts as at risk.
+            if holders.unwrap_or_default().iter().all(|holder| departing.contains(holder)) {
                 survey.at_risk.push(candidate.clone());
             }
         }
@@ -109,15 +117,12 @@ fn needs_other_holder(status: &FileStatus, user: AuthorId) -> bool {
     status.state != FileState::Held
 }
 
-/// Returns who else holds a file. Unless all peers answer in time, this is empty, so the file counts as at risk.
-async fn holders(node: &Client, candidate: &FileAtRisk, deadline: Instant) -> Vec<AuthorId> {
+/// Returns who else holds a file, or `None` unless all peers answer in time.
+async fn holders(node: &Client, candidate: &FileAtRisk, deadline: Instant) -> Option<Vec<AuthorId>> {
     if Instant::now() >= deadline {
-        return Vec::new();
+        return None;
     }
-    match timeout_at(deadline, node.file_holders(candidate.room.clone(), candidate.file.key)).await {
-        Ok(Ok(holders)) => holders,
-        _ => Vec::new(),
-    }
+    timeout_at(deadline, node.file_holders(candidate.room.clone(), candidate.file.key)).await.ok()?.ok()
 }
 
 /// Names the first files, with their sizes and rooms.
