@@ -109,7 +109,7 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.fill_labelled("Room name, or an invitation", "Dev");
     bob.select("Disappearing", "1d");
     bob.click("Create the room");
-    see(&mut bob, "#room-state", "disappear after 1 day");
+    see(&mut bob, "#room-state", "new messages disappear after 1 day");
     bob.fill("#text", "fleeting");
     assert!(!bob.run("common.stored").to_string().contains("fleeting"));
     ann.click("Rooms");

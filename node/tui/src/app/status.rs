@@ -71,6 +71,12 @@ pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
             Audience { word: "public", description: "open to this network".to_owned(), style: plain }
         }
         (RoomRef::Private(_) | RoomRef::Secret, _) => match app.node.state.lifetime(&room.name) {
+            // A team's room may have brought older messages along, which stay.
+            Some(lifetime) if room.name.team().is_some() => Audience {
+                word: "disappearing",
+                description: format!("team, new messages disappear after {lifetime}"),
+                style: theme.good,
+            },
             Some(lifetime) => Audience {
                 word: "disappearing",
                 description: format!("private, disappears after {lifetime}"),

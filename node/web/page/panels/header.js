@@ -37,10 +37,12 @@ function progress({ sync, state }) {
 /** @type {(room: Room) => string} */
 function describe(room) {
   const { name, kind, lifetime } = room;
+  // A team's room may have brought older messages along, which stay.
+  const what = teamNameOf(name) ? "new messages" : "messages";
   const parts = [
     isConnected() ? TROUBLE[room.state] : "Not connected",
     teamNameOf(name) ? "The whole team" : AUDIENCE[kind],
-    lifetime && `messages disappear after ${counted(parseInt(lifetime), UNITS[lifetime.slice(-1)] ?? "")}`,
+    lifetime && `${what} disappear after ${counted(parseInt(lifetime), UNITS[lifetime.slice(-1)] ?? "")}`,
     isConnected() && online !== null && `${online ? counted(online, "other") : "nobody else"} online`,
     isConnected() && progress(room),
   ];
