@@ -48,7 +48,7 @@ fn export_has_what_members_see_and_names_the_rest() {
     run(ann.launch(), &["private", "alerts"]);
     run(ann.launch(), &["send", "p/alerts", "here to stay"]);
     run(ann.launch(), &["team", "room", "acme/alerts", "--from", "p/alerts", "--keep", "1h"]);
-    run(ann.launch(), &["topic", "acme/alerts", "zqtopic"]);
+    assert_has(&run_plain(ann.launch(), &["--room", "acme/alerts"], "/topic zqtopic\n/topic\n", 0), "zqtopic");
     run(ann.launch(), &["send", "acme/alerts", "zqfleeting"]);
 
     // Each line gets a reply, which quotes it.
