@@ -133,9 +133,8 @@ impl Outbox {
     }
 
     pub fn is_empty(&self) -> bool {
-        // A front end quits once this is true. A script waits for the checks of its posts, but a person does not.
-        let has_checks = !self.mentions.is_empty() || !self.readers.is_empty();
-        let awaits_checks = has_checks && !self.policy.is_person_in_chat();
+        // A front end quits once this is true. A script awaits the check of readers, which needs no other computer.
+        let awaits_checks = !self.readers.is_empty() && !self.policy.is_person_in_chat();
         self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty() && !awaits_checks
     }
 
@@ -171,7 +170,9 @@ impl Outbox {
             };
         }
         let mut finished = self.finished.pop_front()?;
-        self.queue_mention_check(&finished);
+        if self.policy.checks_mentions() {
+            self.queue_mention_check(&finished);
+        }
         // A front end with dialogs shows an alert about former colleagues instead.
         if !self.policy.has_dialogs() {
             self.queue_reader_check(&finished);

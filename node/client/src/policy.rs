@@ -83,6 +83,11 @@ impl Policy {
         self.asks_in_doubt() && self.is_for_people()
     }
 
+    /// Whether the user is told of colleagues who miss a mention. Finding that out can take seconds, so a script is not.
+    pub(crate) fn checks_mentions(self) -> bool {
+        self.is_person_in_chat() || self.asking == Asking::InShell(Stdin::Person)
+    }
+
     /// Whether the output is text, and not JSON.
     pub(crate) fn is_for_people(self) -> bool {
         self.reader != ResultReader::Program

@@ -128,7 +128,7 @@ pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl
 
 /// Opens the first rooms of a chat, and reports the requests and invitations that wait.
 ///
-/// For a person, the node also receives again the rooms of their teams that were left, so that mentions there arrive.
+/// A person's own node also receives again the rooms of their teams that were left, so that mentions there arrive.
 pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
     let mut outcome = open(node.clone(), rooms, nick, is_person).await;
     if is_person {

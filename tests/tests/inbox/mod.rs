@@ -16,7 +16,7 @@ use crate::{
     team::{GENERAL, create_team},
 };
 
-fn ask(launch: &Launch, verb: &str, mut request: Value) -> Value {
+pub(crate) fn ask(launch: &Launch, verb: &str, mut request: Value) -> Value {
     request["id"] = 1.into();
     request["do"] = verb.into();
     request["teams"] = true.into();

@@ -1,10 +1,13 @@
 //! Rooms that a member has closed.
 
-use distchat_tests::{Key, PATIENCE, Terminal};
+use distchat_tests::{Browser, Key, PATIENCE, Terminal, skip};
+use serde_json::json;
 
 use super::*;
 use crate::{
     devices::link,
+    inbox::ask,
+    private::wait_event,
     tui::{click, enter, stop, wait_rings, wait_room},
 };
 
@@ -21,6 +24,16 @@ fn close_in_terminal(machine: &Machine, chat: &Chat) -> Terminal {
 
 fn is_closed(chat: &Chat) -> bool {
     run_plain(chat.launch(), &["team"], "", 0).contains("you have closed acme/general")
+}
+
+fn is_received(launch: &Launch) -> bool {
+    let listing = run_plain(launch, &["rooms", "--json"], "", 0);
+    let listing: Value = serde_json::from_str(listing.lines().next().unwrap()).unwrap();
+    listing["rooms"].as_array().unwrap().iter().any(|room| room["room"] == GENERAL && room["state"] == "open")
+}
+
+fn serve_page(launch: Launch) -> Chat {
+    Chat::start(launch.options(["web", "--no-open", "--port", "0", "--notify", "off"]))
 }
 
 /// Returns the texts in the inbox, once the node has examined all that has arrived.
@@ -74,11 +87,6 @@ fn room_forgotten_on_one_device_notifies_only_on_the_other() {
     let laptop = machine.chat("laptop");
     link(ann.launch(), &laptop);
     let laptop = laptop.start();
-    let is_received = |launch: &Launch| {
-        let listing = run_plain(launch, &["rooms", "--json"], "", 0);
-        let listing: Value = serde_json::from_str(listing.lines().next().unwrap()).unwrap();
-        listing["rooms"].as_array().unwrap().iter().any(|room| room["room"] == GENERAL && room["state"] == "open")
-    };
     eventually("the laptop receives the room", || is_received(laptop.launch()));
     run(laptop.launch(), &["forget", GENERAL, "--yes"]);
     // The other device leaves at its next start. A later decision shows that it knows of this one.
@@ -98,18 +106,19 @@ fn room_forgotten_on_one_device_notifies_only_on_the_other() {
 
 #[test]
 #[ignore = "slow"]
-fn daemon_receives_mentions_in_a_left_room() {
+fn room_that_a_bot_has_left_stays_left_with_a_daemon_and_an_attached_page() {
     let machine = Machine::loopback();
     let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
+    bob.say("hello");
+    ann.wait_text("hello");
     ann.send("/leave acme/general");
     ann.wait_for("the leave", PATIENCE, |event| event["state"] == "left" && event["room"] == GENERAL);
-    assert!(!is_closed(&ann));
     ann.stop();
-    bob.say_and_wait("@ann look");
 
     let _daemon = machine.chat("ann").env("PATH", "/nowhere").options(["daemon"]).start();
-    ann.restart();
-    eventually("the mention is in the inbox", || inbox(&ann).contains("@ann look"));
+    let server = serve_page(machine.chat("ann").room("lobby"));
+    server.wait_told("you have left acme/general", PATIENCE);
+    assert!(!is_received(ann.launch()));
 }
 
 #[test]
@@ -117,32 +126,51 @@ fn daemon_receives_mentions_in_a_left_room() {
 fn sender_is_told_of_a_forgotten_room_until_it_is_opened_from_the_list() {
     let machine = Machine::loopback();
     let [mut ann, bob] = team_on(&machine, ["ann", "bob"]);
-    let send = |text: &str| run_plain(bob.launch(), &["send", GENERAL, text], "", 0);
+    let misses = |text: &str| {
+        let id = bob.say_and_wait(text).id;
+        let answer = ask(bob.launch(), "team-unreached", json!({"room": GENERAL, "first": id, "last": id}));
+        !answer["people"].as_array().unwrap().is_empty()
+    };
     let is_ann_online = || members(bob.launch(), |member| member["online"] == true).iter().any(|name| name == "ann");
     run(ann.launch(), &["forget", GENERAL, "--yes"]);
     // Only a new connection makes it certain that Bob knows which rooms she has now.
     ann.stop();
     eventually("Ann is offline", || !is_ann_online());
-    assert!(!send("@ann for later").contains(UNREACHED));
+    assert!(!misses("@ann for later"));
     ann.restart();
     eventually("Ann is online", is_ann_online);
 
-    assert!(!send("small talk about `@ann`").contains(UNREACHED));
+    assert!(!misses("small talk about `@ann`"));
     let bobs_window = Terminal::start(machine.chat("bob").room(GENERAL), (160, 24));
     wait_room(&bobs_window, GENERAL);
     enter(&bobs_window, "ann, look");
-    bob.say("@ann look");
+    let sending = bob.launch().clone().without_rooms().plain().options(["send", GENERAL, "@ann please"]);
+    let mut typed = Terminal::start_typed(sending, (200, 24));
     bobs_window.wait_text(UNREACHED);
-    assert_has(&send("@ann please"), UNREACHED);
-    bob.wait_told(UNREACHED, PATIENCE);
+    typed.wait_text(UNREACHED);
+    assert_eq!(typed.wait_exit(), Some(0));
+    if skip::browser_or_skip() {
+        let server = serve_page(machine.chat("bob").room(GENERAL));
+        let mut page = Browser::open(&machine, wait_event(&server, "web")["url"].as_str().unwrap(), (1280, 800));
+        page.click_on("#rooms [data-id='acme/general']");
+        page.wait_text_in("#room-name", GENERAL);
+        page.say("ann, from the page");
+        page.wait_containing(".card.error", UNREACHED);
+    }
+
+    // A script waits for the check only if it asks.
+    for script in [&["send", GENERAL][..], &["send", GENERAL, "--lines"], &["--room", GENERAL]] {
+        assert!(!run_plain(bob.launch(), script, "@ann from a script\n", 0).contains(UNREACHED));
+    }
+    assert!(misses("@ann look"));
 
     let window = Terminal::start(machine.chat("ann").room("lobby"), (120, 24));
     wait_room(&window, "lobby");
     window.key(Key::Ctrl('k'));
     click(&window, "acme/general (left, no mentions arrive)");
     wait_room(&window, GENERAL);
-    window.wait_text("@ann please");
-    assert!(!send("@ann thanks").contains(UNREACHED));
+    window.wait_text("@ann look");
+    assert!(!misses("@ann thanks"));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! A team's rooms that a person has closed.
 //!
 //! Colleagues expect to reach every member in every room of a team. So such a room only leaves the person's list, while the node
-//! goes on receiving it. A room that is *left*, in contrast, is not received.
+//! goes on receiving it. A room that is *left*, in contrast, is received only during a visit.
 
 use distchat_node::{DeviceKind, NotifyLevel, RoomName, StateChange, TeamStanding};
 
@@ -31,44 +31,28 @@ pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<bool, Proble
     Ok(is_remembered)
 }
 
-/// Turns the team rooms that were left, by release 0.6 or by a script, into closed ones: the node receives them again.
+/// Receives the team rooms again that release 0.6 or a script has left, and marks them as closed on all devices.
 ///
-/// If the node is too old for that, it returns a notice that names them.
+/// A node in another process may serve a bot that has left them on purpose. Then this only returns a notice that names them.
 pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem> {
     let left = left_rooms(node).await?;
     if left.is_empty() {
         return Ok(None);
     }
-    // A visit ends with this program, while `open_room` joins for good. In two cases, the rooms are only visited:
-    // - A linked device would join, too, and fetch a room that the person may have forgotten there.
-    // - A node in another process decides for itself which rooms it keeps.
+    if node.is_attached() {
+        return Ok(Some(left_notice(&left)));
+    }
     let has_linked_devices = node.devices().await?.iter().any(|device| device.kind == DeviceKind::Linked);
-    let joins_for_good = !has_linked_devices && !node.is_attached();
     for room in &left {
-        match mark_closed_and_visit(node, room).await {
-            Err(problem) if problem.code == "node-too-old" => return Ok(Some(left_notice(&left))),
-            visited => visited?,
-        }
-        if joins_for_good {
+        node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await?;
+        node.visit_room(room).await?;
+        // A linked device would join, too, and fetch a room that the person may have forgotten there. So with one, the room
+        // stays left, and is received only until this program ends.
+        if !has_linked_devices {
             node.open_room(room).await?;
         }
     }
     Ok(None)
-}
-
-/// Like [`receive_left_rooms`], but only while this program runs. A daemon uses this, so that a room which a script
-/// has left is not joined again.
-pub async fn visit_left_rooms(node: &Client) -> Result<(), Problem> {
-    for room in left_rooms(node).await? {
-        mark_closed_and_visit(node, &room).await?;
-    }
-    Ok(())
-}
-
-async fn mark_closed_and_visit(node: &Client, room: &RoomName) -> Result<(), Problem> {
-    node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await?;
-    node.visit_room(room).await?;
-    Ok(())
 }
 
 fn left_notice(left: &[RoomName]) -> Report {

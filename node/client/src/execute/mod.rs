@@ -25,7 +25,7 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use tokio::sync::mpsc;
 
-pub use self::closed::{receive_left_rooms, visit_left_rooms};
+pub use self::closed::receive_left_rooms;
 pub(crate) use self::rooms::namesake_notice;
 use self::run::Run;
 use crate::command::{Agreed, Command};
@@ -85,7 +85,7 @@ pub struct Outcome {
     pub behind: Option<Problem>,
     /// Whether the user wants to leave.
     pub quit: bool,
-    /// Why the front end must end, for example because no room could be opened.
+    /// Why no room could be opened. Line mode and the daemon then end, while the full-screen chat only shows it.
     pub failure: Option<String>,
 }
 

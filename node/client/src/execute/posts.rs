@@ -124,8 +124,10 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
     // A chat gets the line as an event, and checks its mentions in the background.
     if run.policy().is_shell() {
         run.tell(Report::Posted { room: room.name().clone(), line: Box::new(message.into()) }).await;
-        let notices = mentions::check(run.node(), room.name().clone(), key, key).await;
-        run.notices(notices).await;
+        if run.policy().checks_mentions() {
+            let notices = mentions::check(run.node(), room.name().clone(), key, key).await;
+            run.notices(notices).await;
+        }
     }
     Ok(Some(key))
 }

@@ -47,10 +47,6 @@ impl MentionChecks {
         }
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty() && self.running.is_none()
-    }
-
     /// Returns the notices of the next check, or `None` if nothing is to be checked. Cancel safe.
     pub async fn next(&mut self) -> Option<Vec<String>> {
         if self.running.is_none() {

@@ -212,7 +212,9 @@ impl Teams {
         let people = self.observer.people(None).await?;
         let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
         let mut absent: Vec<Person> = absent.into_iter().map(|author| report.person(author)).collect();
-        let addressees = Box::pin(reach::addressees(&room, keys, &absent)).await?;
+        let members: Vec<Person> = record.team().members.keys().map(|author| report.person(*author)).collect();
+        let names = reach::names_of(&members);
+        let addressees = Box::pin(reach::addressees(&room, keys, &absent, &names)).await?;
         let unreached = self.reach.still_absent(record.id(), &room, addressees).await?;
         absent.retain(|person| unreached.contains(&person.author));
         Ok(absent)

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 use crate::{
     model::{
         error::RoomError,
+        inbox::names::Names,
         line::{Line, Page},
         private::Person,
         state::preceding,
@@ -42,8 +43,8 @@ impl Reach {
         Self { network, clearances, started: Instant::now() }
     }
 
-    /// Returns those of the members who are online, and receive the room on none of their connected devices. Just after
-    /// the start it is not known who is online, so all count as online.
+    /// Returns those of the members who are online, and receive the room on none of their connected devices. For
+    /// [`MEETING_TIME`] after the start, all members count as online.
     pub(super) async fn absent(
         &self,
         team: TeamId,
@@ -81,11 +82,16 @@ impl Reach {
     }
 }
 
-/// Returns those of the people whom the user has named or answered in this stretch of a room.
+pub(super) fn names_of(members: &[Person]) -> Names {
+    Names::of(members.iter().map(|member| (member.author, member.nick.as_deref().unwrap_or_default())))
+}
+
+/// Returns those of the people whom the user has named or answered in this stretch of a room. `names` has all members.
 pub(super) async fn addressees(
     room: &Room,
     keys: RangeInclusive<Key>,
     people: &[Person],
+    names: &Names,
 ) -> Result<BTreeSet<AuthorId>, RoomError> {
     let mut found = BTreeSet::new();
     let mut position = preceding(*keys.start());
@@ -93,7 +99,7 @@ pub(super) async fn addressees(
         let lines = room.lines_since_move(Page::After(position, PAGE)).await?;
         for line in &lines {
             if line.own && keys.contains(&line.key) {
-                found.extend(people.iter().filter(|person| is_for(line, person)).map(|person| person.author));
+                found.extend(people.iter().filter(|person| is_for(line, person, names)).map(|person| person.author));
             }
         }
         let Some(last) = lines.last() else { break };
@@ -102,11 +108,44 @@ pub(super) async fn addressees(
     Ok(found)
 }
 
-fn is_for(line: &Line, person: &Person) -> bool {
+fn is_for(line: &Line, person: &Person, names: &Names) -> bool {
     let is_mentioned = line.mentions.iter().any(|mention| mention.authors.contains(&person.author));
     let quoted = line.quote.as_ref().and_then(|quote| quote.line.as_ref());
-    let is_answered = quoted.is_some_and(|quoted| quoted.author == person.author);
+    let is_answered = quoted.is_some_and(|quoted| quoted.author == person.author && quoted.bot.is_none());
     let nick = person.nick.as_deref().unwrap_or_default();
-    let mut names = first_name(nick).into_iter().chain([nick]);
-    is_mentioned || is_answered || names.any(|name| !addressed(line.text(), name).is_empty())
+    let unique_first_name = first_name(nick).filter(|name| names.reaches(name, person.author));
+    let mut bare_names = unique_first_name.into_iter().chain([nick]);
+    is_mentioned || is_answered || bare_names.any(|name| !addressed(line.text(), name).is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::line::{Body, Quote};
+
+    fn person(number: u8, nick: &str) -> Person {
+        Person { author: AuthorId([number; 32]), nick: Some(nick.to_owned()) }
+    }
+
+    fn line_by(sender: &Person, text: &str) -> Line {
+        Line::new(Key::MIN, sender.author, String::new(), 0, Body::Text(text.to_owned()))
+    }
+
+    #[test]
+    fn shared_first_name_and_reply_to_a_webhook_are_not_for_a_person() {
+        let members = [person(1, "Ann Roth"), person(2, "Bob"), person(3, "Ann")];
+        let [roth, bob, _] = &members;
+        let names = names_of(&members);
+        let greeting = line_by(bob, "hi Ann");
+        assert!(is_for(&greeting, roth, &names_of(&members[..2])));
+        assert!(!is_for(&greeting, roth, &names));
+
+        for (bot, is_answered) in [(None, true), (Some("ci"), false)] {
+            let mut quoted = line_by(roth, "the build is red");
+            quoted.bot = bot.map(|name| name.parse().unwrap());
+            let mut reply = line_by(bob, "again?");
+            reply.quote = Some(Quote { key: quoted.key, line: Some(Box::new(quoted)) });
+            assert_eq!(is_for(&reply, roth, &names), is_answered);
+        }
+    }
 }

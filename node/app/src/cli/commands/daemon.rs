@@ -6,7 +6,7 @@ use distchat_client::private;
 use distchat_client::private::report::PrivateReport;
 use distchat_client::report::Report;
 use distchat_client::rpc::{Events, Notification};
-use distchat_client::{execute, notify, session};
+use distchat_client::{notify, session};
 use distchat_node::{Event, Update};
 
 /// Runs until a signal ends it, with notifications for new messages. Prints only that it is ready, and what [`is_news`] selects.
@@ -24,10 +24,7 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
     }
     let is_person = false;
     let nick = None;
-    let mut outcome = session::open(context.client.clone(), rooms, nick, is_person).await;
-    if let Err(problem) = execute::visit_left_rooms(&context.client).await {
-        outcome.reports.push(problem.into());
-    }
+    let outcome = session::open(context.client.clone(), rooms, nick, is_person).await;
     context
         .say(&Report::Ready {
             author: context.client.author(),

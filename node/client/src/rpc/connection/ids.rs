@@ -19,7 +19,7 @@ enum KeyRole {
 }
 
 /// Where requests have a key, or a list of keys.
-const KEY_FIELDS: [(&[&str], KeyRole); 16] = [
+const KEY_FIELDS: [(&[&str], KeyRole); 18] = [
     (&["key"], KeyRole::Message),
     (&["to"], KeyRole::Message),
     (&["post", "to"], KeyRole::Message),
@@ -27,6 +27,8 @@ const KEY_FIELDS: [(&[&str], KeyRole); 16] = [
     (&["keys"], KeyRole::Listed),
     (&["lines"], KeyRole::Listed),
     (&["page", "these"], KeyRole::Listed),
+    (&["first"], KeyRole::Place),
+    (&["last"], KeyRole::Place),
     (&["before"], KeyRole::Place),
     (&["which", "before"], KeyRole::Place),
     (&["which", "after"], KeyRole::Place),

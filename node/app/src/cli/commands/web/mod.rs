@@ -209,7 +209,6 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
         context.say_if_read(report).await?;
     }
-    // The node is to receive all rooms of the user's teams, also those that a script or an older release has left.
     match receive_left_rooms(&context.client).await {
         Ok(None) => {}
         Ok(Some(notice)) => context.say_if_read(&notice).await?,
