@@ -15,7 +15,7 @@ use super::{
 pub(crate) const SILENT_AT: &str = "@\u{2060}";
 /// Names that are often plain words, even with a capital: "Will it rain?"
 const EVERYDAY_WORDS: &str = "will may can hope an do he so me you";
-/// Names that are often plain words in lower case, or as the first word: "Max retries exceeded".
+/// Names that are often plain words in lower case.
 const LOWER_CASE_WORDS: &str = "mark bill grant chase drew sue pat rob art max min";
 /// Words after which those names are plain words: "the bill", "in May".
 const ARTICLES_AND_PREPOSITIONS: &str = "the a my your in at of";
@@ -24,8 +24,8 @@ const GREETINGS: &str = "hi hey hello morning welcome bye thanks thx ty cheers c
 const INTERJECTIONS: &str = "ok okay yes yeah yep no nope oh ah well so sorry lol you and";
 /// Words with which a request begins, as in "Will can you look".
 const REQUESTS: &str = "please can could would are did what where when why how";
-/// Further words with which a sentence begins, as in "Max the build is red".
-const SENTENCE_STARTS: &str = "i we you it this that the there is do does have any look see try check come let thanks";
+/// Words before which "Max" and "Min" are limits, as in "Max retries exceeded".
+const QUANTITIES: &str = "retries attempts size length depth width height count value connections memory";
 
 /// Returns where a text addresses somebody by this name, in bytes: with an `@`, or as in "Will, look" and "hi Will". Unlike
 /// [`mentioned`], it leaves out code, quotes and the middle of a sentence. The name may include its `@`.
@@ -103,10 +103,8 @@ impl<'a> NameInClause<'a> {
         if self.after.starts_with(':') || (self.begins_clause() && self.ends_clause()) {
             return true;
         }
-        // A first word has a capital anyway. So only what follows tells "Max look" from "Max retries exceeded".
-        if self.is_first_of_several_words() && self.has_capital() && is_among(self.name, LOWER_CASE_WORDS) {
-            let is_question = self.after.trim_end().ends_with('?');
-            return self.precedes_request() || is_question || is_among(self.word_after, SENTENCE_STARTS);
+        if self.is_first_of_several_words() && self.begins_known_phrase() {
+            return false;
         }
         if self.is_lower_case_word() || is_among(self.name, EVERYDAY_WORDS) {
             return self.is_address_despite_plain_meaning();
@@ -133,6 +131,14 @@ impl<'a> NameInClause<'a> {
         let is_called_first =
             (self.has_capital() && self.follows_opener()) || (self.is_lower_case_word() && self.is_greeted());
         is_request || is_called_first
+    }
+
+    /// "Max retries exceeded", "Min 5 users" or "Mark as read".
+    fn begins_known_phrase(&self) -> bool {
+        if is_among(self.name, "max min") {
+            return self.word_after.starts_with(char::is_numeric) || is_among(self.word_after, QUANTITIES);
+        }
+        self.name.eq_ignore_ascii_case("mark") && self.word_after.eq_ignore_ascii_case("as")
     }
 
     /// A label before the name, such as a log's "ERROR" or a time, does not count as a word.
@@ -195,6 +201,9 @@ mod tests {
         check("Max", &["Max do you have a minute?", "are you there max?", "danke max", "hi max can you look"], 1);
         check("Max", &["hey max the build is red", "cc max for review"], 1);
         check("Max", &["Max the build is red", "Max look", "Max kommst du?", "Hallo Max schau mal", "OK Max go on"], 1);
+        check("Max", &["Max schau mal", "Max kommst du? Wir warten", "hi Max 5 minutes?"], 1);
+        check("Mark", &["Mark your build is broken", "Mark call me", "FYI Mark prod is down", "Mark lunch? 🙂"], 1);
+        check("Rob", &["Rob don't merge", "Rob 5 minutes"], 1);
         check("Will", &["over to Will"], 1);
         check("ann", &["Hallo Ann kannst du schauen", "good afternoon Ann can you look", "btw ann it is red"], 1);
         check("小明", &["小明你好", "请小明看一下"], 1);

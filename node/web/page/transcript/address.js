@@ -12,14 +12,16 @@ const BLOCK = /```[^]*?```|^> .*/gmu;
 const PAIRS = ["``", '""', "“”", "„“", "«»", "»«", "「」", "『』"].map((pair) => `${pair[0]}[^${pair}\n]+${pair[1]}`);
 const QUOTATION = new RegExp(`(^|${GAP.source})(?:${PAIRS.join("|")}|['‘][^'‘’ \n]*['’])(?!${LETTER})`, "gu");
 
-/** Names that are also words: in any case, or only in lower case and as the first word. */
+/** Names that are also words: in any case, or only in lower case. */
 const EVERYDAY_WORD = /^(will|may|can|hope|an|do|he|so|me|you)$/i;
 const LOWER_CASE_WORD = /^(mark|bill|grant|chase|drew|sue|pat|rob|art|max|min)$/;
 const ARTICLE_OR_PREPOSITION = /^(the|a|my|your|in|at|of)$/i;
 const GREETING = /^(hi|hey|hello|morning|welcome|bye|thanks|thx|ty|cheers|congrats|dear|ping|cc)$/i;
 const INTERJECTION = /^(ok|okay|yes|yeah|yep|no|nope|oh|ah|well|so|sorry|lol|you|and)$/i;
 const REQUEST = /^(please|can|could|would|are|did|what|where|when|why|how)$/i;
-const SENTENCE_START = /^(i|we|you|it|this|that|the|there|is|do|does|have|any|look|see|try|check|come|let|thanks)$/i;
+/** "Max retries exceeded", "Min 5 users" or "Mark as read". */
+const KNOWN_PHRASE =
+  /^((max|min) (\p{N}.*|retries|attempts|size|length|depth|width|height|count|value|connections|memory)|mark as)$/iu;
 /** How many characters are looked at on each side of a name. */
 const CONTEXT = 32;
 
@@ -32,8 +34,8 @@ const firstWord = (text) => text.split(GAP)[0] ?? "";
 /** @type {(text: string) => string} */
 const lastWord = (text) => text.split(GAP).at(-1) ?? "";
 
-/** @type {(before: string, name: string, after: string, isQuestion: boolean) => boolean} */
-function isAddress(before, name, after, isQuestion) {
+/** @type {(before: string, name: string, after: string) => boolean} */
+function isAddress(before, name, after) {
   const isWithinWord = (lastWord(before) && firstWord(name)) || (lastWord(name) && firstWord(after));
   const isSilencedByHook = before.endsWith("@\u2060");
   if (isWithinWord || isSilencedByHook) return false;
@@ -56,8 +58,7 @@ function isAddress(before, name, after, isQuestion) {
 
   const followsLabel = !followsOpener && /.[\p{Lu}\p{N}]/u.test(wordBefore);
   const isFirstWord = (beginsClause || followsLabel) && !endsClause;
-  if (isFirstWord && hasCapital && LOWER_CASE_WORD.test(name.toLowerCase()))
-    return precedesRequest || isQuestion || SENTENCE_START.test(wordAfter);
+  if (isFirstWord && KNOWN_PHRASE.test(`${name} ${wordAfter}`)) return false;
 
   const mayBeWord = isLowerCaseWord || EVERYDAY_WORD.test(name);
   if (!mayBeWord) {
@@ -75,12 +76,11 @@ function isAddress(before, name, after, isQuestion) {
 export function addresses(text, name) {
   if (!name || !text.toLowerCase().includes(name.toLowerCase())) return false;
   const said = text.replace(BLOCK, "…").replace(QUOTATION, "$1…").replace(LINK, "…");
-  const isQuestion = text.trimEnd().endsWith("?");
   return [...said.matchAll(new RegExp(literal(name), "giu"))].some((match) => {
     const [typed] = match;
     const end = match.index + typed.length;
     const before = said.slice(0, match.index).slice(-CONTEXT);
-    return isAddress(before, typed, said.slice(end, end + CONTEXT), isQuestion);
+    return isAddress(before, typed, said.slice(end, end + CONTEXT));
   });
 }
 
