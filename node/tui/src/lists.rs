@@ -113,6 +113,10 @@ impl Reload {
         is_due
     }
 
+    pub(super) fn is_up_to_date(&self) -> bool {
+        !self.is_stale && !self.is_loading
+    }
+
     pub(super) fn end(&mut self) {
         self.is_loading = false;
     }

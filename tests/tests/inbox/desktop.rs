@@ -1,12 +1,15 @@
 //! The daemon's notifications on a desktop that is late, or missing.
 
-use std::{env, fs, process::Command};
+use std::{env, fs, process::Command, time::Instant};
 
-use distchat_tests::{Machine, PATIENCE, clock::Clock, skip};
+use distchat_tests::{Chat, Machine, PATIENCE, clock::Clock, skip};
 use serde_json::json;
 
 use super::{ask, wait_lines};
-use crate::{files::eventually, private::greet};
+use crate::{
+    files::eventually,
+    private::{greet, wait_event},
+};
 
 /// Stands for `notify-send`. It fails until the file `ready` exists. Its first call lasts until the file `go` does.
 const LATE_DESKTOP: &str = r#"#!/bin/sh
@@ -65,7 +68,10 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
     let file = |name: &str| machine.directory().join(name);
     let clock = Clock::new(machine.directory());
     let launch = machine.chat("ann").env("PATH", &install_late_desktop(&machine));
-    let spooled = || fs::read_dir(launch.profile_dir().join("notifications")).unwrap().count();
+    let spooled = || -> Vec<String> {
+        let entries = fs::read_dir(launch.profile_dir().join("notifications")).unwrap();
+        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+    };
     let mut daemon = launch.clone().set_by(&clock).options(["daemon"]).start();
     let mut ann = launch.clone().room("general").start();
     let bob = machine.chat("bob").room("general").start();
@@ -77,6 +83,7 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
     wait_lines(&file("refused"), 1);
     ann.stop();
     daemon.stop();
+    let restarted = Instant::now();
     daemon.restart();
     fs::write(file("ready"), "").unwrap();
     assert_eq!(wait_lines(&file("shown"), 1), ["bob in general"]);
@@ -85,12 +92,46 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
         bob.say(&format!("@ann number {number}"));
         wait_lines(&file("shown"), number);
     }
-    eventually("a restart would repeat nothing", || spooled() == 0);
-    bob.say("@ann number 4");
-    // On a slow machine, the minute may be over already.
-    eventually("the fourth has come", || spooled() == 1 || wait_lines(&file("shown"), 3).len() == 4);
+    eventually("a restart would repeat nothing", || spooled().is_empty());
+
+    // On a slow machine, the sender's minute may be over already. Nothing has to wait then.
+    let is_minute_over = || restarted.elapsed().as_secs() >= 60;
+    let say_beyond_limit = |text: &str| {
+        let id = bob.say_and_wait(text).id;
+        let waits_alone = || matches!(&spooled()[..], [key] if key.ends_with(id.as_str()));
+        eventually("only the newest waits", || waits_alone() || is_minute_over());
+        id
+    };
+    say_beyond_limit("@ann number 4");
+    let newest = say_beyond_limit("@ann number 5");
+    if is_minute_over() {
+        return;
+    }
+    ask(&launch, "inbox-mark", json!({"room": "general", "key": newest, "unread": false}));
     clock.set("+1m");
-    assert_eq!(wait_lines(&file("shown"), 4), ["bob in general"; 4]);
+    assert_eq!(wait_lines(&file("shown"), 4)[3..], ["bob in general (several messages)"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn notification_outlasts_its_program_while_the_node_runs_on() {
+    let machine = Machine::loopback();
+    let file = |name: &str| machine.directory().join(name);
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).room("general").start());
+    greet(&[&ann, &bob]);
+    let launch = machine.chat("ann").room("general").env("PATH", &install_late_desktop(&machine));
+    let serving = launch.options(["web", "--no-open", "--port", "0"]);
+    let mut server = Chat::start(serving.clone());
+    wait_event(&server, "web");
+
+    fs::write(file("go"), "").unwrap();
+    bob.say("@ann look");
+    wait_lines(&file("refused"), 1);
+    server.stop();
+    let restarted = Chat::start(serving);
+    wait_event(&restarted, "web");
+    fs::write(file("ready"), "").unwrap();
+    assert_eq!(wait_lines(&file("shown"), 1), ["bob in general"]);
 }
 
 #[test]

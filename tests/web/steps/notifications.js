@@ -20,6 +20,18 @@ export async function skipMinute() {
   });
 }
 
+/** Gives the page five notices of one author at once. Only the fourth stays unread. */
+export async function burstWithNewestRead() {
+  await page.evaluate(async () => {
+    const main = document.querySelector("script[type=module]").src;
+    const { notify } = await import(new URL("attention/notify.js", main).href);
+    for (const key of ["1", "2", "3", "4", "5"]) {
+      const isUnread = async () => key === "4";
+      notify({ author: "cem", key, group: "cem", title: "cem", body: key, isUnread });
+    }
+  });
+}
+
 /** Returns the highlighted messages. */
 export async function mentions() {
   return page.locator("#log .line.mentions .text").allTextContents();

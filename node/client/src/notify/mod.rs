@@ -13,12 +13,13 @@ pub mod throttle;
 
 use std::time::{Duration, Instant};
 
+use distchat_node::Key;
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use tokio::sync::{Mutex, Semaphore};
 
-use self::desktop::ShowError;
+use self::desktop::{PLACEHOLDER_BODY, ShowError};
 use self::event::NotifyEvent;
 use self::resume::Search;
 use self::retry::Retry;
@@ -114,12 +115,14 @@ impl Notifier {
     }
 
     async fn resume_one(&self, mut event: NotifyEvent) {
+        let Some(_lock) = self.spool.take_over(event.key).await else { return };
+        // The answer does not matter: a node that has outlived the earlier run still has that run's claim.
+        let _ = self.node.claim_notification(event.key, None).await;
         if self.is_news_after_delay(&event).await {
             self.add_room_title(&mut event).await;
-            self.on_desktop(&event).await;
-        } else {
-            self.spool.remove(event.key).await;
+            self.show_or_warn(&event).await;
         }
+        self.spool.remove(event.key).await;
     }
 
     async fn follow(&self, mut events: Events) {
@@ -172,24 +175,33 @@ impl Notifier {
         let is_old = event.time + OLD_MS < now_millis();
         let delay = if is_old { OTHER_DEVICE_DELAY } else { OPEN_WINDOW_DELAY };
         tokio::time::sleep(delay).await;
-        !self.is_obsolete(event).await
+        !self.is_obsolete(event, event.key).await
     }
 
-    /// Whether the message has been read, deleted or silenced meanwhile, or the invitation answered. False if the
-    /// node cannot tell.
-    async fn is_obsolete(&self, NotifyEvent { room, key, is_line, .. }: &NotifyEvent) -> bool {
-        if !is_line {
+    /// Whether a message from the event's source has been read, deleted or silenced meanwhile, or an invitation answered.
+    /// False if the node cannot tell.
+    async fn is_obsolete(&self, event: &NotifyEvent, key: Key) -> bool {
+        if !event.is_line {
             let pending = self.node.invitations().await;
-            return pending.is_ok_and(|pending| !pending.iter().any(|invitation| invitation.key == *key));
+            return pending.is_ok_and(|pending| !pending.iter().any(|invitation| invitation.key == key));
         }
-        let Some(open) = self.node.room(room) else { return false };
+        let Some(open) = self.node.room(&event.room) else { return false };
         // `is_unread` must come first. In a room that has just opened, it waits until the names are loaded, without which
         // `line.notifies` would miss a mention.
-        if open.is_unread(*key).await == Ok(false) {
+        if open.is_unread(key).await == Ok(false) {
             return true;
         }
-        let lines = open.lines(distchat_node::Page::These(vec![*key])).await;
+        let lines = open.lines(distchat_node::Page::These(vec![key])).await;
         lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies))
+    }
+
+    async fn is_any_news(&self, event: &NotifyEvent, keys: &[Key]) -> bool {
+        for key in keys {
+            if !self.is_obsolete(event, *key).await {
+                return true;
+            }
+        }
+        false
     }
 
     async fn on_desktop(&self, event: &NotifyEvent) {
@@ -197,47 +209,58 @@ impl Notifier {
             return;
         }
         let is_first = self.node.claim_notification(event.key, None).await.unwrap_or(true);
-        if !is_first {
-            return;
+        if is_first {
+            let _lock = self.spool.add(event.key).await;
+            self.show_or_warn(event).await;
+            self.spool.remove(event.key).await;
         }
+    }
+
+    async fn show_or_warn(&self, event: &NotifyEvent) {
         let Ok(_place) = self.desktop_places.try_acquire() else {
             tracing::warn!("too many notifications wait for the desktop, so one is left out: see the inbox");
             return;
         };
-        self.spool.add(event.key).await;
-        let shown = Box::pin(self.show_when_ready(event)).await;
-        self.spool.remove(event.key).await;
-        let Err(failure) = shown else { return };
+        let Err(failure) = Box::pin(self.show_in_turn(event)).await else { return };
         let has_no_desktop_by_design = failure.is_permanent && !self.options.expects_desktop;
         if !has_no_desktop_by_design {
             tracing::warn!("{failure}; giving up on it: see the inbox");
         }
     }
 
-    /// Waits until the sender may notify. Returns the title, or `None` if a later notification stands for this one.
-    async fn pass_throttle(&self, event: &NotifyEvent) -> Option<String> {
+    /// Shows a notification once its sender may notify, unless a later one stands for it by then.
+    async fn show_in_turn(&self, event: &NotifyEvent) -> Result<(), ShowError> {
+        let excerpt = event.excerpt();
+        let mut text = excerpt.as_str();
         self.throttle.lock().await.enqueue(event.source(), event.key, event.title.clone());
         loop {
             let turn = self.throttle.lock().await.poll(event.key, now_millis());
             match turn {
-                Turn::Show(title) => return Some(title),
+                Turn::Show { title, keys } => return self.show_when_ready(event, &keys, &title, text).await,
                 Turn::Wait => tokio::time::sleep(THROTTLE_INTERVAL).await,
-                Turn::Superseded => return None,
+                Turn::Superseded => return Ok(()),
             }
+            // The message may have been edited or deleted meanwhile.
+            text = PLACEHOLDER_BODY;
         }
     }
 
-    /// Tries until the desktop takes the notification, or it is obsolete. Returns the last failure if it gives up.
-    async fn show_when_ready(&self, event: &NotifyEvent) -> Result<(), ShowError> {
-        let Some(title) = self.pass_throttle(event).await else { return Ok(()) };
+    /// Tries until the desktop takes the notification, or all of `keys` are obsolete. Returns the last failure if it gives up.
+    async fn show_when_ready(
+        &self,
+        event: &NotifyEvent,
+        keys: &[Key],
+        title: &str,
+        mut text: &str,
+    ) -> Result<(), ShowError> {
         let retry = Retry::new(Instant::now());
-        let excerpt = event.excerpt();
         let _turn = self.desktop_turn.acquire().await;
-        while !self.is_obsolete(event).await {
-            let Err(failure) = desktop::show_once(&title, &excerpt).await else { break };
+        while self.is_any_news(event, keys).await {
+            let Err(failure) = desktop::show_once(title, text).await else { break };
             let Some(pause) = retry.pause_after(&failure, Instant::now()) else { return Err(failure) };
             tracing::debug!("{failure}; trying again");
             tokio::time::sleep(pause).await;
+            text = PLACEHOLDER_BODY;
         }
         Ok(())
     }

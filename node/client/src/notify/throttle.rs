@@ -11,6 +11,8 @@ const BURST: usize = 3;
 const WINDOW_MS: u64 = 60_000;
 /// How many notifications are remembered.
 const REMEMBERED: usize = 1024;
+/// Of how many messages a summary keeps the keys. The page has the same limit.
+const MAX_SUMMARISED: usize = 32;
 
 /// Who causes a notification, and where.
 #[derive(Debug, PartialEq, Eq)]
@@ -24,8 +26,8 @@ pub struct Source {
 /// What to do with a notification.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Turn {
-    /// Show it with this title.
-    Show(String),
+    /// Show it with this title, if any of the messages with these keys is still unread.
+    Show { title: String, keys: Vec<Key> },
     /// Ask again later.
     Wait,
     /// Forget it: a later one stands for it, or the user has come to look.
@@ -43,7 +45,8 @@ pub struct Throttle {
 #[derive(Debug)]
 struct QueuedNotification {
     source: Source,
-    key: Key,
+    /// The messages that it stands for, newest first.
+    keys: Vec<Key>,
     title: String,
 }
 
@@ -59,20 +62,23 @@ impl Throttle {
     pub fn enqueue(&mut self, source: Source, key: Key, title: String) {
         match self.queued.iter_mut().find(|queued| queued.source == source) {
             Some(earlier) => {
-                earlier.key = key;
+                earlier.keys.insert(0, key);
+                earlier.keys.truncate(MAX_SUMMARISED);
                 earlier.title = format!("{title} (several messages)");
             }
-            None => self.queued.push(QueuedNotification { source, key, title }),
+            None => self.queued.push(QueuedNotification { source, keys: vec![key], title }),
         }
     }
 
     /// Takes a notification out of the queue if its turn has come.
     pub fn poll(&mut self, key: Key, now: u64) -> Turn {
-        let Some(index) = self.queued.iter().position(|queued| queued.key == key) else { return Turn::Superseded };
+        let Some(index) = self.queued.iter().position(|queued| queued.keys.first() == Some(&key)) else {
+            return Turn::Superseded;
+        };
         let queued = self.queued.swap_remove(index);
         let is_admitted = self.try_admit(queued.source.author, queued.source.is_bot, now);
         if is_admitted {
-            return Turn::Show(queued.title);
+            return Turn::Show { title: queued.title, keys: queued.keys };
         }
         self.queued.push(queued);
         Turn::Wait
@@ -108,15 +114,16 @@ mod tests {
     fn notifications_beyond_the_limit_are_summarised_for_each_room() {
         let mut throttle = Throttle::default();
         let key = |number: u8| Key::from_bytes(&[number; distchat_crdt::KEY_LEN]);
+        let show = |title: &str, keys: &[Key]| Turn::Show { title: title.to_owned(), keys: keys.to_vec() };
         for (number, name) in (0..).zip(["dev", "dev", "dev", "dev", "ops", "dev"]) {
             let room = Some(distchat_samples::room_name(name));
             throttle.enqueue(Source { author: AuthorId([1; 32]), is_bot: false, room }, key(number), name.to_owned());
-            let expected = if number < 3 { Turn::Show(name.to_owned()) } else { Turn::Wait };
+            let expected = if number < 3 { show(name, &[key(number)]) } else { Turn::Wait };
             assert_eq!(throttle.poll(key(number), 0), expected);
         }
         assert_eq!(throttle.poll(key(3), WINDOW_MS), Turn::Superseded);
-        assert_eq!(throttle.poll(key(4), WINDOW_MS), Turn::Show("ops".to_owned()));
-        assert_eq!(throttle.poll(key(5), WINDOW_MS), Turn::Show("dev (several messages)".to_owned()));
+        assert_eq!(throttle.poll(key(4), WINDOW_MS), show("ops", &[key(4)]));
+        assert_eq!(throttle.poll(key(5), WINDOW_MS), show("dev (several messages)", &[key(5), key(3)]));
     }
 
     #[test]

@@ -12,9 +12,11 @@ use distchat_client::notify::desktop::PLACEHOLDER_BODY;
 use distchat_client::notify::throttle::{Source, Throttle, Turn};
 use distchat_client::question::Question;
 use distchat_client::question::alert::{self, Alert};
+use distchat_client::text::with_bot;
 use distchat_node::{AuthorId, Key, Line, RoomName};
 
 use super::{App, Effect, IoRequest};
+use crate::transcript::names::with_digits;
 
 /// A line that is this old when it arrives may have been read on another device, so its notification is deferred.
 const OLD_MS: u64 = 5_000;
@@ -93,7 +95,7 @@ impl App {
         }
         let key = notification.key;
         self.alerts.throttle.enqueue(source, key, title);
-        if let Turn::Show(title) = self.alerts.throttle.poll(key, self.now) {
+        if let Turn::Show { title, .. } = self.alerts.throttle.poll(key, self.now) {
             self.effects.push(Effect::Notify { key, title, text });
         } else {
             self.effects.push(Effect::WillNotify(key));
@@ -106,12 +108,15 @@ impl App {
     fn notify_of_throttled(&mut self) {
         for notification in std::mem::take(&mut self.alerts.throttled) {
             match self.alerts.throttle.poll(notification.key, self.now) {
-                Turn::Show(title) => {
-                    let ThrottledNotification { key, line } = notification;
-                    // The text is not shown, because the message may have been edited or deleted meanwhile.
-                    let text = PLACEHOLDER_BODY.to_owned();
-                    if line.is_none_or(|(room, line)| self.is_still_unread(&room, &line)) {
-                        self.effects.push(Effect::Notify { key, title, text });
+                Turn::Show { title, keys } => {
+                    let is_any_news = keys.into_iter().any(|key| match &notification.line {
+                        Some((room, newest)) => self.is_still_unread(room, key, newest.delay.is_some()),
+                        None => !self.inbox.is_answered(key),
+                    });
+                    if is_any_news {
+                        // The text is not shown, because the message may have been edited or deleted meanwhile.
+                        let text = PLACEHOLDER_BODY.to_owned();
+                        self.effects.push(Effect::Notify { key: notification.key, title, text });
                     }
                 }
                 Turn::Wait => self.alerts.throttled.push(notification),
@@ -138,7 +143,7 @@ impl App {
     pub(super) fn show_due_notifications(&mut self) {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
-            if self.is_still_unread(&due.room, &due.line) {
+            if self.is_still_unread(&due.room, due.line.key, due.line.delay.is_some()) {
                 self.notify_of_now(&due.room, due.line);
             }
         }
@@ -146,12 +151,12 @@ impl App {
     }
 
     /// The inbox decides if it has the line. Otherwise the room's reading position does, and a closed room counts as unread.
-    fn is_still_unread(&mut self, name: &RoomName, line: &Line) -> bool {
+    fn is_still_unread(&mut self, name: &RoomName, key: Key, is_late: bool) -> bool {
         let is_unread_in_room = self.rooms.named_mut(name).is_some_and(|room| {
-            let is_late_and_unread = line.delay.is_some() && room.unread > 0;
-            room.read.is_none_or(|read| read < line.key) || is_late_and_unread
+            let is_late_and_unread = is_late && room.unread > 0;
+            room.read.is_none_or(|read| read < key) || is_late_and_unread
         });
-        self.inbox.is_unread(line.key).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
+        self.inbox.is_unread(key).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
     }
 
     fn notify_of_now(&mut self, name: &RoomName, line: Arc<Line>) {
@@ -159,7 +164,9 @@ impl App {
         let title = match self.rooms.named_mut(name) {
             Some(room) => format!("{} in {place}", room.names.called(&line)),
             // A room that was left stays off the list in spite of a mention.
-            None if self.node.state.is_closed(name) => format!("{} in {place}", visible(&line.nick)),
+            None if self.node.state.is_closed(name) => {
+                format!("{} in {place}", with_bot(&line, with_digits(line.author, &line.nick)))
+            }
             None => return,
         };
         let text = visible_start(&line.display_text(), NOTIFICATION_CHARS);

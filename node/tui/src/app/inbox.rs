@@ -46,6 +46,12 @@ impl InboxView {
         self.report.items.iter().find(|item| item.line.key == key).map(|item| item.unread)
     }
 
+    /// Whether an invitation is known to be answered.
+    pub(super) fn is_answered(&self, key: Key) -> bool {
+        let is_known = self.problem.is_none() && self.reload.is_up_to_date();
+        is_known && !self.report.invitations.iter().any(|invitation| invitation.key == key)
+    }
+
     pub(super) fn list_more(&mut self) {
         self.extra_items += PAGE_SIZE;
         self.reload.is_stale = true;

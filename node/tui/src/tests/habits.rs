@@ -87,6 +87,60 @@ fn mentions_beyond_the_limit_are_summarised_after_a_minute() {
     assert!(matches!(&scene.effects[..], [Effect::Notify { title, .. }] if title.ends_with("rust (several messages)")));
 }
 
+/// Lets a minute pass with this inbox. Returns how many notifications come then.
+fn notifications_after_a_minute(scene: &mut Scene, inbox: InboxReport) -> usize {
+    scene.settle();
+    scene.effects.clear();
+    scene.app.done(EffectResult::Inbox(Ok(inbox)));
+    scene.now += 60_000;
+    scene.settle();
+    scene.effects.iter().filter(|effect| matches!(effect, Effect::Notify { .. })).count()
+}
+
+#[test]
+fn summary_comes_although_its_newest_message_is_read() {
+    let mut scene = Scene::new(80, 24);
+    scene.open("rust");
+    for second in 10..15 {
+        scene.arrives_in("rust", message(second, 2, "me: look"));
+    }
+    let newest = serde_json::json!({"room": "rust", "line": Line::from(message(14, 2, "me: look")), "unread": false});
+    let inbox = InboxReport { items: vec![serde_json::from_value(newest).unwrap()], ..InboxReport::default() };
+    assert_eq!(notifications_after_a_minute(&mut scene, inbox), 1);
+}
+
+#[test]
+fn waiting_invitations_notify_only_if_one_is_still_open() {
+    let invitation = |second: u64| -> distchat_node::Invitation {
+        let key = message(second, 2, "").key;
+        let from = serde_json::json!({"author": who(2), "nick": "ana"});
+        let fields = serde_json::json!({"key": key, "via": "dm/ana", "from": from, "label": "plans", "invited": []});
+        serde_json::from_value(fields).unwrap()
+    };
+    for (invitations, expected) in [(vec![invitation(3)], 1), (Vec::new(), 0)] {
+        let mut scene = Scene::new(80, 24);
+        scene.settle();
+        for second in 0..5 {
+            scene.app.update(Update::Invited(Box::new(invitation(second))));
+        }
+        let inbox = InboxReport { invitations, ..InboxReport::default() };
+        assert_eq!(notifications_after_a_minute(&mut scene, inbox), expected);
+    }
+}
+
+#[test]
+fn webhook_in_a_left_room_does_not_pass_for_its_owner() {
+    let mut scene = Scene::new(80, 24);
+    let room = room_name("acme/dev");
+    scene.change_state(StateChange::Closed { room: room.clone(), closed: true });
+    let mut line = Line::from(message(0, 2, "@me look"));
+    line.bot = Some("ci".parse().unwrap());
+    scene.app.update(Update::Notification { room, line: Box::new(line) });
+    let expected = format!("[bot] ci via ana·{} in acme/dev", who(2).short());
+    let effects = &scene.app.effects;
+    assert!(matches!(effects.last(), Some(Effect::Notify { title, .. }) if *title == expected), "{effects:?}");
+}
+
 #[test]
 fn wrapped_link_is_shown_whole() {
     let link = format!("https://example.org/{}", "long/".repeat(30));

@@ -37,6 +37,13 @@ async function isStillUnread(chat, room, line) {
   return line.key > (read ?? "") || isLateAndUnread;
 }
 
+/** @type {(key: string) => Promise<boolean>} */
+async function isInvitationOpen(key) {
+  const waiting = await call("inbox");
+  // A key is a time followed by an id.
+  return waiting.some(({ id }) => id !== null && key.endsWith(id));
+}
+
 /** @type {(chat: Chat, room: string, line: Line) => Promise<void>} */
 async function tell(chat, room, line) {
   const { key, time } = line;
@@ -75,10 +82,11 @@ export async function notifyOfPush(chat, push) {
     notify({
       author: push.author,
       key: push.key,
-      group: push.key,
+      group: push.author,
       title: "Invitation",
       body: push.text,
       open: () => byId("show-inbox").click(),
+      isUnread: () => isInvitationOpen(push.key),
     });
     if (canNotify()) claim(push.key);
   } else if (push.push === "notification") {

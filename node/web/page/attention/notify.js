@@ -11,7 +11,7 @@ import { settings, sleep } from "../dom.js";
  * @property {string} title
  * @property {string} body
  * @property {() => unknown} open
- * @property {() => Promise<boolean>} [isUnread] Asked if the notice has had to wait.
+ * @property {() => Promise<boolean>} isUnread Asked if the notice has had to wait.
  */
 
 /** How many notifications an author causes within how many milliseconds. The terminal has the same limit. */
@@ -21,6 +21,8 @@ const WINDOW_MS = 60_000;
 const TURN_MS = 1000;
 /** Of how many groups the newest notification is remembered. */
 const MAX_GROUPS = 100;
+/** Of how many notices a summary asks whether they are unread. */
+const MAX_SUMMARISED = 32;
 const BODY_LENGTH = 200;
 /** Notifications within this time share one sound. */
 const SAME_SOUND_MS = 50;
@@ -30,7 +32,7 @@ const MAX_SOUND_DELAY_MS = 2000;
 let shown = [];
 /** @type {{author: string, at: number}[]} */
 let recent = [];
-/** @type {Map<string, Notice>} The newest notice of each group that is beyond its limit. */
+/** @type {Map<string, Notice[]>} The notices of each group that is beyond its limit, newest first. */
 const waiting = new Map();
 /** @type {AudioContext | undefined} */
 let audio;
@@ -132,6 +134,15 @@ function isBeyondLimit(notice) {
   return ofAuthor.length >= BURST;
 }
 
+/** @param {Notice[]} notices */
+async function isAnyUnread(notices) {
+  for (const notice of notices) {
+    const isUnread = await notice.isUnread().catch(() => true);
+    if (isUnread) return true;
+  }
+  return false;
+}
+
 /**
  * Waits until the author may notify again. A later notice of the group takes the place of this one, and stands for both.
  * @param {Notice} notice
@@ -139,12 +150,13 @@ function isBeyondLimit(notice) {
 async function notifyLater(notice) {
   const { group } = notice;
   const title = waiting.has(group) ? `${notice.title} (several messages)` : notice.title;
-  waiting.set(group, notice);
-  const isNewest = () => waiting.get(group) === notice;
+  const summarised = [notice, ...(waiting.get(group) ?? [])].slice(0, MAX_SUMMARISED);
+  waiting.set(group, summarised);
+  const isNewest = () => waiting.get(group) === summarised;
   while (isNewest()) {
     await sleep(TURN_MS);
     if (isBeyondLimit(notice)) continue;
-    const isUnread = (await notice.isUnread?.().catch(() => true)) ?? true;
+    const isUnread = await isAnyUnread(summarised);
     // Another notice may have taken the turn meanwhile.
     if (!isNewest() || isBeyondLimit(notice)) continue;
     waiting.delete(group);

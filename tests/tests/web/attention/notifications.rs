@@ -49,13 +49,17 @@ fn guest_is_notified_by_first_name_also_beyond_the_limit() {
     max.run_with("notifications.unfocusOnTouchScreen", json!(["X11; Linux x86_64"]));
 
     bob.say("Max retries exceeded");
-    let texts = ["hi Max", "Max look at this", "Max, lunch", "thanks Max"];
+    let texts = ["hi Max", "Max schau mal", "Max, lunch", "thanks Max"];
     for (index, text) in texts.into_iter().enumerate() {
         bob.say(text);
         max.expect("notifications.mentions", json!(texts[..=index]));
     }
     max.run("notifications.skipMinute");
     max.run_with("common.waitForNotifications", json!([4]));
+
+    max.run("notifications.burstWithNewestRead");
+    max.run("notifications.skipMinute");
+    max.run_with("common.waitForNotifications", json!([8]));
 
     bob.say("/nick Max Berg");
     max.expect("notifications.mentions", json!([]));
