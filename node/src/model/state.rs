@@ -256,7 +256,8 @@ impl ProfileState {
     }
 
     /// Whether the user has taken a team's room off their list. The node goes on receiving it, and adds it to
-    /// [`joined`](Self::joined) again when a line there concerns and notifies the user.
+    /// [`joined`](Self::joined) again when a line there concerns and notifies the user. A room that is also left
+    /// is received only during a visit, and is not added.
     pub fn is_closed(&self, room: &RoomName) -> bool {
         self.rooms.get(room).is_some_and(|marks| marks.closed)
     }

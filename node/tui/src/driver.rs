@@ -529,9 +529,8 @@ fn effect_result(finished: Finished) -> Option<EffectResult> {
         Finished::Post { room, post, result, .. } => {
             result.err().map(|why| EffectResult::NotPosted { room, post, why: why.message })
         }
-        // These notices warn of mentions that have not reached their person.
         Finished::Mentions(notices) if notices.is_empty() => None,
-        Finished::Mentions(notices) => Some(EffectResult::Failed(notices.join("; "))),
+        Finished::Mentions(notices) => Some(EffectResult::MissedMentions(notices)),
         // These warn of former colleagues who can read the room. The chat shows an alert for that.
         Finished::Readers(_) => None,
         Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),

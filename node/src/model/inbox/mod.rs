@@ -88,9 +88,9 @@ pub(crate) struct NewsStart {
 }
 
 impl NewsStart {
-    /// Whether the user joined after a line was written. Its sender's clock may be slow, so a line from just before counts as
+    /// Whether a line is from before the user joined. Its sender's clock may be slow, so a line from just before counts as
     /// news, unless it is an `@all` or `@here`: missing that is no worse than having joined a moment later.
-    pub(crate) fn is_after(&self, line: &Line) -> bool {
+    pub(crate) fn is_history(&self, line: &Line) -> bool {
         let calls_room = matches!(line.concern, Some(Concern::All | Concern::Here));
         let start_ms = if calls_room { self.joined_ms } else { self.ms_for(line.author) };
         line.key.time.millis() < start_ms

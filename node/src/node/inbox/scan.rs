@@ -257,7 +257,7 @@ impl Scan<'_> {
             if line.future {
                 continue;
             }
-            let predates_user = news_start.is_after(&line);
+            let predates_user = news_start.is_history(&line);
             let (mut entry, is_unread) = self.judge_line(&line, candidate, predates_user || is_history(line.key))?;
             if predates_user {
                 entry.mark = Mark::Read;
@@ -294,7 +294,7 @@ impl Scan<'_> {
         for line in unread {
             let was_in_inbox = line.concern.is_some() && !added.contains(&line.key);
             if !was_in_inbox && self.should_notify(&line) {
-                if self.is_closed() && !self.is_left() {
+                if self.is_closed() && !self.is_only_visited() {
                     self.reopen();
                 }
                 self.queue_notification(line);
@@ -402,7 +402,7 @@ impl Scan<'_> {
 
     /// Whether the user has left the room, so that it is open only for a visit. It is not reopened then: the user's other
     /// devices would follow, even one that has forgotten the room.
-    fn is_left(&self) -> bool {
+    fn is_only_visited(&self) -> bool {
         self.scanner.account.read().rooms.is_left(self.room.slot().access.lineage.topic)
     }
 

@@ -166,7 +166,7 @@ impl UserState {
         // Mentions from before the user's time in the room do not count.
         if unread.mentions > 0 {
             let news_start = room.news_start().await?;
-            lines.retain(|line| !news_start.is_after(line));
+            lines.retain(|line| !news_start.is_history(line));
             unread.mentions = Unread::among(&lines, count_after, &room.info()).mentions;
         }
         Ok(unread)

@@ -52,6 +52,8 @@ pub(crate) enum EffectResult {
     Reconnected(Vec<String>),
     /// Something went wrong that the user should know about.
     Failed(String),
+    /// A warning for each colleague whom a mention has not reached.
+    MissedMentions(Vec<String>),
     /// The results of a search. `elsewhere` is a notice that the messages of the user's old key were not searched.
     Found { words: String, results: Results, elsewhere: Option<String> },
     /// The result of [`IoRequest::List`].
@@ -123,6 +125,7 @@ impl App {
                     self.error_notice(problem);
                 }
             }
+            EffectResult::MissedMentions(warnings) => self.error_notice(&warnings.join("; ")),
             EffectResult::Failed(problem) => self.error_notice(&problem),
             EffectResult::Found { words, results, elsewhere } => {
                 if results.found.hits.is_empty() {

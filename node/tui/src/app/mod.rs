@@ -117,7 +117,7 @@ pub(super) enum Effect {
     Command(Command),
     /// Notify a user who is not looking.
     Notify { key: Key, title: String, text: String },
-    /// Keep other programs from notifying of this line, whose notification the chat has deferred.
+    /// Keep other programs from notifying of this line, whose notification the chat has deferred or throttled.
     WillNotify(Key),
     /// Find out which typed lines another program has erased, and then save the remaining input history.
     FindErased,
