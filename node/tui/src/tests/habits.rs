@@ -131,7 +131,7 @@ fn waiting_invitations_notify_only_if_one_is_still_open() {
 #[test]
 fn webhook_in_a_left_room_does_not_pass_for_its_owner() {
     let mut scene = Scene::new(80, 24);
-    let room = room_name("acme/dev");
+    let room = distchat_node::RoomName::parse_local("acme/dev").unwrap();
     scene.change_state(StateChange::Closed { room: room.clone(), closed: true });
     let mut line = Line::from(message(0, 2, "@me look"));
     line.bot = Some("ci".parse().unwrap());
