@@ -1,4 +1,4 @@
-//! Ann, who owns `acme`, loses her computer, and replaces her key from a backup.
+//! People lose their computers, and replace their keys from a backup. Ann owns `acme`.
 
 use std::fs;
 
@@ -6,10 +6,12 @@ use distchat_tests::{Chat, Launch, Machine};
 use serde_json::{Value, json};
 
 use crate::{
+    common::ask_until,
     files::eventually,
     private::{author, run, texts},
     team::{GENERAL, create_team, invite},
     via::{assert_has, first_of_kind, run_plain},
+    years::{get, share},
 };
 
 /// The exit code while a team waits.
@@ -62,11 +64,21 @@ fn stale_backup_undoes_nothing_and_old_direct_messages_are_found() {
     assert_has(&said, "still in acme");
     assert_has(&said, "the new p/plans");
     let new = author(ann.launch());
-    assert_has(&run_plain(ann.launch(), &["team"], "", 0), "`distchat retire` again");
+    assert!(!said.contains("team invite"), "{said}");
+    assert_has(&run_plain(ann.launch(), &["team"], "", 0), "`distchat retire --name ann --data-dir ");
+
+    let copy = machine.chat("copy");
+    assert_has(&run_plain(ann.launch(), &["backup", &backup_path(&copy)], "", 0), "keep your earlier backup");
+    run(&copy, &["restore", &backup_path(&copy)]);
+    assert!(copy.profile_dir().join("key").exists());
+    assert!(!copy.profile_dir().join("retiring.json").exists());
 
     bob.restart();
     dan.restart();
-    assert_has(&run_plain(ann.launch(), &["retire"], "", 0), "your new key owns acme");
+    let said = run_plain(ann.launch(), &["retire"], "", 0);
+    assert_has(&said, "your new key owns acme");
+    assert_has(&said, "done: your old key has left acme");
+    assert!(!said.contains("run this again"), "{said}");
     assert!(!ann.launch().profile_dir().join("retiring.json").exists());
     ann.restart();
     for chat in [&ann, &bob, &dan] {
@@ -74,7 +86,7 @@ fn stale_backup_undoes_nothing_and_old_direct_messages_are_found() {
     }
     ann.stop();
 
-    assert_has(&run_plain(ann.launch(), &["search", "door"], "", 8), "--name ann-retired");
+    assert_has(&run_plain(ann.launch(), &["search", "door"], "", 8), "--name ann-retired --data-dir ");
     let retired = machine.chat("ann-retired");
     assert_has(&run_plain(&retired, &["search", "door"], "", 0), "the door code");
     assert_eq!(texts(&retired, "dm/bob")[0], "the door code");
@@ -105,11 +117,51 @@ fn backup_from_before_the_first_message_hands_the_team_over() {
 
     let new = author(&launch);
     bob.restart();
-    run(&launch, &["retire"]);
+    assert_has(&run_plain(&launch, &["retire", "--yes"], "", 0), "in acme, only bob");
     ann.restart();
     wait_roster(bob.launch(), &new, &[bob.author()]);
     run(&launch, &["send", GENERAL, "with a new key"]);
     bob.wait_text("with a new key");
+}
+
+#[test]
+#[ignore = "slow"]
+fn member_goes_on_with_warnings_and_admin_waits() {
+    let machine = Machine::loopback();
+    let [mut ann, mut bob, mut dan, mut eve] = ["ann", "bob", "dan", "eve"].map(|name| machine.chat(name).start());
+    let old_admin = bob.author();
+    create_team(&[&ann, &bob, &dan, &eve], "");
+    ann.ask("/team admin acme bob", "team_changed");
+    ask_until(&bob, "/team", "teams", |list| list["teams"][0]["role"] == "admin");
+    run(dan.launch(), &["private", "plans"]);
+    run(dan.launch(), &["send", "p/plans", "hello"]);
+    run(dan.launch(), &["invite", "p/plans", &eve.author()]);
+    // Too large to be fetched unasked.
+    let content = vec![7; 8_000_000];
+    share(dan.launch(), GENERAL, "large.bin", &content);
+    ann.ask("/team remove acme eve --yes", "team_removed");
+    ask_until(&dan, "/team members acme", "team_members", |list| list["members"].as_array().unwrap().len() == 3);
+    for chat in [&mut ann, &mut bob, &mut dan, &mut eve] {
+        chat.stop();
+    }
+    for launch in [bob.launch(), dan.launch()] {
+        run(launch, &["backup", &backup_path(launch)]);
+        lose_and_restore(launch);
+    }
+
+    let said = run_plain(dan.launch(), &["retire", "--yes"], "", 0);
+    assert_has(&said, "has left the team acme, but can still read p/plans");
+    assert_has(&said, "large.bin (8.0 MB) in acme/general");
+    assert!(get(&machine.chat("dan-retired"), GENERAL, "large.bin") == content);
+
+    assert_has(&run_plain(bob.launch(), &["retire", "--yes"], "", WAITING), "team invite acme");
+    let is_reminded = |launch: &Launch| run_plain(launch, &["team"], "", 0).contains("may still be in acme");
+    assert!(is_reminded(bob.launch()));
+    ann.restart();
+    ann.ask(&format!("/team remove acme {old_admin} --yes"), "team_removed");
+    bob.restart();
+    join(&bob, &ann);
+    assert!(!is_reminded(bob.launch()));
 }
 
 #[test]

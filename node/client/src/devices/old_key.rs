@@ -1,14 +1,17 @@
-//! What `retire` has left with the user's old key: direct messages, and teams that it has yet to leave.
+//! What `retire` has left with the user's old key: direct messages, files, and teams that it has yet to leave.
 //!
-//! Both are read from the disk, so they are also known if an older release has replaced the key, or runs the node.
+//! The profiles and the teams are read from the disk, so they are also known if an older release has replaced the key,
+//! or runs the node.
 
 use std::fs;
 use std::path::Path;
 
+use distchat_node::{AuthorId, Config, Team};
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
 use crate::rpc::Client;
+use crate::team::files;
 
 /// The file in the new profile that says what `retire` has yet to do.
 pub const RETIRING_FILE: &str = "retiring.json";
@@ -18,38 +21,87 @@ const MAX_PROFILE_NAME: usize = 64;
 /// The part of [`RETIRING_FILE`] of which the user is reminded.
 #[derive(Deserialize)]
 struct Pending {
+    old: AuthorId,
     #[serde(default)]
     teams: Vec<String>,
 }
 
 /// Says how to finish `retire`, if it waits for a team.
 pub async fn teams_reminder(node: &Client) -> Option<String> {
-    let path = node.directory()?.join(RETIRING_FILE);
+    let directory = node.directory()?;
+    let path = directory.join(RETIRING_FILE);
     // `retire` itself reports a file that cannot be read.
     let bytes = spawn_blocking(move || fs::read(path)).await.ok()?.ok()?;
-    let Pending { teams } = serde_json::from_slice(&bytes).ok()?;
-    if teams.is_empty() {
+    let Pending { old, teams } = serde_json::from_slice(&bytes).ok()?;
+    let mut waiting = Vec::new();
+    for name in teams {
+        let is_done = node.team(name.clone()).await.is_ok_and(|team| is_known_to_lack(&team, old));
+        if !is_done {
+            waiting.push(name);
+        }
+    }
+    if waiting.is_empty() {
         return None;
     }
+    let teams = waiting.join(", ");
+    let options = profile_options(directory)?;
     Some(format!(
-        "your old key is still in {}: when another member is online, stop DistributedChat here, and run `distchat \
-         retire` again",
-        teams.join(", ")
+        "your old key may still be in {teams}: when another member is online, stop DistributedChat here, and run \
+         `distchat retire {options}` again"
     ))
+}
+
+/// Only a member learns who is in a team.
+fn is_known_to_lack(team: &Team, key: AuthorId) -> bool {
+    team.role.is_some() && team.members.iter().all(|member| member.person.author != key)
 }
 
 /// Says where the direct messages of the user's earlier keys are, if those profiles are on this computer.
 pub async fn messages_hint(node: &Client) -> Option<String> {
-    let directory = node.directory()?.to_owned();
-    let profiles = spawn_blocking(move || retired_profiles(&directory)).await.ok()??;
+    let directory = node.directory()?;
+    let own_profile = directory.to_owned();
+    let profiles = spawn_blocking(move || retired_profiles(&own_profile)).await.ok()??;
     if profiles.is_empty() {
         return None;
     }
-    let commands: Vec<String> = profiles.iter().map(|name| format!("`distchat --name {name}`")).collect();
+    let mut commands = Vec::new();
+    for name in profiles {
+        let options = profile_options(&directory.with_file_name(name))?;
+        commands.push(format!("`distchat {options}`"));
+    }
     Some(format!(
-        "direct messages and notes from before you replaced your key are kept apart: read and search them with {}",
+        "direct messages and notes from before you replaced your key are kept apart: read and search them with {}; add \
+         `web` to use a browser",
         commands.join(" or ")
     ))
+}
+
+/// Names the files that a team loses with the key of the node `old`, and says how to share them again.
+pub async fn files_warning(old: &Client, team: &Team) -> Option<String> {
+    let at_risk = files::survey(old, team, &[old.author()]).await.at_risk;
+    if at_risk.is_empty() {
+        return None;
+    }
+    let names = files::names(&at_risk);
+    let options = profile_options(old.directory()?)?;
+    Some(format!(
+        "without your old key, {} lacks these files of yours, unless a colleague has downloaded them: {names}. Save those \
+         that this computer has with `distchat get ROOM FILE {options}`, and share them again",
+        team.name
+    ))
+}
+
+/// Returns the options that choose the profile in a directory. Even the default name is given, since a setting may name another.
+fn profile_options(directory: &Path) -> Option<String> {
+    let name = directory.file_name()?.to_str()?;
+    let data_dir = std::path::absolute(directory.parent()?).ok()?;
+    let default_profile = Config::default().directory().ok().flatten();
+    let is_default_place = default_profile.is_some_and(|profile| profile.parent() == Some(data_dir.as_path()));
+    if is_default_place {
+        return Some(format!("--name {name}"));
+    }
+    let quote = if data_dir.to_string_lossy().contains(' ') { "\"" } else { "" };
+    Some(format!("--name {name} --data-dir {quote}{}{quote}", data_dir.display()))
 }
 
 /// Returns the names of the profiles that `retire` has set aside next to this one, or `None` if that folder cannot be

@@ -32,9 +32,9 @@ fn still_in_team(reminder: &str) -> Alert {
     Alert {
         title: TITLE,
         room: None,
-        summary: "your old key is still in a team".to_owned(),
+        summary: "your old key may still be in a team".to_owned(),
         text: format!("{reminder}."),
-        hint: "quit, and run `distchat retire` again",
+        hint: "quit, and repeat your `retire` command",
         answers: Vec::new(),
         is_new: false,
     }

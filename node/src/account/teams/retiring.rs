@@ -1,19 +1,19 @@
 //! Decides whether a retired key may leave a team yet.
 //!
-//! A leave or a handover voids all entries of its author that are not its ancestors. So a profile whose key was used
-//! elsewhere must first get the roster from the relay, or from a *witness*: another member, who has nothing to add to it.
+//! A leave, a handover or a copied retirement voids all entries of that key that are not its ancestors. So whoever may lack
+//! some of an admin's must first get the roster from the relay, or from *witnesses*: members who have nothing to add to it.
 
 use std::collections::BTreeSet;
 
-use distchat_crdt::AuthorId;
+use distchat_crdt::{AuthorId, team::Role};
 
-use super::{TeamRecord, greetings};
+use super::{TeamRecord, greetings, has_admin_rights};
 use crate::{
     account::{Account, planted::Bug},
     model::team::greeting::Greeting,
 };
 
-/// What a node has heard about one team since its start.
+/// What a node has heard about one team.
 #[derive(Default)]
 pub(crate) struct Evidence {
     /// The authors for whom [`is_witness`] has held. Some may have turned out to be removed since.
@@ -25,9 +25,8 @@ pub(crate) struct Evidence {
 pub(crate) enum Verdict {
     /// Leaving may undo what the user has done elsewhere.
     Outdated,
-    /// One of several members has answered. That is enough, but a second is worth a short wait: the first may have been
-    /// removed without knowing it.
-    Probable,
+    /// Only this member has answered, who may have been removed without knowing it.
+    OneWitness(AuthorId),
     /// The key may leave.
     Current,
 }
@@ -38,27 +37,45 @@ pub(crate) fn is_witness(record: &TeamRecord, from: AuthorId, greeting: &Greetin
     is_member && greeting.heads == *record.roster.heads()
 }
 
-/// Judges whether the roster here is new enough to leave the team. Even a plain member or a sole owner needs evidence,
-/// because an old roster may be wrong about the user's role and the team's size.
+/// Judges whether the roster here is new enough for the user to leave the team. Even a sole owner needs evidence, because
+/// an old roster may be wrong about the team's size.
 pub(crate) fn judge(account: &Account, record: &TeamRecord, evidence: &Evidence) -> Verdict {
-    let has_nothing_to_sign = record.role(account.me).is_none();
-    if has_nothing_to_sign || Bug::RetiresUnheard.is_planted() {
+    if !has_admin_rights(record.role(account.me)) || Bug::RetiresUnheard.is_planted() {
         return Verdict::Current;
     }
     if record.is_behind() {
         return Verdict::Outdated;
     }
     let may_have_acted_elsewhere = account.awaits_original() || account.devices.was_key_elsewhere();
-    if !may_have_acted_elsewhere || evidence.is_mailbox_fetched {
+    if !may_have_acted_elsewhere {
         return Verdict::Current;
     }
+    weigh(record, evidence, &[account.me])
+}
 
-    let members = &record.team().members;
-    let counts = |witness: &&AuthorId| **witness != account.me && members.contains_key(*witness);
-    match evidence.witnesses.iter().filter(counts).count() {
-        0 => Verdict::Outdated,
-        // There is a member besides the user and this witness.
-        1 if members.len() > 2 => Verdict::Probable,
+/// Whether the roster here is new enough to copy another member's retirement into it.
+pub(crate) fn may_copy(record: &TeamRecord, me: AuthorId, retired: AuthorId, evidence: &Evidence) -> bool {
+    let team = record.team();
+    if !has_admin_rights(team.role(retired)) || Bug::CopiesUnheard.is_planted() {
+        return true;
+    }
+    // The retired key is no witness: it may run on an old backup.
+    let parties = [me, retired];
+    let has_nobody_to_ask = team.members.keys().all(|member| parties.contains(member));
+    has_nobody_to_ask || weigh(record, evidence, &parties) == Verdict::Current
+}
+
+/// The mailbox is enough, and so are two members, or the owner, whom nobody can remove. The `parties` do not count.
+fn weigh(record: &TeamRecord, evidence: &Evidence, parties: &[AuthorId]) -> Verdict {
+    if evidence.is_mailbox_fetched {
+        return Verdict::Current;
+    }
+    let team = record.team();
+    let counts = |witness: &AuthorId| !parties.contains(witness) && team.members.contains_key(witness);
+    let witnesses: Vec<AuthorId> = evidence.witnesses.iter().copied().filter(counts).collect();
+    match witnesses[..] {
+        [] => Verdict::Outdated,
+        [only] if team.role(only) != Some(Role::Owner) => Verdict::OneWitness(only),
         _ => Verdict::Current,
     }
 }

@@ -92,6 +92,17 @@ pub struct TeamMember {
     pub came_with: Vec<Person>,
 }
 
+/// A team of which this node may lack the user's own changes: see [`crate::Teams::outdated`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OutdatedTeam {
+    /// The [`Team::name`].
+    pub name: String,
+    /// The only member who has answered, if any has. This node knows all that they know. But they may have been away, or
+    /// have been removed without knowing it.
+    pub witness: Option<Person>,
+}
+
 /// An invitation to a team that nobody has used yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

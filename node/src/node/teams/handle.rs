@@ -36,7 +36,7 @@ use crate::{
         kinds::TITLE,
         private::{Person, PrivateError},
         secret::Secret,
-        team::{Team, TeamChange, TeamError, TeamEvent, TwinRooms},
+        team::{OutdatedTeam, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
     },
     node::{
         Node,
@@ -351,6 +351,7 @@ impl Teams {
         let steps_down = matches!(change, TeamChange::Leave | TeamChange::Role(_, Role::Owner))
             && record.team().members.len() > 1
             && has_admin_rights(record.role(account.me));
+        // Unlike in `retiring::judge`, a device that is no longer listed does not count, because nothing overrides this refusal.
         let may_have_acted_elsewhere = account.devices.has_others() || account.awaits_original();
         let has_heard = self.links.is_delivered(&record) || self.relays.rosters().is_fetched(record.id());
         if steps_down && may_have_acted_elsewhere && !has_heard {
@@ -390,32 +391,43 @@ impl Teams {
         Ok(())
     }
 
-    /// Returns the names of the teams in which [`Teams::retire`] may undo what the user has done on another device, or after a
-    /// backup. A linked or restored profile first waits up to `patience` to hear from other members or the relay.
-    pub async fn outdated(&self, patience: Duration) -> Vec<String> {
+    /// Returns the teams in which [`Teams::retire`] may undo what the user has done as an admin on another device, or after a
+    /// backup. A linked or restored profile first waits up to `patience` to hear from the owner, two members or the relay.
+    ///
+    /// # Errors
+    /// As for [`Teams::list`].
+    pub async fn outdated(&self, patience: Duration) -> Result<Vec<OutdatedTeam>, RoomError> {
         let started = Instant::now();
-        loop {
-            let mut verdicts = self.verdicts();
-            let are_current = verdicts.iter().all(|(_, verdict)| *verdict == Verdict::Current);
-            if are_current || started.elapsed() >= patience {
-                verdicts.retain(|(_, verdict)| *verdict == Verdict::Outdated);
-                return verdicts.into_iter().map(|(name, _)| name).collect();
-            }
+        while !self.are_current() && started.elapsed() < patience {
             sleep(WITNESS_POLL).await;
         }
+
+        let people = self.observer.people(None).await?;
+        let account = self.account.read();
+        let mut outdated = Vec::new();
+        for record in account.teams.iter() {
+            let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
+            let witness = match self.verdict(&account, record) {
+                Verdict::Current => continue,
+                Verdict::OneWitness(author) => Some(report.person(author)),
+                Verdict::Outdated => None,
+            };
+            outdated.push(OutdatedTeam { name: record.alias.clone(), witness });
+        }
+        Ok(outdated)
     }
 
-    fn verdicts(&self) -> Vec<(String, Verdict)> {
+    fn are_current(&self) -> bool {
         let account = self.account.read();
-        let mut verdicts = Vec::new();
-        for record in account.teams.iter() {
-            let evidence = Evidence {
-                witnesses: self.links.witnesses(record.id()),
-                is_mailbox_fetched: self.relays.rosters().is_fetched(record.id()),
-            };
-            verdicts.push((record.alias.clone(), retiring::judge(&account, record, &evidence)));
-        }
-        verdicts
+        account.teams.iter().all(|record| self.verdict(&account, record) == Verdict::Current)
+    }
+
+    fn verdict(&self, account: &Account, record: &TeamRecord) -> Verdict {
+        let evidence = Evidence {
+            witnesses: self.links.witnesses(record.id()),
+            is_mailbox_fetched: self.relays.rosters().is_fetched(record.id()),
+        };
+        retiring::judge(account, record, &evidence)
     }
 
     /// Takes a key that [`Node::retire`] has given up out of its teams. The owner hands over to the key of `new` first; any other
@@ -426,24 +438,19 @@ impl Teams {
     /// # Errors
     /// If the key is not retired, a team is behind, or a profile cannot be written. The other teams are done all the same.
     pub async fn retire(&self, new: &Node) -> Result<(), PrivateError> {
-        let me = self.account.me();
-        if !self.retirements.has(&me) {
-            return Err(PrivateError::Key(me));
-        }
         self.retire_except(new, &[]).await
     }
 
-    /// Like [`Teams::retire`], but leaves the teams named in `waiting` for a later call. It does not check that the key is retired:
-    /// a retirement is a message, and a profile may have had no room in which to post it.
+    /// Like [`Teams::retire`], but leaves the teams named in `waiting` for a later call.
     ///
     /// # Errors
-    /// If `new` has the same key, a team is behind, or a profile cannot be written. The other teams are done all the same.
+    /// As for [`Teams::retire`].
     pub async fn retire_except(&self, new: &Node, waiting: &[String]) -> Result<(), PrivateError> {
         let account = self.account.read();
         if new.author() == account.me {
             return Err(PrivateError::Key(account.me));
         }
-        let until = self.retirements.since(&account.me).unwrap_or(Timestamp::MAX);
+        let until = self.retirements.since(&account.me).ok_or(PrivateError::Key(account.me))?;
         let mut result = Ok(());
         for team in account.teams.iter() {
             if team.role(account.me).is_none() || waiting.contains(&team.alias) {

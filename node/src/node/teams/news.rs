@@ -21,7 +21,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// The pause between two rounds, and after one that has failed.
+/// The pause between two rounds, and after one that has failed or has left work.
 const PAUSE: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(5);
 
@@ -73,6 +73,7 @@ impl News {
             let mut result = copied.and(noted);
             let account = self.account.read();
             let mut is_reported = true;
+            let mut is_retirement_waiting = false;
             for team in account.teams.iter() {
                 let before = reported.teams.get(team.id());
                 let inside = self.account.clearances().authors_inside(team.id());
@@ -89,8 +90,10 @@ impl News {
                 if inside_before != inside || before != Some(team) {
                     self.events.emit(Update::Team { team: team.alias.clone(), event: None });
                 }
-                let retired = Box::pin(self.bookkeeper.copy_retirements(team)).await;
-                result = result.and(retired);
+                match Box::pin(self.bookkeeper.copy_retirements(team)).await {
+                    Ok(is_waiting) => is_retirement_waiting |= is_waiting,
+                    Err(error) => result = Err(error),
+                }
             }
             for team in reported.teams.iter() {
                 let is_gone = account.teams.get(team.id()).is_none();
@@ -108,7 +111,7 @@ impl News {
             tokio::select! {
                 _ = changes.changed() => {}
                 () = self.team_news.notified() => {}
-                () = sleep(RETRY), if result.is_err() => {}
+                () = sleep(RETRY), if result.is_err() || is_retirement_waiting => {}
             }
         }
     }

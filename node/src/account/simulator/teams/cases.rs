@@ -44,6 +44,20 @@ pub(super) fn join(person: u8, invitation: Option<Invitation>, at: &mut TeamDevi
     newcomer
 }
 
+pub(super) fn retirement_of(person: u8) -> TeamInput {
+    let draft = Draft {
+        room: RoomId([1; 32]),
+        seq: 0,
+        time: Timestamp(1),
+        prev: None,
+        seen: Vec::new(),
+        kind: kind::RETIRED,
+        body: Vec::new(),
+    };
+    let message = draft.sign(&Keypair::from_seed([person; 32])).unwrap();
+    TeamInput::Retired(message, Vec::new())
+}
+
 fn standing(device: &TeamDevice) -> TeamStanding {
     device.record().unwrap().standing(device.me())
 }
@@ -105,18 +119,8 @@ fn copied_retirement_counts_as_a_leave_except_for_the_owner() {
     let mut owner = founder(0);
     let mut retired = join(1, invite(&mut owner), &mut owner);
     let mut copier = join(2, invite(&mut owner), &mut owner);
-    let draft = Draft {
-        room: RoomId([1; 32]),
-        seq: 0,
-        time: Timestamp(1),
-        prev: None,
-        seen: Vec::new(),
-        kind: kind::RETIRED,
-        body: Vec::new(),
-    };
-    let copy = |person| TeamInput::Retired(draft.sign(&Keypair::from_seed([person; 32])).unwrap(), Vec::new());
-    assert!(!copier.take(copy(0)).unwrap());
-    assert!(copier.take(copy(1)).unwrap());
+    assert!(!copier.take(retirement_of(0)).unwrap());
+    assert!(copier.take(retirement_of(1)).unwrap());
     copier.greet(&mut owner, None).unwrap();
     retired.greet(&mut owner, None).unwrap();
     assert_eq!([&owner, &retired].map(standing), [TeamStanding::Member, TeamStanding::Left]);

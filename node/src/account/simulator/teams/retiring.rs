@@ -1,6 +1,7 @@
-//! An owner loses their computer, restores a backup of any age, and retires the key.
+//! An owner or an admin loses their computer, restores a backup of any age, and retires the key.
 //!
-//! The invariant: the new key takes the place of the old one, and everybody else stays as the lost computer left them.
+//! The invariant: the old key is out, an owner's new key takes its place, and everybody else stays as the lost computer
+//! left them.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -9,7 +10,7 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use super::super::{RunReport, Stop, require};
 use super::{
-    cases::{founder, invite, join},
+    cases::{founder, invite, join, retirement_of},
     device::TeamDevice,
 };
 use crate::{
@@ -26,18 +27,24 @@ use crate::{
 };
 
 const CHANGES: u8 = 8;
+/// The seed of the user's key, if they are an admin.
+const ADMIN: u8 = 50;
 /// The seed of the new key. Those of the members are lower.
 const HEIR: u8 = 100;
+
+/// The members, without the old key.
+type Roles = BTreeMap<AuthorId, Role>;
 
 /// The team at the time of the loss.
 struct Loss {
     backup: TeamDevice,
     /// A member who has all changes.
     colleague: TeamDevice,
-    /// These know that they were removed.
+    /// The owner, unless that is the user. They have none of the user's changes.
+    absent_owner: Option<TeamDevice>,
+    /// Only some of these know that they were removed.
     removed: Vec<TeamDevice>,
-    /// The roles that the owner has given to the others.
-    roles: BTreeMap<AuthorId, Role>,
+    roles: Roles,
 }
 
 pub(in crate::account::simulator) fn run(seed: u64) -> RunReport {
@@ -53,21 +60,31 @@ fn change(change: TeamChange) -> TeamInput {
 }
 
 fn manage_team(rng: &mut StdRng, trace: &mut Vec<String>) -> Result<Loss, Stop> {
-    let mut owner = founder(0);
+    let mut user = founder(0);
     // Unless a later backup replaces it, this one knows no other member.
-    let mut backup = owner.clone();
-    let mut colleague = join(1, invite(&mut owner), &mut owner);
+    let mut backup = user.clone();
+    let mut colleague = join(1, invite(&mut user), &mut user);
     let mut roles = BTreeMap::from([(colleague.me(), Role::Member)]);
+    let mut absent_owner = None;
+    if rng.random_bool(0.5) {
+        trace.push("the user is an admin".to_owned());
+        let mut owner = user;
+        user = appoint_admin(&mut owner)?;
+        backup = user.clone();
+        roles.insert(owner.me(), Role::Owner);
+        absent_owner = Some(owner);
+    }
+
     let mut others: Vec<TeamDevice> = Vec::new();
     let mut removed = Vec::new();
     for step in 0..CHANGES {
         if rng.random_bool(0.2) {
             trace.push("backup".to_owned());
-            backup = owner.clone();
+            backup = user.clone();
         }
         if others.is_empty() || rng.random_bool(0.4) {
             // The persons 0 and 1 are the owner and the colleague.
-            let newcomer = join(step + 2, invite(&mut owner), &mut owner);
+            let newcomer = join(step + 2, invite(&mut user), &mut user);
             trace.push(format!("{} joins", newcomer.me().short()));
             roles.insert(newcomer.me(), Role::Member);
             others.push(newcomer);
@@ -75,25 +92,37 @@ fn manage_team(rng: &mut StdRng, trace: &mut Vec<String>) -> Result<Loss, Stop> 
         }
         let index = rng.random_range(0..others.len());
         let who = others[index].me();
-        if rng.random_bool(0.3) {
+        if absent_owner.is_none() && rng.random_bool(0.3) {
             trace.push(format!("{} becomes an admin", who.short()));
-            owner.take(change(TeamChange::Role(who, Role::Admin)))?;
+            user.take(change(TeamChange::Role(who, Role::Admin)))?;
             roles.insert(who, Role::Admin);
         } else {
             trace.push(format!("{} is removed", who.short()));
-            owner.take(change(TeamChange::Remove(who)))?;
+            user.take(change(TeamChange::Remove(who)))?;
             roles.remove(&who);
             let mut device = others.remove(index);
-            device.greet(&mut owner, None)?;
+            if rng.random_bool(0.5) {
+                trace.push("and hears of it".to_owned());
+                device.greet(&mut user, None)?;
+            }
             removed.push(device);
         }
     }
-    colleague.greet(&mut owner, None)?;
-    Ok(Loss { backup, colleague, removed, roles })
+    colleague.greet(&mut user, None)?;
+    Ok(Loss { backup, colleague, absent_owner, removed, roles })
+}
+
+fn appoint_admin(owner: &mut TeamDevice) -> Result<TeamDevice, Stop> {
+    let mut admin = join(ADMIN, invite(owner), owner);
+    owner.take(change(TeamChange::Role(admin.me(), Role::Admin)))?;
+    admin.greet(owner, None)?;
+    // The secrets of invitations come from the clock, and must differ from the owner's.
+    admin.now_ms = owner.now_ms;
+    Ok(admin)
 }
 
 fn recover(loss: Loss, rng: &mut StdRng, trace: &mut Vec<String>) -> Result<(), Stop> {
-    let Loss { backup: mut old, mut colleague, mut removed, mut roles } = loss;
+    let Loss { backup: mut old, mut colleague, absent_owner, mut removed, mut roles } = loss;
     old.commit(AccountInput::Copied)?;
     let mut heir = TeamDevice::new(HEIR, old.team);
     heir.commit(AccountInput::Inherit(Arc::new(old.account.clone())))?;
@@ -104,45 +133,88 @@ fn recover(loss: Loss, rng: &mut StdRng, trace: &mut Vec<String>) -> Result<(), 
     old.now_ms += days * DAY_MS;
     old.commit(AccountInput::Review(Arc::default()))?;
     old.restart();
-    // The owner tries alone, and then with only a removed person online. Neither may lead to a handover.
-    retire(&mut old, &mut heir, None)?;
+    // The user tries alone, and then with only a removed person online. The key must leave in neither case.
+    retire(&mut old, &mut heir, None, &roles)?;
     for device in &mut removed {
-        retire(&mut old, &mut heir, Some(device))?;
+        retire(&mut old, &mut heir, Some(device), &roles)?;
+    }
+
+    if let Some(mut owner) = absent_owner {
+        // Meanwhile, the retirement reaches people who lack the admin's changes.
+        for device in removed.iter_mut().chain([&mut owner]) {
+            let is_copied = see_retirement(device, old.me(), &mut old)?;
+            if is_copied {
+                device.greet(&mut colleague, None)?;
+            }
+        }
+        if rng.random_bool(0.5) {
+            trace.push("the colleague meets the owner, and the admin never tries again".to_owned());
+            see_retirement(&mut colleague, old.me(), &mut owner)?;
+            return check_roles(&colleague, &roles);
+        }
+    } else {
+        roles.insert(heir.me(), Role::Owner);
     }
 
     for device in [&mut old, &mut heir] {
         device.writes_until_crash = Some(rng.random_range(0..4));
     }
-    let attempt = retire(&mut old, &mut heir, Some(&mut colleague));
+    let attempt = retire(&mut old, &mut heir, Some(&mut colleague), &roles);
     trace.push(format!("with a member online: {attempt:?}"));
     old.restart();
     heir.restart();
     match attempt {
-        Err(Stop::Crash) => retire(&mut old, &mut heir, Some(&mut colleague))?,
+        Err(Stop::Crash) => retire(&mut old, &mut heir, Some(&mut colleague), &roles)?,
         ended => ended?,
     }
 
     heir.greet(&mut colleague, None)?;
-    roles.insert(heir.me(), Role::Owner);
-    for device in [&heir, &colleague] {
-        let members = &device.record().unwrap().team().members;
-        let found: BTreeMap<AuthorId, Role> = members.iter().map(|(author, member)| (*author, member.role)).collect();
-        require(found == roles, || format!("changes are undone: the members are {found:?}, not {roles:?}"))?;
-    }
-    Ok(())
+    check_roles(&colleague, &roles)?;
+    check_roles(&heir, &roles)
 }
 
-/// One run of the command, while at most one peer is online.
-fn retire(old: &mut TeamDevice, heir: &mut TeamDevice, online: Option<&mut TeamDevice>) -> Result<(), Stop> {
+fn check_roles(device: &TeamDevice, roles: &Roles) -> Result<(), Stop> {
+    let members = &device.record().unwrap().team().members;
+    let found: Roles = members.iter().map(|(author, member)| (*author, member.role)).collect();
+    require(found == *roles, || format!("changes are undone: the members are {found:?}, not {roles:?}"))
+}
+
+fn hear(device: &mut TeamDevice, peer: &mut TeamDevice) -> Result<Evidence, Stop> {
+    device.greet(peer, None)?;
+    let greeting = greetings::compose(peer.record().unwrap(), peer.me(), device.me(), None, peer.now_ms);
     let mut evidence = Evidence::default();
-    if let Some(peer) = online {
-        old.greet(peer, None)?;
-        let greeting = greetings::compose(peer.record().unwrap(), peer.me(), old.me(), None, peer.now_ms);
-        if retiring::is_witness(old.record().unwrap(), peer.me(), &greeting) {
-            evidence.witnesses.insert(peer.me());
-        }
+    if retiring::is_witness(device.record().unwrap(), peer.me(), &greeting) {
+        evidence.witnesses.insert(peer.me());
     }
-    if retiring::judge(&old.account, old.record().unwrap(), &evidence) != Verdict::Outdated {
+    Ok(evidence)
+}
+
+/// A device has the admin's retirement, while one peer is online. Returns whether it has copied it into its roster.
+fn see_retirement(device: &mut TeamDevice, admin: AuthorId, online: &mut TeamDevice) -> Result<bool, Stop> {
+    let evidence = hear(device, online)?;
+    if !retiring::may_copy(device.record().unwrap(), device.me(), admin, &evidence) {
+        return Ok(false);
+    }
+    device.take(retirement_of(ADMIN))
+}
+
+/// One run of the command, while at most one peer is online. If the user is asked who is a member, they go by `roles`.
+fn retire(
+    old: &mut TeamDevice,
+    heir: &mut TeamDevice,
+    online: Option<&mut TeamDevice>,
+    roles: &Roles,
+) -> Result<(), Stop> {
+    let evidence = match online {
+        Some(peer) => hear(old, peer)?,
+        None => Evidence::default(),
+    };
+    let goes_on = match retiring::judge(&old.account, old.record().unwrap(), &evidence) {
+        Verdict::Outdated => false,
+        Verdict::OneWitness(witness) => roles.contains_key(&witness),
+        Verdict::Current => true,
+    };
+    if goes_on {
         // This is refused if the key has left before a crash.
         let command = TeamCommand::Retire { heir: heir.me(), nick: String::new(), tips: Vec::new() };
         old.take(TeamInput::Command(command))?;

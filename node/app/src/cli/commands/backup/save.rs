@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use distchat_client::backup::record::{self, BackupRecord};
 use distchat_client::clock;
+use distchat_client::devices::old_key::RETIRING_FILE;
 use distchat_client::exit::{DAMAGED, Failure, NOTHING};
 use distchat_client::files::secrets::check_no_profile;
 use distchat_client::report::{BackupReport, Report};
@@ -120,6 +121,7 @@ impl Backup {
             reports.push(Report::Notice("the profile has no history, so the backup has none".to_owned()));
         }
         reports.extend(expiring_notice(&job.directory));
+        reports.extend(retiring_notice(&job.directory));
         Ok(reports)
     }
 
@@ -253,6 +255,16 @@ fn expiring_notice(profile: &Path) -> Option<Report> {
     Some(Report::Notice(text))
 }
 
+/// Warns if `retire` is not finished. Its file is left out: after a restore, `retire` must replace the key, and not resume. Blocks.
+fn retiring_notice(profile: &Path) -> Option<Report> {
+    if !profile.join(RETIRING_FILE).exists() {
+        return None;
+    }
+    let text = "`retire` is not finished, and this backup does not give back a team that still waits: keep your earlier \
+                backup, and make a new one afterwards";
+    Some(Report::Notice(text.to_owned()))
+}
+
 fn read_failure(path: &Path, error: &io::Error) -> Failure {
     Failure::unexpected(format!("{} cannot be read: {error}", path.display()))
 }
@@ -265,7 +277,7 @@ fn is_left_out(name: &Path) -> bool {
         return shared == Path::new("uploads") || ends_in(&["part", "wanted"]);
     }
     let name = name.to_string_lossy();
-    matches!(&*name, "lock" | "socket" | "notifications" | record::FILE)
+    matches!(&*name, "lock" | "socket" | "notifications" | record::FILE | RETIRING_FILE)
         || ["history.", "history-", "search.sqlite3", "distchat.log"].iter().any(|start| name.starts_with(start))
         || ends_in(&["tmp", "lock"])
 }

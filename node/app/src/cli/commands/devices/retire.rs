@@ -16,6 +16,7 @@ use distchat_client::catch_up;
 use distchat_client::devices::RETIRING;
 use distchat_client::devices::report::DeviceReport;
 use distchat_client::exit::{Failure, IN_USE};
+use distchat_client::private::former;
 use distchat_client::private::report::{PrivateReport, moved_on};
 use distchat_client::private::roll::Roll;
 use distchat_client::question::{Consent, Question};
@@ -29,12 +30,14 @@ use futures::future::join_all;
 use tokio::task::block_in_place;
 
 use super::retiring::{PendingRoom, Retiring};
+use super::teams::Caution;
 use crate::cli::commands::Context;
 
 /// Replace your key after a computer is lost or stolen.
 ///
 /// First close everything else that uses this profile. On a linked computer or after a restore, a member or the relay
-/// of each team must be online. Otherwise that team waits, the exit code is 7, and running this again finishes it.
+/// must be online for each team in which you are an admin or the owner. Otherwise that team waits, the exit code is 7,
+/// and running this again finishes it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Retire {
     /// When the computer was lost, such as 2026-03-01 or 2d; messages written with your old key since then are marked,
@@ -86,6 +89,8 @@ impl Retire {
         let old_profile = retiring.old_profile.clone();
         context.say_if_read(&Report::Device(DeviceReport::Retired { old, new, profile: old_profile.clone() })).await?;
 
+        let waited_before = retiring.waiting_teams().to_vec();
+        let mut awaiting_handover = Vec::new();
         let mut latest = BTreeMap::new();
         let mut failed = Vec::new();
         // Step 3, unless the user has deleted the old profile after an interruption.
@@ -93,9 +98,12 @@ impl Retire {
             context.client = start(context, old_profile.clone()).await?;
             spread_retirement(context).await?;
             latest = self.catch_up_all(context, retiring.rooms()).await?;
+            retiring.add_former_colleagues(former::list(&context.client, None).await);
+            let caution = self.caution(context);
             let old_config = with_profile(&config, old_profile);
-            let unfinished = Box::pin(super::teams::retire(context, old_config, config.clone(), self.force)).await?;
+            let unfinished = Box::pin(super::teams::retire(context, old_config, config.clone(), caution)).await?;
             block_in_place(|| retiring.set_waiting_teams(unfinished.waiting, &directory))?;
+            awaiting_handover = unfinished.awaiting_handover;
             failed.extend(unfinished.failure);
         } else if !retiring.waiting_teams().is_empty() {
             let teams = retiring.waiting_teams().join(", ");
@@ -113,7 +121,8 @@ impl Retire {
         // Step 4.
         context.client = start(context, config.profile.clone()).await?;
         spread_retirement(context).await?;
-        super::teams::report(context, old, retiring.waiting_teams()).await?;
+        super::teams::report(context, old, &awaiting_handover).await?;
+        retiring.add_former_colleagues(former::list(&context.client, None).await);
         failed.extend(Box::pin(self.replace_rooms(context, &mut retiring, latest, &directory)).await?);
         let is_finished = matches!(teams, TeamsOutcome::Left | TeamsOutcome::GivenUp);
         if is_finished {
@@ -121,13 +130,7 @@ impl Retire {
         }
 
         if is_resumed && is_finished {
-            let old = old.short();
-            let new = new.short();
-            let done = format!(
-                "the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this \
-                     again"
-            );
-            context.notice(done).await?;
+            context.notice(resumed_notice(&retiring, &waited_before, &teams)).await?;
         }
         context.policy.waiting.linger(&context.client).await;
         if matches!(teams, TeamsOutcome::Waiting) {
@@ -138,6 +141,16 @@ impl Retire {
             failed.push(advice);
         }
         if failed.is_empty() { Ok(()) } else { Err(Failure::unexpected(failed.join("; "))) }
+    }
+
+    fn caution(&self, context: &Context) -> Caution {
+        if self.force {
+            Caution::Force
+        } else if self.yes || !context.has_person() {
+            Caution::Warn
+        } else {
+            Caution::Ask
+        }
     }
 
     /// Steps 1 and 2, as far as they are not done. Returns what is left to do, and whether an earlier run had begun.
@@ -162,9 +175,10 @@ impl Retire {
             }
             None => {
                 let old = self.ask(context).await?;
+                let former_colleagues = former::list(&context.client, None).await;
                 context.client.shutdown().await;
                 let (new, rooms) = Box::pin(self.make_new_profile(context, config, &next)).await?;
-                block_in_place(|| Retiring::begin(old, new, rooms, directory, &next_directory))?
+                block_in_place(|| Retiring::begin(old, new, rooms, former_colleagues, directory, &next_directory))?
             }
         };
 
@@ -194,7 +208,7 @@ impl Retire {
                 ));
             }
             // If this room fails, the others must move on all the same.
-            if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), old).await? {
+            if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), retiring).await? {
                 failed.push(format!("{} ({problem})", still_readable_warning(&room, old)));
             }
             block_in_place(|| retiring.mark_room_done(directory))?;
@@ -327,12 +341,14 @@ impl Retire {
         room: &RoomName,
         invited: Vec<Person>,
         latest: Option<LatestRoom>,
-        old: AuthorId,
+        retiring: &Retiring,
     ) -> Result<Result<(), Problem>, Failure> {
+        let old = retiring.old;
         let roll = match members_to_invite(context, room, invited, latest, old).await {
             Ok(roll) => roll,
             Err(problem) => return Ok(Err(problem)),
         };
+        tell(context, former_colleagues_in(&roll, room, retiring)).await?;
         if !self.yes {
             tell(context, roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
@@ -388,6 +404,24 @@ async fn members_to_invite(
     let without_old_key = candidates.into_iter().filter(|(member, _)| member.author != old);
     // The node's list omits the removed, but the roll names them among those who stay behind.
     Ok(without_old_key.chain(removed).collect())
+}
+
+fn former_colleagues_in(roll: &Roll, room: &RoomName, retiring: &Retiring) -> Vec<PrivateReport> {
+    let found = roll.members.iter().filter_map(|member| retiring.former_colleague(member.author));
+    found.map(|known| PrivateReport::Former { known: Box::new(known.clone()), room: Some(room.clone()) }).collect()
+}
+
+/// Says that this run has only finished an earlier one.
+fn resumed_notice(retiring: &Retiring, waited_before: &[String], teams: &TeamsOutcome) -> String {
+    let old = retiring.old.short();
+    let new = retiring.new.short();
+    if waited_before.is_empty() {
+        return format!(
+            "the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this again"
+        );
+    }
+    let state = if matches!(teams, TeamsOutcome::Left) { "has left" } else { "may still be in" };
+    format!("done: your old key {state} {}. No further key was made, so yours is still {new}", waited_before.join(", "))
 }
 
 fn still_readable_warning(room: &RoomName, old: AuthorId) -> String {

@@ -7,7 +7,7 @@ use std::path::Path;
 use distchat_client::devices::old_key::RETIRING_FILE as FILE;
 use distchat_client::exit::Failure;
 use distchat_client::system::owner_only;
-use distchat_node::{AuthorId, Person, RoomName, inspect};
+use distchat_node::{Acquaintance, AuthorId, Person, RoomName, inspect};
 use serde::{Deserialize, Serialize};
 
 use super::aside::free_path;
@@ -27,6 +27,9 @@ pub(super) struct Retiring {
     /// The teams that the old key cannot leave yet. Front ends read this to remind the user. Each run tries all teams.
     #[serde(default)]
     teams: Vec<String>,
+    /// Who has left the user's teams. They are noted here because only a key that is in those teams can tell.
+    #[serde(default)]
+    former_colleagues: Vec<Acquaintance>,
 }
 
 /// A private room that has yet to move on.
@@ -82,6 +85,7 @@ impl Retiring {
         old: AuthorId,
         new: AuthorId,
         rooms: Vec<PendingRoom>,
+        former_colleagues: Vec<Acquaintance>,
         profile: &Path,
         next: &Path,
     ) -> Result<Self, Failure> {
@@ -89,7 +93,14 @@ impl Retiring {
             fs::copy(profile.join(ADDRESSES), next.join(ADDRESSES)).map_err(failed(next))?;
         }
         let old_profile = free_path(profile, "retired").file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let retiring = Self { old, new, old_profile, rooms: rooms.into_iter().rev().collect(), teams: Vec::new() };
+        let retiring = Self {
+            old,
+            new,
+            old_profile,
+            rooms: rooms.into_iter().rev().collect(),
+            teams: Vec::new(),
+            former_colleagues,
+        };
         retiring.write(next)?;
         Ok(retiring)
     }
@@ -111,6 +122,19 @@ impl Retiring {
     pub(super) fn mark_room_done(&mut self, profile: &Path) -> Result<(), Failure> {
         self.rooms.pop();
         self.write(profile)
+    }
+
+    pub(super) fn former_colleague(&self, author: AuthorId) -> Option<&Acquaintance> {
+        self.former_colleagues.iter().find(|known| known.person.author == author)
+    }
+
+    /// They are saved with the next change.
+    pub(super) fn add_former_colleagues(&mut self, found: Vec<Acquaintance>) {
+        for known in found {
+            if self.former_colleague(known.person.author).is_none() {
+                self.former_colleagues.push(known);
+            }
+        }
     }
 
     pub(super) fn waiting_teams(&self) -> &[String] {

@@ -1,37 +1,56 @@
 //! What `distchat retire` does in the user's teams.
 //!
 //! When the old key leaves a team, that undoes those of its removals and invitations which this computer does not know of.
-//! So a team *waits* until a linked or restored profile has heard from a member or the relay.
+//! So a team *waits* until an admin's linked or restored profile has heard from a member or the relay.
 
 use std::time::Duration;
 
+use distchat_client::devices::old_key;
 use distchat_client::exit::Failure;
+use distchat_client::private::report::person;
+use distchat_client::question::{Consent, Question};
 use distchat_client::team::sync;
-use distchat_node::{AuthorId, Builder, Config, DeviceError};
+use distchat_node::{AuthorId, Builder, Config, DeviceError, OutdatedTeam, Role};
 
 use crate::cli::commands::{Context, service};
 
 /// How long a linked or restored profile looks for members, unless `--linger` is longer.
 const MEMBER_WAIT: Duration = Duration::from_secs(10);
 
+/// What to do about a team that this computer may not have caught up with.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Caution {
+    /// If only one member has answered, ask the user about them.
+    Ask,
+    /// If only one member has answered, name them and go on. A small team has no second.
+    Warn,
+    /// Go on even if nobody has answered.
+    Force,
+}
+
 /// What is left to do in the teams.
 #[derive(Default)]
 pub(super) struct Unfinished {
     pub(super) waiting: Vec<String>,
+    /// The waiting teams that the old key owns. The new key needs no invitation to these.
+    pub(super) awaiting_handover: Vec<String>,
     pub(super) failure: Option<String>,
 }
 
-/// Shuts the old key's node down, and takes the key out of the teams that it has caught up with, or else of all if
-/// `is_forced`.
+/// Shuts the old key's node down, and takes the key out of the teams that need not wait.
 pub(super) async fn retire(
     context: &mut Context,
     old: Config,
     new: Config,
-    is_forced: bool,
+    caution: Caution,
 ) -> Result<Unfinished, Failure> {
     let teams = context.client.teams().await?;
     for team in &teams {
         sync::catch_up(&context.client, &team.name, context.args.linger).await?;
+        let files_warning = old_key::files_warning(&context.client, team).await;
+        if let Some(warning) = files_warning {
+            context.notice(warning).await?;
+        }
     }
     context.client.shutdown().await;
     if teams.is_empty() {
@@ -41,17 +60,17 @@ pub(super) async fn retire(
     // The next steps are methods of `Node`, which a client does not offer. So the node is started again without one.
     let builder = crate::cli::builder(&context.args).profile(old.profile.clone());
     let online = builder.start().await.map_err(DeviceError::from)?;
-    let mut waiting = online.teams().outdated(context.args.linger.max(MEMBER_WAIT)).await;
+    let outdated = online.teams().outdated(context.args.linger.max(MEMBER_WAIT)).await;
     online.shutdown().await;
-    if is_forced {
-        for name in std::mem::take(&mut waiting) {
-            let warning = format!(
-                "no member of {name} is online, so removals and invitations that you made on another device and that \
-                 are not known here will be undone: check `team members {name}` once one is"
-            );
-            context.notice(warning).await?;
+    let mut waiting = Vec::new();
+    for team in outdated.map_err(DeviceError::from)? {
+        let goes_on = decide(context, &team, caution).await?;
+        if !goes_on {
+            waiting.push(team.name);
         }
     }
+    let owned = teams.into_iter().filter(|team| team.role == Some(Role::Owner));
+    let awaiting_handover = owned.map(|team| team.name).filter(|name| waiting.contains(name)).collect();
 
     // Leaving a team names the old key's last messages in each room, to mark them as genuine. But the disappearing ones
     // have moved to the new profile. Online, the old node would take its emptied rooms for complete, and name none of them.
@@ -61,7 +80,33 @@ pub(super) async fn retire(
     let result = old.teams().retire_except(&new, &waiting).await;
     tokio::join!(old.shutdown(), new.shutdown());
     let failure = result.err().map(|error| format!("the old key may still be in a team: {error}"));
-    Ok(Unfinished { waiting, failure })
+    Ok(Unfinished { waiting, awaiting_handover, failure })
+}
+
+/// Asks or warns the user, and returns whether the old key leaves the team all the same.
+async fn decide(context: &mut Context, team: &OutdatedTeam, caution: Caution) -> Result<bool, Failure> {
+    let name = &team.name;
+    let witness = team.witness.as_ref().map(person);
+    let warning = match (witness, caution) {
+        (None, Caution::Ask | Caution::Warn) => return Ok(false),
+        (None, Caution::Force) => format!(
+            "no member of {name} is online, so removals and invitations that you made on another device and that are \
+             not known here will be undone: check `team members {name}` once one is"
+        ),
+        (Some(witness), Caution::Ask) => {
+            let text = format!(
+                "in {name}, only {witness} has answered. Going on undoes any removal or invitation of yours that they \
+                 have missed, even their own removal. Are they still a member, and up to date?"
+            );
+            return context.agrees(&Question::yes_or_no(text, Consent::Required)).await;
+        }
+        (Some(witness), Caution::Warn | Caution::Force) => format!(
+            "in {name}, only {witness} has answered, so any removal or invitation of yours that they have missed is \
+             undone, even their own removal: check that `team members {name}` lists the right people"
+        ),
+    };
+    context.notice(warning).await?;
+    Ok(true)
 }
 
 /// Says why teams wait, and how to go on.
@@ -76,18 +121,20 @@ pub(super) fn waiting_advice(context: &Context, waiting: &[String]) -> String {
 }
 
 /// Gives the new key's node time to tell the members, and says what is left to do.
-pub(super) async fn report(context: &mut Context, old: AuthorId, waiting: &[String]) -> Result<(), Failure> {
+pub(super) async fn report(context: &mut Context, old: AuthorId, awaiting_handover: &[String]) -> Result<(), Failure> {
     let new = context.client.author();
     for name in context.client.teams().await?.into_iter().map(|team| team.name) {
-        if waiting.contains(&name) {
+        if awaiting_handover.contains(&name) {
             continue;
         }
         let team = sync::wait(&context.client, &name, context.args.linger).await?;
         let advice = match team.role {
             // Only an owner's role passes to the new key.
-            Some(_) => format!(
+            Some(Role::Owner) => format!(
                 "your new key owns {name}: leave distchat running until `team members {name}` shows that all have heard, and check who is listed"
             ),
+            // The new key has joined while the team waited.
+            Some(_) => continue,
             None => format!(
                 "your new key is not in {name}: ask an admin to check that {} is gone, and to run `team invite {name} {new}`",
                 old.short()
