@@ -85,7 +85,7 @@ pub(crate) enum KindRole {
     Topic,
     /// The name that people see for a team's room.
     Title,
-    /// An envelope, an invitation, or news of a move or a relay. The node's courier acts on these.
+    /// An envelope, an invitation, or news of a move or a relay. Its arrival wakes the node's courier.
     Mail,
     /// Something for the author's other devices.
     Decision,

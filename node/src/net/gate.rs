@@ -40,7 +40,7 @@ pub(crate) enum Guard {
     Public,
     /// A room that has a successor holds back all peers, because the removed members still know its name.
     Earlier,
-    /// A team's room holds back all peers that have not confirmed its epoch as members: see [`Clearances`].
+    /// A team's room holds back all peers that are not inside the team. A stale peer is still inside: see [`Clearances`].
     Team(TeamId),
 }
 

@@ -15,7 +15,8 @@
 //! * A *handle* is the number that a room gets when it joins. Each node has its own numbers: the methods of [`Network`] take
 //!   this node's, while a request carries those of the peer that it goes to.
 //! * A room's *inbox* is its queue of [`NetInput`]s. It has nothing to do with the user's inbox.
-//! * A peer *enters* a room by proving that it knows the room. It is then a *member*, and until then a *stranger*.
+//! * A peer *enters* a room by proving that it knows the room. It is then a *member*, and until then a *stranger*. In a
+//!   conversation that the user has not accepted, it stays a stranger.
 //! * A *hello* is the sync request that compares fingerprints. One hello can serve several rooms.
 //! * A *member record* is a node's signed statement that it is in a room, with its nick and addresses.
 //! * The *reception* answers the peers that try to enter a room that is not open here: see [`pins`].

@@ -43,8 +43,8 @@ pub(super) struct RoomReader<'a> {
 }
 
 impl RoomReader<'_> {
-    /// Whether an edit, a retraction, a reaction, a pin, a hide or a topic counts. In a team's room, that of a non-member does
-    /// not.
+    /// Whether an edit, a retraction, a reaction, a pin, a hide or a topic counts. In a team's room, it does only if its
+    /// author is a member, or was one when they wrote it.
     pub(super) fn has_effect(&self, author: distchat_crdt::AuthorId, key: Key, seq: u64) -> bool {
         self.filter.as_ref().is_none_or(|filter| filter(author, key.time, seq))
     }

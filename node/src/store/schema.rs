@@ -17,7 +17,7 @@ use crate::util::private;
 const APPLICATION: i64 = 0x4443_6874;
 
 /// One script for each version, in order. A script that was released is never edited; changes go into a new one. No two
-/// versions have the same tables, so [`version_of`] can recognise one whose number was damaged.
+/// versions have the same schema, so [`version_of`] can recognise one whose number was damaged.
 ///
 /// The numbers in the scripts:
 ///

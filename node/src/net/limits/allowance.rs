@@ -36,8 +36,8 @@ const FUND: Rate = Rate { burst: 2 * 1024 * 1024, per_second: 64 * 1024 };
 /// How many addresses have a fund of their own.
 const MAX_FUNDS: usize = 1024;
 
-// The least lengths of the parts of a request in CBOR, in bytes. An overhead is what surrounds the contents of variable
-// length.
+// Low estimates of the lengths of a request's parts in CBOR, in bytes. An overhead is what surrounds the contents of
+// variable length.
 const ENTER_LEN: usize = 160;
 const KEY_LEN: usize = 36;
 const HELLO_OVERHEAD: usize = 12;

@@ -4,7 +4,7 @@
 //!
 //! * TCP keepalive, if the other host is gone. It is used only on Linux.
 //! * [`SocketTimeout`], if nothing arrives for too long, or the socket accepts no data.
-//! * [`Teardown`], if this node knows that either end's address has changed.
+//! * [`Teardown`], if this node knows that it is dead, as after a change of address. It also cuts off an expelled peer.
 //! * [`StreamTimeout`], if the peer is alive but does not read one of the streams.
 
 pub(super) mod frames;
@@ -130,7 +130,7 @@ fn direct(
     let both = OrTransport::new(quic, tcp).map(move |output, _| match output {
         // Circuits go only over TCP, so QUIC needs no exception for relays.
         Either::Left((peer, quic)) => (peer, StreamMuxerBox::new(StreamTimeout::new(quic, Arc::clone(&counting)))),
-        // Each stream of a relay link is a circuit. If one stalled, `StreamTimeout` would end all the others, too.
+        // Each circuit is a stream of a relay link. If one stalled, `StreamTimeout` would end all the others, too.
         Either::Right((peer, yamux)) if is_relay_link(&peer) => (peer, StreamMuxerBox::new(yamux)),
         Either::Right((peer, yamux)) => (peer, StreamMuxerBox::new(StreamTimeout::new(yamux, Arc::clone(&counting)))),
     });

@@ -73,7 +73,7 @@ impl Node {
         Ok(names)
     }
 
-    /// Posts the retirement. Returns the rooms that have got it, without the conversations.
+    /// Posts the retirement. Returns the rooms, even those that have refused it, but no conversations.
     async fn announce_retirement(&self, new_key: &dyn Signer, until: Timestamp) -> Result<Vec<Room>, RoomError> {
         let mut rooms = Vec::new();
         for name in self.rooms_to_tell().await? {

@@ -203,7 +203,7 @@ fn checked_entries(dir: &Path, user: u32) -> Result<Vec<(PathBuf, Metadata)>, Re
     Ok(contents)
 }
 
-/// New files are for their owner only. Opening follows no symbolic link, and does not block on a pipe.
+/// New files are for their owner only. Opening fails if the file is a symbolic link, and does not block on a pipe.
 pub(super) fn restrict(options: &mut OpenOptions) {
     options.mode(0o600).custom_flags((OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed());
 }

@@ -160,7 +160,8 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Returns the history's owner. If it has none yet, records `own` as the owner, and returns `None`.
+/// Returns the history's owner: the recorded one, or else the author of the messages marked as own. If none is recorded,
+/// records `own`, unless those messages show another owner.
 fn read_or_set_owner(conn: &Connection, own: AuthorId) -> Result<Option<AuthorId>, StoreError> {
     let kept = conn.query_row("SELECT author FROM owner", [], |row| row.get(0).map(AuthorId));
     if let Some(owner) = kept.optional()? {
