@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{Chat, Machine, Mark, PATIENCE, is};
+use distchat_tests::{Chat, Finished, Launch, Machine, Mark, PATIENCE, is};
 use serde_json::Value;
 
 /// Returns a lock for tests that keep the whole computer busy, so that only one of them runs at a time.
@@ -75,4 +75,31 @@ pub(crate) fn talk(one: &Chat, other: &Chat, about: &str) {
         // Only the ids are compared, because the author's nick may arrive after the message.
         assert_eq!(sent.id, received.id);
     }
+}
+
+/// Waits for something that no event reports.
+#[track_caller]
+pub(crate) fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !is_so() {
+        assert!(start.elapsed() < PATIENCE, "{what}");
+        thread::sleep(Duration::from_millis(20));
+    }
+}
+
+/// Waits until a chat's current room has all that came before the messages it shows, such as their authors' names.
+pub(crate) fn wait_complete(chat: &Chat) {
+    ask_until(chat, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
+}
+
+/// Runs a command that must succeed, and returns the objects that it prints.
+#[track_caller]
+pub(crate) fn run(launch: &Launch, command: &[&str]) -> Vec<Value> {
+    objects(&launch.clone().without_rooms().options(command).run(b""))
+}
+
+#[track_caller]
+pub(crate) fn objects(finished: &Finished) -> Vec<Value> {
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    finished.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect()
 }

@@ -21,6 +21,7 @@ use std::{
 use distchat_tests::{Chat, Finished, Launch, PATIENCE, is};
 use serde_json::Value;
 
+pub(crate) use crate::common::eventually;
 use crate::private::run;
 
 /// More than is fetched unasked.
@@ -138,14 +139,4 @@ fn copies(launch: &Launch) -> Vec<PathBuf> {
         }
     }
     paths
-}
-
-/// Waits for something that no event reports.
-#[track_caller]
-pub(crate) fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
-    let start = std::time::Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what}");
-        std::thread::sleep(std::time::Duration::from_millis(20));
-    }
 }

@@ -1,6 +1,6 @@
 //! The daemon's notifications on a desktop that is late, or missing.
 
-use std::{env, fs, process::Command, time::Instant};
+use std::{env, fs, process::Command};
 
 use distchat_tests::{Chat, Machine, PATIENCE, clock::Clock, skip};
 use serde_json::json;
@@ -83,7 +83,6 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
     wait_lines(&file("refused"), 1);
     ann.stop();
     daemon.stop();
-    let restarted = Instant::now();
     daemon.restart();
     fs::write(file("ready"), "").unwrap();
     assert_eq!(wait_lines(&file("shown"), 1), ["bob in general"]);
@@ -94,19 +93,14 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
     }
     eventually("a restart would repeat nothing", || spooled().is_empty());
 
-    // On a slow machine, the sender's minute may be over already. Nothing has to wait then.
-    let is_minute_over = || restarted.elapsed().as_secs() >= 60;
     let say_beyond_limit = |text: &str| {
         let id = bob.say_and_wait(text).id;
         let waits_alone = || matches!(&spooled()[..], [key] if key.ends_with(id.as_str()));
-        eventually("only the newest waits", || waits_alone() || is_minute_over());
+        eventually("only the newest waits", waits_alone);
         id
     };
     say_beyond_limit("@ann number 4");
     let newest = say_beyond_limit("@ann number 5");
-    if is_minute_over() {
-        return;
-    }
     ask(&launch, "inbox-mark", json!({"room": "general", "key": newest, "unread": false}));
     clock.set("+1m");
     assert_eq!(wait_lines(&file("shown"), 4)[3..], ["bob in general (several messages)"]);

@@ -17,20 +17,10 @@ mod warnings;
 
 use std::sync::Arc;
 
-use distchat_tests::{Chat, Finished, Launch, PATIENCE, is, is_message};
+use distchat_tests::{Chat, Launch, PATIENCE, is, is_message};
 use serde_json::Value;
 
-/// Runs a command that must succeed, and returns the objects that it prints.
-#[track_caller]
-pub(crate) fn run(launch: &Launch, command: &[&str]) -> Vec<Value> {
-    objects(&launch.clone().without_rooms().options(command).run(b""))
-}
-
-#[track_caller]
-fn objects(finished: &Finished) -> Vec<Value> {
-    assert_eq!(finished.code, Some(0), "{finished:?}");
-    finished.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect()
-}
+pub(crate) use crate::common::{objects, run, wait_complete};
 
 /// Returns the texts of a room's history.
 #[track_caller]
@@ -64,11 +54,6 @@ pub(crate) fn greet(chats: &[&Chat]) {
         }
         wait_complete(chat);
     }
-}
-
-/// Waits until a chat's current room has all that came before the messages it shows, such as their authors' names.
-pub(crate) fn wait_complete(chat: &Chat) {
-    crate::common::ask_until(chat, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
 }
 
 /// Returns the invitation to a private room.

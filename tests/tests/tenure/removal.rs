@@ -57,14 +57,14 @@ fn removal_names_the_files_at_risk_and_fetches_them_on_request() {
     let before_leaving = eve.ask("/team leave acme", "error").to_string();
     let before_removal = run_plain(ann.launch(), &["team", "remove", "acme", "eve"], "n\n", 2);
     for (question, advice) in [(&before_leaving, "unless a colleague"), (&before_removal, "--fetch")] {
-        // The program does not wait for a stalled machine, and then says that its list is not exact.
-        if question.contains("could not check who has the files of acme/general") {
-            continue;
-        }
         assert_has(question, "plans.bin (8.0 MB) in acme/general");
         assert_has(question, advice);
-        assert!(!question.contains("copied.bin"), "{question}");
     }
+    // A question does not wait long for Bob's word that he has a copy.
+    eventually("Bob's copy counts", || {
+        let question = run_plain(ann.launch(), &["team", "remove", "acme", "eve"], "n\n", 2);
+        question.contains("plans.bin") && !question.contains("copied.bin")
+    });
 
     assert_has(&run_plain(ann.launch(), &["team", "remove", "acme", "eve", "--fetch"], "y\n", 0), "you removed eve");
     drop(eve);

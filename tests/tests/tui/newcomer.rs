@@ -5,10 +5,7 @@ use std::collections::BTreeSet;
 use distchat_tests::{Chat, Key, Machine, Screen, Terminal, binary::workspace, skip};
 
 use super::{SIZE, bar, enter, sit, wait_company, wait_room, wait_typed, write_down};
-use crate::{
-    files::eventually,
-    private::{run, wait_complete},
-};
+use crate::common::{eventually, run, wait_complete};
 
 /// Waits for a message in the reader's current room, and returns its author's nick, which may arrive after it.
 fn nick_of(reader: &Chat, text: &str) -> String {
@@ -254,7 +251,7 @@ fn colleagues_who_type_the_commands_of_a_team_get_their_login_names() {
     let _online = ana.clone().start();
     type_command(&bo, &["accept", invitation["invitation"].as_str().unwrap()], "you appear as bo");
     let _online = bo.start();
-    crate::files::eventually("bo is a member by name", || {
+    eventually("bo is a member by name", || {
         let members = serde_json::Value::from(run(&ana, &["team", "members", "acme"])).to_string();
         members.contains(r#""bo""#) && members.contains(r#""ana""#)
     });

@@ -3,7 +3,7 @@
 use distchat_tests::{Chat, Key, Machine, Modifier, Terminal};
 
 use super::{SIZE, bar, click, enter, sit, wait_company, wait_gone, wait_room, wait_texts};
-use crate::private::wait_complete;
+use crate::common::wait_complete;
 
 /// Ann at a terminal and bob with a pipe, both in two rooms; she looks at the first, he talks in the second.
 fn pair() -> (Terminal, Chat) {
