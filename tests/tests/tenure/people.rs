@@ -81,7 +81,8 @@ fn name_of_a_removed_member_is_refused_before_the_new_one_has_joined() {
     let assert_refused = |newcomer: &str, fact: &str| {
         let refusal = run_plain(ann.launch(), &by_name, "", 2);
         assert_has(&refusal, &format!("cy ({}) {LEFT}", &old.author()[..8]));
-        assert_has(&refusal, &format!("({}) {fact}", &newcomer[..8]));
+        let description = refusal.split("; ").find(|part| part.contains(&newcomer[..8])).expect(&refusal);
+        assert_has(description, fact);
     };
     let invited = private::author(&machine.chat("invited"));
     ann.ask(&format!("/team invite acme {invited}"), "team_invitation_sent");

@@ -153,7 +153,7 @@ pub enum TeamAction {
         /// The room with the message, such as acme/dev
         #[arg(value_name = "TEAM/ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
-        /// The message's id as `history --json` prints it, or at least the first 8 digits
+        /// The message's id from the JSON output of `history`, or at least the first 8 digits
         #[arg(long, value_name = "ID", value_parser = units::message_id)]
         id: String,
         /// Show the message again

@@ -200,9 +200,14 @@ impl Verb {
             // The node may have learnt only during the command that the user was removed.
             warnings::check_membership(&context.client, room).await?;
         }
-        // `send --lines` may never end, so its outbox warns while it runs.
-        let posts_once = matches!(self, Self::Send(send::Send { lines: false, .. }) | Self::Share(_) | Self::Line(_));
-        if posts_once && let Some(room) = written_room {
+        let posted_in = match self {
+            // `send --lines` may never end, so its outbox warns while it runs.
+            Self::Send(send) if !send.lines => Some(&send.target),
+            Self::Share(share) => Some(&share.target),
+            Self::Line(_) => written_room,
+            _ => None,
+        };
+        if let Some(room) = posted_in {
             context.warn_of_readers(room).await?;
         }
         // Alerts are what a chat shows about a room, such as a waiting stranger. These two commands are about them already.
