@@ -24,8 +24,6 @@ pub(super) enum Bug {
     ServesImport,
     /// A restored profile hands its team over without having heard from a member.
     RetiresUnheard,
-    /// A member copies an admin's retirement without having heard from the others.
-    CopiesUnheard,
 }
 
 #[cfg(test)]

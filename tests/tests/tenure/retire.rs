@@ -30,6 +30,18 @@ fn join(newcomer: &Chat, admin: &Chat) {
     newcomer.ask(&format!("/accept {}", invite(admin)), "joined");
 }
 
+/// Repeats `retire` as a person who does not vouch for Bob, the only member online.
+#[cfg(unix)]
+fn doubt_lone_witness(launch: &Launch) {
+    let command = launch.clone().without_rooms().plain().options(["retire"]);
+    let mut terminal = distchat_tests::Terminal::start_typed(command, (300, 40));
+    let screen = terminal.wait_text("[y/N]");
+    assert!(screen.contains("in acme, only bob"), "{screen}");
+    terminal.type_text("n");
+    terminal.key(distchat_tests::Key::Enter);
+    assert_eq!(terminal.wait_exit(), Some(WAITING));
+}
+
 /// Waits until a profile lists exactly this owner and these other members.
 #[track_caller]
 fn wait_roster(launch: &Launch, owner: &str, others: &[String]) {
@@ -108,6 +120,9 @@ fn backup_from_before_the_first_message_hands_the_team_over() {
     // The backup knows of no member but Ann.
     lose_and_restore(&launch);
     run_plain(&launch, &["retire", "--yes"], "", WAITING);
+    bob.restart();
+    #[cfg(unix)]
+    doubt_lone_witness(&launch);
 
     // This is the file as an interrupted run of 0.6 leaves it.
     let path = launch.profile_dir().join("retiring.json");
@@ -116,7 +131,6 @@ fn backup_from_before_the_first_message_hands_the_team_over() {
     fs::write(path, released.to_string()).unwrap();
 
     let new = author(&launch);
-    bob.restart();
     assert_has(&run_plain(&launch, &["retire", "--yes"], "", 0), "in acme, only bob");
     ann.restart();
     wait_roster(bob.launch(), &new, &[bob.author()]);
@@ -133,6 +147,7 @@ fn member_goes_on_with_warnings_and_admin_waits() {
     create_team(&[&ann, &bob, &dan, &eve], "");
     ann.ask("/team admin acme bob", "team_changed");
     ask_until(&bob, "/team", "teams", |list| list["teams"][0]["role"] == "admin");
+    run(bob.launch(), &["send", GENERAL, "hello"]);
     run(dan.launch(), &["private", "plans"]);
     run(dan.launch(), &["send", "p/plans", "hello"]);
     run(dan.launch(), &["invite", "p/plans", &eve.author()]);
@@ -154,14 +169,32 @@ fn member_goes_on_with_warnings_and_admin_waits() {
     assert_has(&said, "large.bin (8.0 MB) in acme/general");
     assert!(get(&machine.chat("dan-retired"), GENERAL, "large.bin") == content);
 
-    assert_has(&run_plain(bob.launch(), &["retire", "--yes"], "", WAITING), "team invite acme");
+    let said = run_plain(bob.launch(), &["retire", "--yes"], "", WAITING);
+    assert_has(&said, "you are an admin of acme");
+    assert_has(&said, "team invite acme");
+    let path = bob.launch().profile_dir().join("retiring.json");
+    let waiting_file = fs::read(&path).unwrap();
     let is_reminded = |launch: &Launch| run_plain(launch, &["team"], "", 0).contains("may still be in acme");
     assert!(is_reminded(bob.launch()));
+
+    // Ann shuts the key out as soon as she hears of it, with no other member to ask.
     ann.restart();
-    ann.ask(&format!("/team remove acme {old_admin} --yes"), "team_removed");
+    let mut retired = machine.chat("bob-retired").start();
+    ask_until(&ann, "/team members acme", "team_members", |list| {
+        list["members"].as_array().unwrap().iter().all(|member| member["author"] != old_admin)
+    });
+    retired.stop();
     bob.restart();
     join(&bob, &ann);
     assert!(!is_reminded(bob.launch()));
+    assert!(!path.exists());
+
+    // The next loss gets a third key, even if no reminder has deleted the file.
+    bob.stop();
+    let second = author(bob.launch());
+    fs::write(&path, waiting_file).unwrap();
+    run_plain(bob.launch(), &["retire", "--yes"], "", 0);
+    assert_ne!(author(bob.launch()), second);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use distchat_node::{AuthorId, Config, Team};
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use tokio::task::spawn_blocking;
 
 use crate::rpc::Client;
@@ -22,24 +23,51 @@ const MAX_PROFILE_NAME: usize = 64;
 #[derive(Deserialize)]
 struct Pending {
     old: AuthorId,
+    rooms: Vec<IgnoredAny>,
     #[serde(default)]
     teams: Vec<String>,
 }
 
-/// Says how to finish `retire`, if it waits for a team.
+impl Pending {
+    /// Also returns `None` if the file cannot be read, which `retire` itself reports.
+    async fn read(node: &Client) -> Option<Self> {
+        let path = node.directory()?.join(RETIRING_FILE);
+        let bytes = spawn_blocking(move || fs::read(path)).await.ok()?.ok()?;
+        serde_json::from_slice(&bytes).ok()
+    }
+
+    async fn waiting_teams(&self, node: &Client) -> Vec<String> {
+        let mut waiting = Vec::new();
+        for name in &self.teams {
+            let is_done = node.team(name.clone()).await.is_ok_and(|team| is_known_to_lack(&team, self.old));
+            if !is_done {
+                waiting.push(name.clone());
+            }
+        }
+        waiting
+    }
+}
+
+/// Whether `retire` has waited only for teams, and their members have taken the old key out since.
+pub async fn is_finished_by_others(node: &Client) -> bool {
+    let Some(pending) = Pending::read(node).await else { return false };
+    let has_only_teams = pending.rooms.is_empty() && !pending.teams.is_empty();
+    has_only_teams && pending.waiting_teams(node).await.is_empty()
+}
+
+/// Says how to finish `retire`, if it waits for a team. Deletes [`RETIRING_FILE`] once others have finished it.
 pub async fn teams_reminder(node: &Client) -> Option<String> {
     let directory = node.directory()?;
-    let path = directory.join(RETIRING_FILE);
-    // `retire` itself reports a file that cannot be read.
-    let bytes = spawn_blocking(move || fs::read(path)).await.ok()?.ok()?;
-    let Pending { old, teams } = serde_json::from_slice(&bytes).ok()?;
-    let mut waiting = Vec::new();
-    for name in teams {
-        let is_done = node.team(name.clone()).await.is_ok_and(|team| is_known_to_lack(&team, old));
-        if !is_done {
-            waiting.push(name);
+    if is_finished_by_others(node).await {
+        let path = directory.join(RETIRING_FILE);
+        let deleted = spawn_blocking(move || fs::remove_file(path)).await.ok()?;
+        if let Err(error) = deleted {
+            tracing::warn!(%error, "the file of a finished retirement stays until the next check");
         }
+        return None;
     }
+    let pending = Pending::read(node).await?;
+    let waiting = pending.waiting_teams(node).await;
     if waiting.is_empty() {
         return None;
     }
@@ -76,13 +104,18 @@ pub async fn messages_hint(node: &Client) -> Option<String> {
     ))
 }
 
-/// Names the files that a team loses with the key of the node `old`, and says how to share them again.
-pub async fn files_warning(old: &Client, team: &Team) -> Option<String> {
-    let at_risk = files::survey(old, team, &[old.author()]).await.at_risk;
+/// Names the files that a team loses with the key of the node `old`, and the rooms that could not be checked.
+pub async fn files_warnings(old: &Client, team: &Team) -> Vec<String> {
+    let survey = files::survey(old, team, &[old.author()]).await;
+    let lost = lost_files_warning(old, team, &survey.at_risk);
+    lost.into_iter().chain(survey.unchecked_notice()).collect()
+}
+
+fn lost_files_warning(old: &Client, team: &Team, at_risk: &[files::FileAtRisk]) -> Option<String> {
     if at_risk.is_empty() {
         return None;
     }
-    let names = files::names(&at_risk);
+    let names = files::names(at_risk);
     let options = profile_options(old.directory()?)?;
     Some(format!(
         "without your old key, {} lacks these files of yours, unless a colleague has downloaded them: {names}. Save those \

@@ -61,8 +61,7 @@ fn invariants_of_teams_hold() {
 #[test]
 fn retiring_from_an_old_backup_undoes_nothing() {
     run_seeds(teams::retiring::run);
-    let bugs = [Bug::RetiresUnheard, Bug::CopiesUnheard];
-    catch(teams::retiring::run, &bugs.map(|bug| (bug, "changes are undone")));
+    catch(teams::retiring::run, &[(Bug::RetiresUnheard, "changes are undone")]);
 }
 
 /// An admin who is out meets others who are out, and somebody whose join is void has a second device.

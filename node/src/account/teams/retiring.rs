@@ -1,11 +1,11 @@
 //! Decides whether a retired key may leave a team yet.
 //!
-//! A leave, a handover or a copied retirement voids all entries of that key that are not its ancestors. So whoever may lack
+//! A leave or a handover voids all entries of that key that are not its ancestors. So whoever may lack
 //! some of an admin's must first get the roster from the relay, or from *witnesses*: members who have nothing to add to it.
 
 use std::collections::BTreeSet;
 
-use distchat_crdt::{AuthorId, team::Role};
+use distchat_crdt::AuthorId;
 
 use super::{TeamRecord, greetings, has_admin_rights};
 use crate::{
@@ -25,7 +25,7 @@ pub(crate) struct Evidence {
 pub(crate) enum Verdict {
     /// Leaving may undo what the user has done elsewhere.
     Outdated,
-    /// Only this member has answered, who may have been removed without knowing it.
+    /// Only this member has answered, who may have been away, or removed without knowing it.
     OneWitness(AuthorId),
     /// The key may leave.
     Current,
@@ -50,32 +50,20 @@ pub(crate) fn judge(account: &Account, record: &TeamRecord, evidence: &Evidence)
     if !may_have_acted_elsewhere {
         return Verdict::Current;
     }
-    weigh(record, evidence, &[account.me])
+    weigh(record, evidence, account.me)
 }
 
-/// Whether the roster here is new enough to copy another member's retirement into it.
-pub(crate) fn may_copy(record: &TeamRecord, me: AuthorId, retired: AuthorId, evidence: &Evidence) -> bool {
-    let team = record.team();
-    if !has_admin_rights(team.role(retired)) || Bug::CopiesUnheard.is_planted() {
-        return true;
-    }
-    // The retired key is no witness: it may run on an old backup.
-    let parties = [me, retired];
-    let has_nobody_to_ask = team.members.keys().all(|member| parties.contains(member));
-    has_nobody_to_ask || weigh(record, evidence, &parties) == Verdict::Current
-}
-
-/// The mailbox is enough, and so are two members, or the owner, whom nobody can remove. The `parties` do not count.
-fn weigh(record: &TeamRecord, evidence: &Evidence, parties: &[AuthorId]) -> Verdict {
+/// The mailbox is enough, and so are two other members. The owner alone is not: they may have been away like anybody.
+fn weigh(record: &TeamRecord, evidence: &Evidence, me: AuthorId) -> Verdict {
     if evidence.is_mailbox_fetched {
         return Verdict::Current;
     }
     let team = record.team();
-    let counts = |witness: &AuthorId| !parties.contains(witness) && team.members.contains_key(witness);
+    let counts = |witness: &AuthorId| *witness != me && team.members.contains_key(witness);
     let witnesses: Vec<AuthorId> = evidence.witnesses.iter().copied().filter(counts).collect();
     match witnesses[..] {
         [] => Verdict::Outdated,
-        [only] if team.role(only) != Some(Role::Owner) => Verdict::OneWitness(only),
+        [only] => Verdict::OneWitness(only),
         _ => Verdict::Current,
     }
 }

@@ -17,13 +17,10 @@ use super::{links::Links, tips::TipReader};
 use crate::{
     account::{
         Account, AccountInput,
-        teams::{
-            TeamInput, TeamRecord,
-            retiring::{self, Evidence},
-        },
+        teams::{TeamInput, TeamRecord},
     },
     model::error::RoomError,
-    node::{account_file::AccountFile, private::relays::RosterMail, wiring::Wiring},
+    node::{account_file::AccountFile, wiring::Wiring},
     room::Retirements,
     store::Store,
 };
@@ -32,7 +29,6 @@ pub(super) struct Bookkeeper {
     /// The entries that the history has.
     copied: Mutex<BTreeMap<TeamId, BTreeSet<EntryId>>>,
     links: Arc<Links>,
-    rosters: Arc<RosterMail>,
     tips: Arc<TipReader>,
     account: Arc<AccountFile>,
     store: Store,
@@ -41,11 +37,10 @@ pub(super) struct Bookkeeper {
 }
 
 impl Bookkeeper {
-    pub(super) fn new(wiring: &Wiring, links: &Arc<Links>, rosters: &Arc<RosterMail>, tips: &Arc<TipReader>) -> Self {
+    pub(super) fn new(wiring: &Wiring, links: &Arc<Links>, tips: &Arc<TipReader>) -> Self {
         Self {
             copied: Mutex::default(),
             links: links.clone(),
-            rosters: rosters.clone(),
             tips: tips.clone(),
             account: wiring.account.clone(),
             store: wiring.shared.store.clone(),
@@ -106,10 +101,11 @@ impl Bookkeeper {
     }
 
     /// Copies members' retirements into the roster, where they count as leaving. The owner's key stays until the owner
-    /// has handed over the team. Returns whether an admin's retirement waits until this node has heard from the team.
-    pub(super) async fn copy_retirements(&self, team: &TeamRecord) -> Result<bool, RoomError> {
+    /// has handed over the team.
+    ///
+    /// A copy voids the key's entries that this node lacks. It does not wait for them, since a thief reads until it is made.
+    pub(super) async fn copy_retirements(&self, team: &TeamRecord) -> Result<(), RoomError> {
         let me = self.account.me();
-        let mut is_waiting = false;
         for retirement in self.retirements.all() {
             let author = retirement.author;
             let is_below_owner = team.team().role(author).is_some_and(|role| role < Role::Owner);
@@ -117,23 +113,11 @@ impl Bookkeeper {
             if !is_due {
                 continue;
             }
-            if !retiring::may_copy(team, me, author, &self.evidence(team)) {
-                is_waiting = true;
-                continue;
-            }
             let Some(message) = self.harmless_retirement(team.id(), author).await? else { continue };
             let tips = self.tips.read(team, &[author], message.time()).await?;
             self.account.note(AccountInput::Team(team.id(), TeamInput::Retired(message, tips))).await?;
         }
-        Ok(is_waiting)
-    }
-
-    /// Only the witnesses who are in sync now count, because this node may have been cut off for weeks since it met the others.
-    fn evidence(&self, team: &TeamRecord) -> Evidence {
-        let in_sync = self.links.members_in_sync(team);
-        let mut witnesses = self.links.witnesses(team.id());
-        witnesses.retain(|witness| in_sync.contains(witness));
-        Evidence { witnesses, is_mailbox_fetched: self.rosters.is_fetched(team.id()) }
+        Ok(())
     }
 
     /// Finds a valid retirement that was posted in a public room, or in one of this team. Any other must stay out of

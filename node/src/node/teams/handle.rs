@@ -392,7 +392,7 @@ impl Teams {
     }
 
     /// Returns the teams in which [`Teams::retire`] may undo what the user has done as an admin on another device, or after a
-    /// backup. A linked or restored profile first waits up to `patience` to hear from the owner, two members or the relay.
+    /// backup. A linked or restored profile first waits up to `patience` to hear from two members or the relay.
     ///
     /// # Errors
     /// As for [`Teams::list`].

@@ -45,7 +45,7 @@ impl TeamDriver {
         let links = Arc::new(Links::default());
         let tips = Arc::new(TipReader::new(wiring));
         let exchange = Arc::new(Exchange::new(wiring, requests, &links, relays.rosters()));
-        let bookkeeper = Arc::new(Bookkeeper::new(wiring, &links, relays.rosters(), &tips));
+        let bookkeeper = Arc::new(Bookkeeper::new(wiring, &links, &tips));
         let news = Arc::new(News::new(wiring, &bookkeeper, upkeep));
         Self { links, tips, exchange, bookkeeper, news, events: wiring.shared.events.clone() }
     }

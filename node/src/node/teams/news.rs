@@ -21,7 +21,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// The pause between two rounds, and after one that has failed or has left work.
+/// The pause between two rounds, and after one that has failed.
 const PAUSE: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(5);
 
@@ -73,7 +73,6 @@ impl News {
             let mut result = copied.and(noted);
             let account = self.account.read();
             let mut is_reported = true;
-            let mut is_retirement_waiting = false;
             for team in account.teams.iter() {
                 let before = reported.teams.get(team.id());
                 let inside = self.account.clearances().authors_inside(team.id());
@@ -90,10 +89,8 @@ impl News {
                 if inside_before != inside || before != Some(team) {
                     self.events.emit(Update::Team { team: team.alias.clone(), event: None });
                 }
-                match Box::pin(self.bookkeeper.copy_retirements(team)).await {
-                    Ok(is_waiting) => is_retirement_waiting |= is_waiting,
-                    Err(error) => result = Err(error),
-                }
+                let retired = Box::pin(self.bookkeeper.copy_retirements(team)).await;
+                result = result.and(retired);
             }
             for team in reported.teams.iter() {
                 let is_gone = account.teams.get(team.id()).is_none();
@@ -111,7 +108,7 @@ impl News {
             tokio::select! {
                 _ = changes.changed() => {}
                 () = self.team_news.notified() => {}
-                () = sleep(RETRY), if result.is_err() || is_retirement_waiting => {}
+                () = sleep(RETRY), if result.is_err() => {}
             }
         }
     }

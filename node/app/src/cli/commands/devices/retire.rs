@@ -13,8 +13,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_client::catch_up;
-use distchat_client::devices::RETIRING;
 use distchat_client::devices::report::DeviceReport;
+use distchat_client::devices::{RETIRING, old_key};
 use distchat_client::exit::{Failure, IN_USE};
 use distchat_client::private::former;
 use distchat_client::private::report::{PrivateReport, moved_on};
@@ -129,7 +129,7 @@ impl Retire {
             block_in_place(|| Retiring::end(&directory))?;
         }
 
-        if is_resumed && is_finished {
+        if is_resumed {
             context.notice(resumed_notice(&retiring, &waited_before, &teams)).await?;
         }
         context.policy.waiting.linger(&context.client).await;
@@ -162,6 +162,10 @@ impl Retire {
     ) -> Result<(Retiring, bool), Failure> {
         let next = with_profile(config, format!("{}.next", config.profile));
         let next_directory = profile_directory(&next)?;
+
+        if old_key::is_finished_by_others(&context.client).await {
+            block_in_place(|| Retiring::end(directory))?;
+        }
 
         // The folder in which an interrupted run has left its file tells whether that run has swapped the folders.
         let unswapped = block_in_place(|| Retiring::read(&next_directory))?;
@@ -237,6 +241,7 @@ impl Retire {
                 ))
                 .await?;
         }
+        super::teams::warn_admin(context).await?;
         if !self.yes {
             let question = Question::yes_or_no(format!("replace your key {}?", old.short()), Consent::Required);
             context.confirm(&question.unchanged("your key stays as it is")).await?;
@@ -411,17 +416,26 @@ fn former_colleagues_in(roll: &Roll, room: &RoomName, retiring: &Retiring) -> Ve
     found.map(|known| PrivateReport::Former { known: Box::new(known.clone()), room: Some(room.clone()) }).collect()
 }
 
-/// Says that this run has only finished an earlier one.
+/// Says that this run has only continued an earlier one.
 fn resumed_notice(retiring: &Retiring, waited_before: &[String], teams: &TeamsOutcome) -> String {
     let old = retiring.old.short();
     let new = retiring.new.short();
+    if matches!(teams, TeamsOutcome::Waiting | TeamsOutcome::Failed) {
+        return format!(
+            "this only continues the replacement of {old}; your key {new} can be replaced once that is finished"
+        );
+    }
     if waited_before.is_empty() {
         return format!(
             "the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this again"
         );
     }
     let state = if matches!(teams, TeamsOutcome::Left) { "has left" } else { "may still be in" };
-    format!("done: your old key {state} {}. No further key was made, so yours is still {new}", waited_before.join(", "))
+    let names = waited_before.join(", ");
+    format!(
+        "done: your old key {state} {names}. No further key was made, so yours is still {new}; if that one is lost, too, \
+         another `retire` replaces it"
+    )
 }
 
 fn still_readable_warning(room: &RoomName, old: AuthorId) -> String {

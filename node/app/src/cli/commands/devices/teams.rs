@@ -37,6 +37,24 @@ pub(super) struct Unfinished {
     pub(super) failure: Option<String>,
 }
 
+/// Tells an admin what no waiting can prevent: members shut a retired key out at once, however little they know.
+pub(super) async fn warn_admin(context: &mut Context) -> Result<(), Failure> {
+    let teams = context.client.teams().await?;
+    for team in teams {
+        if team.role != Some(Role::Admin) {
+            continue;
+        }
+        let name = team.name;
+        let warning = format!(
+            "you are an admin of {name}: a member who hears of this takes your old key out at once, which undoes any \
+             removal or invitation of yours that they have missed. Afterwards, ask the owner to check that \
+             `team members {name}` lists the right people"
+        );
+        context.notice(warning).await?;
+    }
+    Ok(())
+}
+
 /// Shuts the old key's node down, and takes the key out of the teams that need not wait.
 pub(super) async fn retire(
     context: &mut Context,
@@ -47,8 +65,8 @@ pub(super) async fn retire(
     let teams = context.client.teams().await?;
     for team in &teams {
         sync::catch_up(&context.client, &team.name, context.args.linger).await?;
-        let files_warning = old_key::files_warning(&context.client, team).await;
-        if let Some(warning) = files_warning {
+        let warnings = old_key::files_warnings(&context.client, team).await;
+        for warning in warnings {
             context.notice(warning).await?;
         }
     }
