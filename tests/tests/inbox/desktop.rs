@@ -1,6 +1,6 @@
 //! The daemon's notifications on a desktop that is late, or missing.
 
-use std::{env, fs, process::Command};
+use std::{env, fs, process::Command, time::Instant};
 
 use distchat_tests::{Chat, Machine, PATIENCE, clock::Clock, skip};
 use serde_json::json;
@@ -87,13 +87,18 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
     fs::write(file("ready"), "").unwrap();
     assert_eq!(wait_lines(&file("shown"), 1), ["bob in general"]);
 
+    // However long the steps take together, the daemon's clock stays within the minute of the first notification.
+    let first_shown = Instant::now();
+    let rewind_clock = || clock.set(&format!("-{}", first_shown.elapsed().as_secs()));
     for number in 2..=3 {
+        rewind_clock();
         bob.say(&format!("@ann number {number}"));
         wait_lines(&file("shown"), number);
     }
     eventually("a restart would repeat nothing", || spooled().is_empty());
 
     let say_beyond_limit = |text: &str| {
+        rewind_clock();
         let id = bob.say_and_wait(text).id;
         let waits_alone = || matches!(&spooled()[..], [key] if key.ends_with(id.as_str()));
         eventually("only the newest waits", waits_alone);

@@ -1,6 +1,6 @@
 //! Cy has left `acme`: a namesake is not mistaken for Cy, and whoever still writes to Cy is told.
 
-use distchat_tests::{Chat, Machine, is};
+use distchat_tests::{Chat, Machine, PATIENCE, is};
 
 use crate::{
     common::ask_until,
@@ -91,8 +91,9 @@ fn name_of_a_removed_member_is_refused_before_the_new_one_has_joined() {
     let new = machine.chat("hired").nick("cy").room("lobby").start();
     new.send(&format!("/join dm/{}", ann.author()));
     new.say("my first day");
+    ann.wait_for("the request", PATIENCE, |event| is(event, "request") && event["author"] == new.author());
+    ann.send(&format!("/join dm/{}", new.author()));
     let conversation = private::room_of(&ann, "my first day");
-    ann.send(&format!("/join {conversation}"));
     private::wait_complete(&ann);
     assert_refused(&new.author(), &format!("is {conversation} in your direct messages"));
 
