@@ -112,7 +112,7 @@ impl Catalog {
         let state = copy.state();
         if !state.is_allocated {
             match state.role {
-                CopyRole::Spare => self.evict_spare_copies(copy.id.content.size)?,
+                CopyRole::WantedOnce => self.evict_spare_copies(copy.id.content.size)?,
                 _ => self.evict(copy.id.content.size, state.rank_ms)?,
             }
         }
@@ -123,7 +123,7 @@ impl Catalog {
     fn counted(&self) -> Vec<(CopyState, CopyId)> {
         let all: Vec<Arc<FileCopy>> = lock(&self.copies).values().cloned().collect();
         let mut counted: Vec<(CopyState, CopyId)> = all.iter().map(|copy| (copy.state(), copy.id)).collect();
-        counted.retain(|(state, _)| state.is_allocated && !matches!(state.role, CopyRole::Own | CopyRole::Spare));
+        counted.retain(|(state, _)| state.is_allocated && !matches!(state.role, CopyRole::Own | CopyRole::WantedOnce));
         counted
     }
 
@@ -259,7 +259,7 @@ fn load_copies(folder: &Path, copies: &mut BTreeMap<CopyId, Arc<FileCopy>>) -> i
         }
         for file in fs::read_dir(&room)? {
             let Some(copy) = load_copy(&file?)? else { continue };
-            if copy.state().role == CopyRole::Spare {
+            if copy.state().role == CopyRole::WantedOnce {
                 copy.remove()?;
             } else {
                 copies.insert(copy.id, copy);

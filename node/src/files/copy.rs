@@ -49,7 +49,7 @@ pub(super) enum CopyRole {
     /// Unfinished, and the user has asked for it.
     Wanted,
     /// Unfinished, and fetched with [`SPARE_RANK`]. It does not count towards the quota yet, and a restart removes it.
-    Spare,
+    WantedOnce,
     /// Finished, and shared by somebody else.
     Fetched,
     /// Shared by this node's user.
@@ -78,14 +78,14 @@ impl CopyRole {
         match self {
             Self::Partial => "part",
             Self::Wanted => "wanted",
-            Self::Spare => "spare",
+            Self::WantedOnce => "spare",
             Self::Fetched => "fetched",
             Self::Own => "own",
         }
     }
 
     fn from_extension(extension: &str) -> Option<Self> {
-        [Self::Partial, Self::Wanted, Self::Spare, Self::Fetched, Self::Own]
+        [Self::Partial, Self::Wanted, Self::WantedOnce, Self::Fetched, Self::Own]
             .into_iter()
             .find(|role| role.extension() == extension)
     }
@@ -120,7 +120,8 @@ pub(super) struct CopyState {
     pub(super) role: CopyRole,
     /// The bytes that are here. `None` until an unfinished copy from an earlier run has been scanned.
     pub(super) held: Option<ByteRanges>,
-    /// Whether its space on disk is reserved. From then on, any but an own or a spare copy counts towards the quota.
+    /// Whether its space on disk is reserved. From then on it counts towards the quota, unless its role is
+    /// [`CopyRole::Own`] or [`CopyRole::WantedOnce`].
     pub(super) is_allocated: bool,
     /// When it was shared or asked for, in milliseconds since 1970. The lowest rank is evicted first.
     pub(super) rank_ms: u64,
@@ -240,7 +241,7 @@ impl FileCopy {
         let mut location = lock(&self.location);
         let old = self.state();
         let stays_finished = old.role.is_finished() && role != CopyRole::Own;
-        let stays_wanted = old.role == CopyRole::Wanted && role == CopyRole::Spare;
+        let stays_wanted = old.role == CopyRole::Wanted && role == CopyRole::WantedOnce;
         let role = if stays_finished || stays_wanted { old.role } else { role };
         let rank_ms = rank_ms.max(old.rank_ms);
 

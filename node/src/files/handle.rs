@@ -6,7 +6,7 @@ use distchat_crdt::{
     AuthorId, Key,
     file::wire::{MAX_RANGE, Request, Response},
 };
-use futures::future::join_all;
+use futures::{StreamExt, future::join_all, stream::FuturesUnordered};
 use libp2p::PeerId;
 
 use super::{
@@ -34,6 +34,8 @@ pub const MAX_READ: usize = 2 * MAX_RANGE as usize;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a peer may take to say what it holds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long it may take if the file is given up without its answer.
+const LAST_ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The shared files of an open room. A file is addressed by the key of its line. Cloning is cheap.
 ///
@@ -144,10 +146,10 @@ impl Files {
             return Ok(());
         }
         let slot = slot.ok_or(FileError::NotHeld)?;
-        if self.service.ask_for_holders(&slot, &file, None).await.is_empty() {
+        if !self.service.has_holder(&slot, &file).await {
             return Err(FileError::NotHeld);
         }
-        self.begin_fetch(key, CopyRole::Spare, SPARE_RANK).await
+        self.begin_fetch(key, CopyRole::WantedOnce, SPARE_RANK).await
     }
 
     async fn begin_fetch(&self, key: Key, role: CopyRole, rank_ms: u64) -> Result<(), FileError> {
@@ -244,7 +246,7 @@ impl Files {
         }
         let Some(slot) = slot else { return Ok(Vec::new()) };
         let user = self.service.shared.signer.author();
-        Ok(self.service.ask_for_holders(&slot, &file, Some(user)).await)
+        Ok(self.service.ask_for_holders(&slot, &file, user).await)
     }
 
     fn copy_id(&self, file: &SharedFile) -> CopyId {
@@ -327,14 +329,14 @@ impl FileService {
     }
 
     /// Returns the authors whose nodes say that they hold all of a file. The nodes of `except` are not asked.
-    async fn ask_for_holders(&self, slot: &Slot, file: &SharedFile, except: Option<AuthorId>) -> Vec<AuthorId> {
+    async fn ask_for_holders(&self, slot: &Slot, file: &SharedFile, except: AuthorId) -> Vec<AuthorId> {
         let id = CopyId { topic: slot.id.topic(), content: file.content() };
         let peers = slot.status.borrow().peers.clone();
         let mut questions = Vec::new();
         for peer in peers.iter() {
-            if Some(peer.author) != except {
+            if peer.author != except {
                 questions.push(async move {
-                    let holds_all = self.ask_whether_whole(peer.peer, id).await;
+                    let holds_all = self.ask_whether_whole(peer.peer, id, ANSWER_TIMEOUT).await;
                     if holds_all { Some(peer.author) } else { None }
                 });
             }
@@ -343,10 +345,26 @@ impl FileService {
         holders.into_iter().collect()
     }
 
+    /// Whether any peer says that it holds all of a file. The first yes ends the wait for the others.
+    async fn has_holder(&self, slot: &Slot, file: &SharedFile) -> bool {
+        let id = CopyId { topic: slot.id.topic(), content: file.content() };
+        let peers = slot.status.borrow().peers.clone();
+        let mut questions = FuturesUnordered::new();
+        for peer in peers.iter() {
+            questions.push(self.ask_whether_whole(peer.peer, id, LAST_ANSWER_TIMEOUT));
+        }
+        while let Some(holds_all) = questions.next().await {
+            if holds_all {
+                return true;
+            }
+        }
+        false
+    }
+
     /// Asks a peer whether it holds all of a file. Silence counts as no.
-    async fn ask_whether_whole(&self, peer: PeerId, CopyId { topic, content }: CopyId) -> bool {
+    async fn ask_whether_whole(&self, peer: PeerId, CopyId { topic, content }: CopyId, limit: Duration) -> bool {
         let asking = self.limits.request(&self.shared.network, peer, Request { topic, content, range: QUESTION });
-        match tokio::time::timeout(ANSWER_TIMEOUT, asking).await {
+        match tokio::time::timeout(limit, asking).await {
             Ok(Some((Response::Held(held), _))) => ranges::covers(&ranges::union(held), &(0..content.size)),
             _ => false,
         }

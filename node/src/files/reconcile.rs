@@ -107,8 +107,8 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
     };
 
     let Some(copy) = copy else { return Ok(()) };
-    // A partial or spare copy is left to `fetch_unasked`, or to the user.
-    let should_be_whole = !matches!(role, Some(CopyRole::Partial | CopyRole::Spare));
+    // A copy that is partial, or wanted only once, is left to `fetch_unasked`, or to the user.
+    let should_be_whole = !matches!(role, Some(CopyRole::Partial | CopyRole::WantedOnce));
     if should_be_whole && !copy.is_whole() {
         // In any role but `Wanted`, the copy was finished, and has been damaged since.
         let cause = if role == Some(CopyRole::Wanted) { FetchCause::UserRequest } else { FetchCause::Automatic };
