@@ -41,7 +41,8 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     let is_removal = matches!(action, TeamAction::Remove { .. });
     let is_unasked_in_shell = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
     // A title that somebody gives a room must not stop a script that creates rooms.
-    let is_room_of_script = asking == Asking::Never && matches!(action, TeamAction::Room { from: None, .. });
+    let is_script = matches!(asking, Asking::Never | Asking::InShell(Stdin::Terminal));
+    let is_room_of_script = is_script && matches!(action, TeamAction::Room { from: None, .. });
     let goes_unasked = is_unasked_in_shell || is_room_of_script;
     if action.is_confirmed() || goes_unasked {
         // After `--yes`, a chat shows only one warning: that `--keep` does not apply to the history from `--from`.
@@ -167,7 +168,11 @@ async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem
     let resolved = node.resolve(source).await?;
     node.visit_room(&resolved).await?;
     if let Err(why) = catch_up::wait(&node, &resolved, run.policy().waiting.for_members()).await {
-        run.notice(format!("{why}: the new room may lack its newest messages")).await;
+        let mut text = format!("{why}: the new room may lack its newest messages");
+        if resolved.team().is_some() {
+            text += ", and may show messages that were hidden";
+        }
+        run.notice(text).await;
     }
     Ok(())
 }
@@ -206,7 +211,7 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
         run.tell(Report::Team(undelivered.into())).await;
     }
     if let TeamAction::Remove { team, .. } = &action {
-        Box::pin(name_missing_files(run, team, &removed)).await?;
+        Box::pin(settle_files(run, team, &removed)).await?;
     }
     if action.is_change() {
         waiting.linger(&node).await;
@@ -259,7 +264,10 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
     if !is_new_node && !team::files::is_any_online(&team, &departing) {
         return Ok(());
     }
-    let at_risk = team::files::survey(&node, &team, &departing).await.at_risk;
+    let survey = team::files::survey(&node, &team, &departing).await;
+    // This comes first, because the downloads would evict spare copies.
+    survey.keep_held(&node).await;
+    let at_risk = survey.at_risk;
     if at_risk.is_empty() {
         return Ok(());
     }
@@ -277,11 +285,12 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
     Ok(())
 }
 
-/// Names the files of these removed members that nobody who stays is known to hold.
-async fn name_missing_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result<(), Problem> {
+/// Keeps the files of these removed members that are here, and names those that nobody who stays is known to hold.
+async fn settle_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result<(), Problem> {
     let node = run.node();
     let team = node.team(team.to_owned()).await?;
     let survey = team::files::survey(&node, &team, removed).await;
+    survey.keep_held(&node).await;
     run.notices(survey.unchecked_notice()).await;
     let missing = survey.at_risk;
     if !missing.is_empty() {

@@ -56,7 +56,8 @@ pub(crate) async fn team_member(node: &Client, team: &str, who: &str) -> Result<
 
 /// Fails if another member of the user's teams has the name, too. A node of release 0.6 does not check that.
 async fn refuse_namesake_on_older_node(node: &Client, found: AuthorId, who: &str) -> Result<(), Problem> {
-    if is_exact(who) || !node.capabilities().teams {
+    let is_release_0_6 = node.capabilities().teams && !node.capabilities().team_upkeep;
+    if is_exact(who) || !is_release_0_6 {
         return Ok(());
     }
     let mut authors = vec![found];

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use distchat_node::{
-    AUTO_FETCH, AuthorId, ByteSize, FileError, FileState, FileStatus, Role, RoomName, SharedFile, Team,
+    AUTO_FETCH, AuthorId, ByteSize, FileError, FileState, FileStatus, Key, Role, RoomName, SharedFile, Team,
 };
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -13,8 +13,8 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::rpc::{Client, Problem};
 use crate::text::enumeration::join_first;
 
-/// How long listing the files, and asking who holds them, may take together.
-const SURVEY_TIME: Duration = Duration::from_secs(3);
+/// How long the peers may take, in all, to say which files they hold.
+const ASKING_TIME: Duration = Duration::from_secs(3);
 /// How many files the peers are asked about at once.
 const FILES_PER_ROUND: usize = 32;
 /// After how long without a new byte the fetches are no longer waited for.
@@ -34,11 +34,22 @@ pub struct FileAtRisk {
 #[derive(Default)]
 pub(crate) struct Survey {
     pub(crate) at_risk: Vec<FileAtRisk>,
-    /// The rooms that are not open here, or could not be read in time, or whose peers have not answered in time.
+    /// The departing members' files that are safe because this computer holds them.
+    held: Vec<(RoomName, Key)>,
+    /// The rooms that are not open here, or could not be read, or whose peers have not answered in time.
     unchecked: Vec<RoomName>,
 }
 
 impl Survey {
+    /// Makes the held files rank as new downloads. Otherwise, those from an export would be the first to be evicted.
+    pub(crate) async fn keep_held(&self, node: &Client) {
+        for (room, key) in &self.held {
+            if let Err(problem) = node.fetch_file(room.clone(), *key).await {
+                tracing::warn!(%problem, "a departing member's file may be evicted early");
+            }
+        }
+    }
+
     /// Names the rooms that the survey has left out, if there are any.
     pub(crate) fn unchecked_notice(&self) -> Option<String> {
         if self.unchecked.is_empty() {
@@ -68,20 +79,26 @@ pub(crate) fn is_any_online(team: &Team, departing: &[AuthorId]) -> bool {
 
 /// Finds the files at risk. It cannot fail, because no error here may prevent a removal.
 pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -> Survey {
-    let deadline = Instant::now() + SURVEY_TIME;
     let mut survey = Survey::default();
     let mut candidates = Vec::new();
     for room in &team.rooms {
-        let Some(files) = list(node, room, deadline).await else {
+        let Some(files) = list(node, room).await else {
             survey.unchecked.push(room.clone());
             continue;
         };
         for status in files {
-            if departing.contains(&status.file.author) && needs_other_holder(&status, node.author()) {
+            if !departing.contains(&status.file.author) {
+                continue;
+            }
+            if needs_other_holder(&status, node.author()) {
                 candidates.push(FileAtRisk { room: room.clone(), file: status.file });
+            } else if status.file.author != node.author() {
+                survey.held.push((room.clone(), status.file.key));
             }
         }
     }
+
+    let deadline = Instant::now() + ASKING_TIME;
     for round in candidates.chunks(FILES_PER_ROUND) {
         let mut questions = Vec::new();
         for candidate in round {
@@ -101,10 +118,10 @@ pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -
     survey
 }
 
-/// Returns a room's files, or `None` if the room is not open or cannot be read in time.
-async fn list(node: &Client, room: &RoomName, deadline: Instant) -> Option<Vec<FileStatus>> {
+/// Returns a room's files, or `None` if the room is not open or cannot be read.
+async fn list(node: &Client, room: &RoomName) -> Option<Vec<FileStatus>> {
     let room = node.room(room)?;
-    timeout_at(deadline, room.files(usize::MAX)).await.ok()?.ok()
+    room.files(usize::MAX).await.ok()
 }
 
 /// Whether a departing member's file is at risk unless a peer holds it.
