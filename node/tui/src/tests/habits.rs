@@ -64,7 +64,8 @@ fn reply_to_the_reader_is_a_mention_and_a_link_is_none() {
 #[test]
 fn old_mention_waits_for_other_devices_after_a_partial_update_of_rooms() {
     let mut scene = Scene::new(100, 24).with_history([message(0, OWN, "question")]);
-    scene.history.entry(room_name("dm/me")).or_default();
+    let notes = distchat_node::RoomName::parse_local("dm/me").unwrap();
+    scene.history.entry(notes).or_default();
     scene.settle();
     scene.app.lose_focus();
     scene.app.update_rooms(Vec::new(), scene.now);
@@ -76,6 +77,7 @@ fn old_mention_waits_for_other_devices_after_a_partial_update_of_rooms() {
 fn mentions_beyond_the_limit_are_summarised_after_a_minute() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
+    scene.settle();
     for second in 10..15 {
         scene.arrives_in("rust", message(second, 2, "me: look"));
     }
@@ -101,6 +103,7 @@ fn notifications_after_a_minute(scene: &mut Scene, inbox: InboxReport) -> usize 
 fn summary_comes_although_its_newest_message_is_read() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
+    scene.settle();
     for second in 10..15 {
         scene.arrives_in("rust", message(second, 2, "me: look"));
     }
