@@ -282,7 +282,14 @@ pub(crate) fn in_one_line(error: &clap::Error) -> String {
         Some(typed) if is_about_space => room_name::suggest(&typed.to_string()),
         _ => None,
     };
-    let offer = suggestion.map(|name| format!("; try {name}")).unwrap_or_default();
+    let offer = match suggestion {
+        // What was typed may be a title, and titles are not known before the profile is open.
+        Some(name) if RoomName::parse_local(&name).is_ok_and(|room| room.team().is_some()) => {
+            format!("; if this is a room's title, `distchat team` shows the name to use; otherwise try {name}")
+        }
+        Some(name) => format!("; try {name}"),
+        None => String::new(),
+    };
     format!("{text}{room_hint}{offer} (see distchat --help)")
 }
 
