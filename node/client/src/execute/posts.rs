@@ -165,6 +165,11 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
 fn confirmation(post: &Post, target: &Line) -> Option<String> {
     let done = DefaultTarget::of(post).past_participle?;
     let id = target.key.id.short();
+    if post.is_revision() && target.hidden_by.is_some() {
+        let is_edit = matches!(post, Post::Edit { .. });
+        let visibility = if is_edit { ", but stays hidden until an admin shows it again" } else { "" };
+        return Some(format!("message {id} is {done}{visibility}; {COPIES_STAY}"));
+    }
     if post.is_revision() {
         return Some(format!(
             "message {id} is {done}; it was \"{}\"; {COPIES_STAY}",
