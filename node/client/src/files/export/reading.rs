@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use distchat_node::{FileError, FileState, FileStatus, Key, Line, Page, RoomName, Team};
+use distchat_node::{FileError, FileState, FileStatus, Key, Line, Member, Page, RoomName, Team};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -48,7 +48,7 @@ impl<'a> TeamReader<'a> {
             room.topic().await?.and_then(|topic| topic.current().map(str::to_owned))
         };
         let members = room.members(MEMBERS).await?;
-        let names: Names = members.into_iter().map(|member| (member.author, member.nick)).collect();
+        let names: Names = members.iter().map(|member| (member.author, member.nick.clone())).collect();
         let exported = ExportedRoom::new(self.team, room.name(), topic);
         let output = self.output.clone();
         let mut writer = blocking(move || RoomWriter::begin(output, exported, names)).await?;
@@ -58,6 +58,9 @@ impl<'a> TeamReader<'a> {
         while !lines.is_empty() {
             let count = lines.len() as u64;
             let last_of_full_batch = lines.get(BATCH - 1).map(|line| line.key);
+            for line in &mut lines {
+                fill_in_names(line, &members);
+            }
             let entries = self.prepare_entries(room, lines, &folder).await?;
             // The next batch is read while this one is written.
             let writing = blocking(move || {
@@ -111,6 +114,20 @@ impl<'a> TeamReader<'a> {
     fn is_left_out(&self, room: &RoomName, line: &Line) -> bool {
         let written_in = line.earlier.as_ref().unwrap_or(room);
         line.body.is_deleted() || self.disappearing.contains(written_in)
+    }
+}
+
+/// Gives a line, and the one that it quotes, the present name of an author who had none at the time.
+fn fill_in_names(line: &mut Line, members: &[Member]) {
+    let is_nameless = line.nick == line.author.short();
+    if is_nameless && let Some(member) = members.iter().find(|member| member.author == line.author) {
+        line.nick.clone_from(&member.nick);
+        line.nick_shared = member.nick_shared;
+    }
+    if let Some(quote) = &mut line.quote
+        && let Some(quoted) = &mut quote.line
+    {
+        fill_in_names(quoted, members);
     }
 }
 
