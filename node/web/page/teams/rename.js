@@ -1,9 +1,8 @@
 // Gives a team's room a title.
 
-import { button, h } from "../dom.js";
+import { button, h, toast } from "../dom.js";
 import { roomTitles } from "../words.js";
 import { CommandDialog } from "./command-dialog.js";
-import { keepResult } from "./banners.js";
 import { form, textInput } from "./fields.js";
 
 /**
@@ -22,7 +21,7 @@ export function showRename(chat, room, parent) {
       parent.tell(output.notices);
     } else {
       dialog.close();
-      output.notices.forEach(keepResult);
+      output.notices.forEach(toast);
     }
   };
   const field = h("label", {}, "The title that all members see", input);
