@@ -62,8 +62,17 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
                 continue;
             }
         };
+        if name.is_conversation() && is_own_key_retired(node).await {
+            return Err(failure(name, "this profile's key was replaced, and nobody sends it direct messages any more"));
+        }
         return Err(failure(name, why));
     }
+}
+
+/// A node of an older release knows of no retirement.
+async fn is_own_key_retired(node: &Client) -> bool {
+    let retirements = node.retirements().await.unwrap_or_default();
+    retirements.iter().any(|retirement| retirement.author == node.author())
 }
 
 /// A room is in sync before the peers' messages are on disk. The node answers `fingerprint` only once they

@@ -125,7 +125,7 @@ fn lost_files_warning(old: &Client, team: &Team, at_risk: &[files::FileAtRisk]) 
 }
 
 /// Returns the options that choose the profile in a directory. Even the default name is given, since a setting may name another.
-fn profile_options(directory: &Path) -> Option<String> {
+pub fn profile_options(directory: &Path) -> Option<String> {
     let name = directory.file_name()?.to_str()?;
     let data_dir = std::path::absolute(directory.parent()?).ok()?;
     let default_profile = Config::default().directory().ok().flatten();

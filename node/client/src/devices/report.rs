@@ -33,6 +33,8 @@ pub enum DeviceReport {
         old: AuthorId,
         new: AuthorId,
         profile: String,
+        /// The options of the command line that choose that profile.
+        options: String,
     },
 }
 
@@ -77,8 +79,8 @@ impl DeviceReport {
             }
             Self::Answered(false) => "the device was not linked, and the code does not work any more".to_owned(),
             Self::Linked { name, author } => format!("this device and {name} are both you ({}) now", author.short()),
-            Self::Retired { old, new, profile } => format!(
-                "your key is now {}: tell your contacts in person. It replaces {}; `distchat --name {profile}` shows \
+            Self::Retired { old, new, options, .. } => format!(
+                "your key is now {}: tell your contacts in person. It replaces {}; `distchat {options}` shows \
                  your earlier direct messages and files, and tells those who were away",
                 new.short(),
                 old.short()
@@ -102,7 +104,7 @@ impl DeviceReport {
             Self::Asking { name, host } => json!({"event": "link_asked", "name": name, "host": host}),
             Self::Answered(allowed) => json!({"event": "link_answered", "allowed": allowed}),
             Self::Linked { name, author } => json!({"event": "linked", "name": name, "author": author}),
-            Self::Retired { old, new, profile } => {
+            Self::Retired { old, new, profile, .. } => {
                 json!({"event": "key_retired", "old": old, "new": new, "old_profile": profile})
             }
         }

@@ -178,9 +178,14 @@ impl TeamRecord {
         match &self.notice {
             // The last member leaves by a notice of their own.
             Some(notice) => notice.from == me,
-            // A roster that has never had the user is inherited from their retired key.
-            None => self.has_roster() && !self.team().former.contains_key(&me),
+            None => self.is_inherited(me),
         }
+    }
+
+    /// Whether the roster has never had the user, who has it from their retired key.
+    fn is_inherited(&self, me: AuthorId) -> bool {
+        let has_ever_joined = self.team().members.contains_key(&me) || self.team().former.contains_key(&me);
+        self.has_roster() && self.notice.is_none() && !self.is_joining && !has_ever_joined
     }
 
     /// Returns the user's role, or why they can do nothing here.

@@ -58,6 +58,7 @@ impl Report<'_> {
         Team {
             name: record.alias.clone(),
             standing: record.standing(me),
+            is_inherited: record.is_inherited(me),
             role: record.role(me),
             members,
             rooms: team.rooms.iter().filter_map(|room| self.alias(room.topic)).collect(),

@@ -298,6 +298,9 @@ pub(crate) fn refusal(account: &Account, room: Topic) -> Option<String> {
         (TeamStanding::Removed, _) => {
             Some(format!("you were removed from the team {}; you can still read what you have", record.alias))
         }
+        (TeamStanding::Left, _) if record.is_inherited(account.me) => {
+            Some(format!("your new key is not in the team {} yet; you can still read what you have", record.alias))
+        }
         (TeamStanding::Left, _) => {
             Some(format!("you have left the team {}; you can still read what you have", record.alias))
         }

@@ -27,6 +27,9 @@ pub struct Team {
     pub name: String,
     /// Whether the user is in it.
     pub standing: TeamStanding,
+    /// Whether only the user's retired key has been in it. The standing is [`TeamStanding::Left`] then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_inherited: bool,
     /// The user's role, while they are a member.
     pub role: Option<Role>,
     /// The owner comes first, then the admins.

@@ -451,19 +451,19 @@ impl Teams {
             return Err(PrivateError::Key(account.me));
         }
         let until = self.retirements.since(&account.me).ok_or(PrivateError::Key(account.me))?;
+        let heir = new.teams();
         let mut result = Ok(());
         for team in account.teams.iter() {
             if team.role(account.me).is_none() || waiting.contains(&team.alias) {
                 continue;
             }
-            let nick = self.own_nick().await?;
+            let nick = heir.own_nick().await?;
             let tips = self.tips.read(team, &[account.me], until).await?;
             let command = TeamCommand::Retire { heir: new.author(), nick, tips };
             let committed = self.commit(team.id(), TeamInput::Command(command)).await;
             result = result.and(committed);
         }
         let retired = self.account.read();
-        let heir = new.teams();
         for team in retired.teams.iter() {
             let entries = team.roster.entries().cloned().collect();
             heir.commit(team.id(), TeamInput::Recover(entries)).await?;

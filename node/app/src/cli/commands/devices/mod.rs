@@ -3,6 +3,7 @@
 pub(super) mod aside;
 mod copying;
 mod link;
+mod restored;
 mod retire;
 mod retiring;
 mod teams;
