@@ -21,7 +21,6 @@ use super::execute::{self, ExecutionContext, Outcome};
 use super::files::transfers::Transfers;
 use super::policy::Policy;
 use super::private::former::ReaderChecks;
-use super::private::report::PrivateReport;
 use super::profile;
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
@@ -49,7 +48,7 @@ pub enum Finished {
     /// The mentions in earlier posts are checked. There is a notice for each colleague who has missed one.
     Mentions(Vec<String>),
     /// A room's readers are checked, for a front end without alerts. There is a warning for each former colleague.
-    Readers(Vec<PrivateReport>),
+    Readers(Vec<String>),
 }
 
 enum QueuedJob {

@@ -425,7 +425,7 @@ export class Chat {
     const info = this.#info(this.room);
     showHeader(this.room, info);
     showOwnName(this.state, info);
-    showRooms(this);
+    showRooms(this, this.#partners);
     const unread = this.positions.known.get(this.room)?.unread ?? 0;
     const staysUnread = unread > 0 && (this.positions.marked.has(this.room) || this.#transcript?.hasSkipped);
     const noun = unread === 1 ? "message" : "messages";

@@ -1,6 +1,7 @@
 //! Cy has left `acme`: a namesake is not mistaken for Cy, and whoever still writes to Cy is told.
 
-use distchat_tests::{Chat, Machine, PATIENCE, is};
+use distchat_tests::{Chat, Key, Machine, PATIENCE, is};
+use serde_json::Value;
 
 use crate::{
     common::ask_until,
@@ -12,7 +13,14 @@ use crate::{
 };
 
 const LEFT: &str = "has left the team acme";
-const WARNING: &str = "former_colleague";
+
+/// Runs a command with `--json`. Returns its objects, and whether stderr says that somebody has left.
+fn run_json(chat: &Chat, command: &[&str]) -> (Vec<Value>, bool) {
+    let ran = chat.launch().clone().without_rooms().options(command).run(b"");
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let objects = ran.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect();
+    (objects, ran.stderr.iter().any(|line| line.contains(LEFT)))
+}
 
 fn count(chat: &Chat, kind: &str) -> usize {
     chat.events().iter().filter(|event| is(event, kind)).count()
@@ -22,7 +30,7 @@ fn count(chat: &Chat, kind: &str) -> usize {
 #[ignore = "slow"]
 fn name_of_a_removed_member_and_a_new_one_invites_neither() {
     let machine = Machine::loopback();
-    let [ann, old] = ["ann", "cy"].map(|name| machine.chat(name).start());
+    let [mut ann, old] = ["ann", "cy"].map(|name| machine.chat(name).start());
     create_team(&[&ann, &old], "");
     run(ann.launch(), &["send", "dm/cy", "welcome"]);
     old.wait_text("welcome");
@@ -49,15 +57,28 @@ fn name_of_a_removed_member_and_a_new_one_invites_neither() {
     // Among the members, the name is clear. `dm/cy` stays the person who has left.
     ann.ask("/team admin acme dm/cy", "error");
     ann.ask("/team admin acme cy", "team_changed");
-    run(ann.launch(), &["send", "dm/cy", "farewell"]);
+    let said = run_plain(ann.launch(), &["send", "dm/cy", "farewell"], "", 0);
+    assert!(!said.contains("rebind"), "{said}");
     old.wait_text("farewell");
 
-    let by_key = run(ann.launch(), &["team", "invite", "hr", &new.author()[..8]]);
+    let (by_key, is_warned) = run_json(&ann, &["team", "invite", "hr", &new.author()[..8]]);
     assert_eq!(first_of_kind(&by_key, "team_invitation_sent")["to"], new.author());
-    assert!(!by_key.iter().any(|object| is(object, WARNING)));
-    let on_purpose = run(ann.launch(), &["invite", "p/salaries", "dm/cy"]);
+    assert!(!is_warned);
+    let (on_purpose, is_warned) = run_json(&ann, &["invite", "p/salaries", "dm/cy"]);
     assert_eq!(first_of_kind(&on_purpose, "invitation_sent")["to"], old.author());
-    assert_eq!(first_of_kind(&on_purpose, WARNING)["author"], old.author());
+    assert!(is_warned);
+
+    // A person is asked before they write.
+    let shell = prompts::start(ann.launch(), prompts::EXEC, &["send", "dm/cy", "salary"]);
+    shell.wait_text("send it to the one who has left?");
+    shell.type_text("n");
+    shell.key(Key::Enter);
+    shell.wait_text("nothing was sent");
+    ann.stop();
+    let screen = sit(machine.chat("ann").room("general"), (200, 30));
+    enter(&screen, "/msg cy on purpose");
+    answer(&screen, "send it to the one who has left");
+    old.wait_text("on purpose");
 }
 
 #[test]
@@ -84,6 +105,11 @@ fn name_of_a_removed_member_is_refused_before_the_new_one_has_joined() {
         let description = refusal.split("; ").find(|part| part.contains(&newcomer[..8])).expect(&refusal);
         assert_has(description, fact);
     };
+    let nameless = machine.chat("default");
+    run(&nameless, &["accept", &invite(&ann)]);
+    ask_until(&ann, "/team members acme", "team_members", |list| list["members"].as_array().unwrap().len() == 2);
+    assert_refused(&private::author(&nameless), "is a member of acme");
+
     let invited = private::author(&machine.chat("invited"));
     ann.ask(&format!("/team invite acme {invited}"), "team_invitation_sent");
     assert_refused(&invited, "is invited to acme");
@@ -122,9 +148,11 @@ fn writer_is_told_that_a_reader_has_left_the_team() {
         assert_eq!(sent.code, Some(0), "{sent:?}");
         assert_has(&sent.stderr.join("\n"), LEFT);
     }
-    let warning = first_of_kind(&run(bob.launch(), &["send", "p/team", "more plans"]), WARNING);
-    assert_eq!(warning["author"], cy.author());
-    assert_eq!(warning["teams"][0], "acme");
+    for command in [&["send", "p/team", "more plans"][..], &["contacts"]] {
+        let (objects, is_warned) = run_json(&bob, command);
+        assert_eq!(objects.len(), 1, "{objects:?}");
+        assert!(is_warned);
+    }
     cy.wait_text("more plans");
     let streamed = run_plain(bob.launch(), &["send", "dm/cy", "--lines"], "one\ntwo\n", 0);
     assert_eq!(streamed.matches(LEFT).count(), 1, "{streamed}");
@@ -133,10 +161,11 @@ fn writer_is_told_that_a_reader_has_left_the_team() {
 
     // A script that was running before the removal is warned once for each room.
     bob.say("first");
-    assert_eq!(wait_event(&bob, WARNING)["room"], "p/team");
+    bob.wait_told("but can still read p/team", PATIENCE);
     bob.say_and_wait("second");
-    assert_eq!(bob.ask("/msg cy third", WARNING)["room"], "dm/cy");
-    assert_eq!(count(&bob, WARNING), 2);
+    bob.send("/msg cy third");
+    bob.wait_told("but still gets your direct messages", PATIENCE);
+    assert_eq!(bob.stderr().join("\n").matches(LEFT).count(), 2);
 
     run(bob.launch(), &["remove", "p/team", "cy", "--yes"]);
     assert!(!run_plain(bob.launch(), &["send", "p/team", "alone"], "", 0).contains(LEFT));

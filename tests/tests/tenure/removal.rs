@@ -7,7 +7,7 @@ use crate::{
     files::eventually,
     private::run,
     team::{GENERAL, create_team, invite},
-    via::{Relay, assert_has, first_of_kind, remote, run_plain},
+    via::{Relay, assert_has, remote, run_plain},
     web::Server,
 };
 
@@ -92,12 +92,16 @@ fn silent_sender_holds_up_neither_the_removal_nor_get() {
     share(&eve, "lost.bin", &[&ann]);
 
     gauge::stop(eve.pid());
-    let reports = run(ann.launch(), &["team", "remove", "acme", "eve", "--fetch", "--yes"]);
+    let removed =
+        ann.launch().clone().without_rooms().options(["team", "remove", "acme", "eve", "--fetch", "--yes"]).run(b"");
     drop(eve);
-    first_of_kind(&reports, "team_removed");
-    let missing = first_of_kind(&reports, "team_files_missing");
-    assert_eq!(missing["files"].as_array().unwrap().len(), 1);
-    assert_eq!(missing["files"][0]["name"], "lost.bin");
+    assert_eq!(removed.code, Some(0), "{removed:?}");
+    let objects = removed.stdout.join("\n");
+    assert_has(&objects, "team_removed");
+    assert!(!objects.contains("lost.bin"), "{objects}");
+    let missing = removed.stderr.iter().find(|line| line.contains("ask their sender for them")).unwrap();
+    assert_has(missing, "lost.bin");
+    assert!(!missing.contains("own.bin"), "{missing}");
 
     let folder = tempfile::tempdir().unwrap();
     let said = run_plain(ann.launch(), &["get", GENERAL, "--all", "-o", folder.path().to_str().unwrap()], "", 7);

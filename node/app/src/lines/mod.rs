@@ -470,12 +470,7 @@ impl Session {
                         }
                     }
                 }
-                Finished::Readers(warnings) => {
-                    for warning in warnings {
-                        self.printer.say(&Report::Private(warning));
-                    }
-                }
-                Finished::Mentions(notices) => {
+                Finished::Readers(notices) | Finished::Mentions(notices) => {
                     for notice in notices {
                         self.printer.say(&Report::Notice(notice));
                     }

@@ -10,7 +10,7 @@ use super::{people, rooms, warnings};
 use crate::command::KEY_CHOSEN_LATER;
 use crate::private::via::mailbox;
 use crate::private::{former, secret};
-use crate::question::addressee;
+use crate::question::{self, addressee};
 use crate::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
 use crate::team::{hiding, mentions};
@@ -146,6 +146,11 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
         }
         run.notice(format!("{} It is addressed to {to}.", question.text)).await;
     }
+    if run.policy().asks_in_doubt()
+        && let Some(question) = question::former::before_message(&node, to, &text).await
+    {
+        return run.ask(question).await;
+    }
     let name = rooms::conversation(run, to).await?;
     let room = node.open_room(&name).await?;
     if run.policy().is_person_in_chat() {
@@ -156,7 +161,7 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     // A conversation with a former colleague has an alert. The page stays in its room, so it needs a warning instead.
     if run.policy().has_buttons() {
         let departures = former::warnings(&node, &name).await;
-        run.tell_private(departures).await;
+        run.notices(departures).await;
     }
     Ok(())
 }

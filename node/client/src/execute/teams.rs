@@ -294,7 +294,9 @@ async fn settle_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result
     run.notices(survey.unchecked_notice()).await;
     let missing = survey.at_risk;
     if !missing.is_empty() {
-        run.tell(Report::Team(TeamReport::MissingFiles { team: team.name, missing }.into())).await;
+        let names = team::files::names(&missing);
+        let fact = format!("no member of {} who is online seems to have these files", team.name);
+        run.notice(format!("{fact}, so ask their sender for them: {names}")).await;
     }
     Ok(())
 }

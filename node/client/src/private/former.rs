@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{Acquaintance, AuthorId, RoomName};
+use distchat_node::{Acquaintance, AuthorId, Contact, RoomName};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
-use super::report::{PrivateReport, person};
+use super::report::person;
 use crate::rpc::Client;
 use crate::rpc::namesakes::departure;
 
@@ -35,16 +35,29 @@ pub(crate) async fn among(node: &Client, authors: &[AuthorId]) -> Vec<Acquaintan
 }
 
 /// Returns a warning for each former colleague who can read a room.
-pub async fn warnings(node: &Client, room: &RoomName) -> Vec<PrivateReport> {
-    reports(list(node, Some(room)).await, Some(room))
+pub async fn warnings(node: &Client, room: &RoomName) -> Vec<String> {
+    notices(&list(node, Some(room)).await, Some(room))
 }
 
-pub(crate) fn reports(former: Vec<Acquaintance>, room: Option<&RoomName>) -> Vec<PrivateReport> {
-    former.into_iter().map(|known| PrivateReport::Former { known: Box::new(known), room: room.cloned() }).collect()
+/// Returns the namesakes that may be a contact's new key. If the contact has left a team, a colleague is somebody else.
+pub(super) async fn possible_new_keys(node: &Client, contact: &Contact) -> Vec<AuthorId> {
+    let mut keys = contact.namesakes.clone();
+    let has_left = !among(node, &[contact.author]).await.is_empty();
+    if has_left {
+        let namesakes = node.acquaintances(keys.clone()).await.unwrap_or_default();
+        for colleague in namesakes.iter().filter(|known| !known.teams.is_empty()) {
+            keys.retain(|key| *key != colleague.person.author);
+        }
+    }
+    keys
+}
+
+pub(crate) fn notices(former: &[Acquaintance], room: Option<&RoomName>) -> Vec<String> {
+    former.iter().map(|known| notice(known, room)).collect()
 }
 
 /// Says that somebody has left, and what they still get. The caller must escape it.
-pub(crate) fn notice(known: &Acquaintance, room: Option<&RoomName>) -> String {
+pub fn notice(known: &Acquaintance, room: Option<&RoomName>) -> String {
     let fact = format!("{} {}", person(&known.person), departure(known));
     match room {
         None => fact,
@@ -78,7 +91,7 @@ impl ReaderChecks {
     }
 
     /// Returns the new warnings of the next check, or `None` if nothing is to be checked. Cancel safe.
-    pub(crate) async fn next(&mut self) -> Option<Vec<PrivateReport>> {
+    pub(crate) async fn next(&mut self) -> Option<Vec<String>> {
         if self.running.is_none() {
             let room = self.waiting.pop_first()?;
             let node = self.node.clone();
@@ -93,6 +106,6 @@ impl ReaderChecks {
         let authors = former.iter().map(|known| known.person.author).collect();
         let found_before = self.found.insert(room.clone(), authors).unwrap_or_default();
         former.retain(|known| !found_before.contains(&known.person.author));
-        Some(reports(former, Some(&room)))
+        Some(notices(&former, Some(&room)))
     }
 }

@@ -98,7 +98,8 @@ pub async fn addressee(node: &Client, who: &str, reports: &mut Vec<PrivateReport
     let contact = people::contact(node, who).await?;
     if !contact.namesakes.is_empty() || contact.trust == Trust::Mismatch {
         let name = who.trim().trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-");
-        reports.push(PrivateReport::Doubt { contact: contact.clone(), name });
+        let new_keys = former::possible_new_keys(node, &contact).await;
+        reports.push(PrivateReport::Doubt { contact: contact.clone(), name, new_keys });
     }
     Ok(contact)
 }

@@ -1,13 +1,13 @@
 //! What users are told about private rooms and conversations, as text and as JSON.
 
 use distchat_node::{
-    Acquaintance, AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret,
-    Standing, Succession, Trust,
+    AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Standing,
+    Succession, Trust,
 };
 use serde_json::{Value, json};
 
+use super::secret;
 use super::via::report::RelayReport;
-use super::{former, secret};
 use crate::escape::visible;
 use crate::policy::CHAT_PREFIX;
 use crate::text::Wording;
@@ -38,11 +38,8 @@ pub enum PrivateReport {
     Doubt {
         contact: Contact,
         name: String,
-    },
-    /// This person has left a team of the user, and can still read `room`, if there is one.
-    Former {
-        known: Box<Acquaintance>,
-        room: Option<RoomName>,
+        /// The namesakes that may be the same person.
+        new_keys: Vec<AuthorId>,
     },
     /// A name has moved to this contact.
     Rebound {
@@ -188,15 +185,14 @@ impl PrivateReport {
                 let choices = format!("answer there, `{prefix}accept {word}` or `{prefix}block {word}`");
                 format!("{} writes to you for the first time{doubt}: {choices}{hint}", who(contact))
             }
-            Self::Doubt { contact, name } => {
-                let hint = match &contact.namesakes[..] {
+            Self::Doubt { contact, name, new_keys } => {
+                let hint = match &new_keys[..] {
                     [] => String::new(),
                     [key] => rebind_hint(prefix, name, &key.short()),
                     _ => rebind_hint(prefix, name, "KEY"),
                 };
                 format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
             }
-            Self::Former { known, room } => former::notice(known, room.as_ref()),
             Self::Rebound { contact, old, .. } => {
                 let name = partner_name(&contact.room);
                 let key = contact.author.short();
@@ -280,13 +276,6 @@ impl PrivateReport {
             Self::Contact(contact) => ("contact", json!(contact)),
             Self::Declined(declined) => ("declined", invitation_json(declined)),
             Self::Doubt { contact, .. } => ("doubt", json!(contact)),
-            Self::Former { known, room } => {
-                let object = json!({
-                    "author": known.person.author, "nick": known.person.nick, "teams": known.former_teams, "room": room,
-                    "message": former::notice(known, room.as_ref()),
-                });
-                ("former_colleague", object)
-            }
             Self::Rebound { contact, was, old } => ("rebound", json!({"contact": contact, "was": was, "old": old})),
             Self::Code { contact, code } => ("code", json!({"contact": contact, "code": code})),
             Self::Contacts { contacts, invitations } => {

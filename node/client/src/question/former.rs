@@ -1,6 +1,6 @@
-//! The question before a former colleague is invited, and the alert while one can read a room.
+//! The questions before a former colleague is invited or written to, and the alert while one can read a room.
 
-use distchat_node::{AuthorId, RoomName};
+use distchat_node::{AuthorId, Person, RoomName};
 
 use super::alert::Alert;
 use super::{Consent, Question};
@@ -8,7 +8,7 @@ use crate::command::Command;
 use crate::policy::{Asking, Policy, Stdin};
 use crate::private::invitees::Invitee;
 use crate::private::report::person;
-use crate::private::{former, people};
+use crate::private::{PrivateAction, former, people};
 use crate::rpc::Client;
 use crate::rpc::namesakes::departure;
 use crate::team::report::name;
@@ -34,7 +34,7 @@ pub(crate) async fn before_inviting(
     if departed.is_empty() {
         return None;
     }
-    let facts: Vec<String> = departed.iter().map(|known| former::notice(known, None)).collect();
+    let facts = former::notices(&departed, None);
     let text = format!(
         "{}. Whoever is invited can read the whole history.\nA key instead of the name leaves no doubt.",
         facts.join("; ")
@@ -45,6 +45,38 @@ pub(crate) async fn before_inviting(
         Question::yes_or_no("invite them anyway?", consent).unchanged("nobody was invited").without_yes_flag();
     let question = Question { title: TITLE, text, ..question };
     Some(question.answer("invite them anyway", invite(keys)))
+}
+
+/// Returns the question for a shell, if a conversation's name leads to a former colleague and may mean somebody else.
+pub async fn before_sending(node: &Client, to: &RoomName) -> Option<Question> {
+    let (_, text) = doubtful_addressee(node, to).await?;
+    let consent = Consent::Assumed { fallback: "it is sent" };
+    let question = Question::yes_or_no("send it to the one who has left?", consent);
+    Some(Question { title: TITLE, text, ..question.unchanged("nothing was sent").without_yes_flag() })
+}
+
+/// Like [`before_sending`], for `/msg`.
+pub(crate) async fn before_message(node: &Client, to: &RoomName, text: &str) -> Option<Question> {
+    let (addressee, doubt) = doubtful_addressee(node, to).await?;
+    let by_key = RoomName::direct(&addressee.author.to_string()).ok()?;
+    let message = PrivateAction::Message { to: by_key, text: text.to_owned() };
+    let question = Question::new(TITLE, doubt).answer("send it to the one who has left", Command::Private(message));
+    Some(question.holding(format!("/msg {} {text}", to.label())))
+}
+
+/// Returns the former colleague whom a name leads to, and a text about the others whom it may mean.
+async fn doubtful_addressee(node: &Client, to: &RoomName) -> Option<(Person, String)> {
+    if !to.is_conversation() || people::is_exact(to.label()) {
+        return None;
+    }
+    let known = former::list(node, Some(to)).await.pop()?;
+    // A name is in doubt whenever an invitation would refuse it.
+    let refusal = node.find_person(to.label().to_owned()).await.err()?;
+    if refusal.code != "ambiguous-person" {
+        return None;
+    }
+    let text = format!("This would go to {}, but {}.", person(&known.person), refusal.message);
+    Some((known.person, text))
 }
 
 /// Returns the alert of a conversation or private room that former colleagues can read.

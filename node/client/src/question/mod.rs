@@ -4,7 +4,7 @@ pub mod addressee;
 pub mod alert;
 pub(crate) mod choices;
 pub(crate) mod departure;
-pub(crate) mod former;
+pub mod former;
 mod old_key;
 pub mod readers;
 pub mod room_name;

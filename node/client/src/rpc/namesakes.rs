@@ -30,10 +30,14 @@ pub(crate) fn refusal(who: &str, first: &[Acquaintance], total: usize) -> Proble
         clauses.push(format!("and {} more", total - first.len()));
     }
     let list = clauses.join("; ");
-    let is_in_doubt = first.iter().any(|known| known.person.nick.is_none() && !known.invited_to.is_empty());
+    let is_in_doubt = first.iter().any(|known| known.person.nick.is_none() && is_member_or_invited(known));
     let verb = if is_in_doubt { "may be" } else { "is" };
     let message = format!("there {verb} more than one {who}: {list}. Use the key in brackets instead of the name");
     Problem::new("ambiguous-person", message)
+}
+
+fn is_member_or_invited(known: &Acquaintance) -> bool {
+    !known.teams.is_empty() || !known.invited_to.is_empty()
 }
 
 fn describe(known: &Acquaintance) -> String {

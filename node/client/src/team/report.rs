@@ -5,7 +5,6 @@ use distchat_node::{
 };
 use serde_json::{Value, json};
 
-use super::files::{self, FileAtRisk};
 use crate::clock::{self, Clock};
 use crate::escape::visible;
 
@@ -32,11 +31,6 @@ pub enum TeamReport {
         person: Person,
         rooms: Vec<RoomName>,
         teams: Vec<String>,
-    },
-    /// The files that the team may have lost by a removal.
-    MissingFiles {
-        team: String,
-        missing: Vec<FileAtRisk>,
     },
     /// The user has changed something else.
     Changed {
@@ -108,10 +102,6 @@ impl TeamReport {
                 notice(format!("you removed {} from {team}{still}", name(person)))
             }
             Self::Changed { text, .. } | Self::Undelivered { text, .. } => notice(text.clone()),
-            Self::MissingFiles { team, missing } => notice(format!(
-                "no member of {team} who is online seems to have these files, so ask their sender for them: {}",
-                files::names(missing)
-            )),
             Self::Event { team, event } => notice(format!("{team}: {event}")),
         };
         (rows.iter().map(|row| visible(row).to_string()).collect(), notice)
@@ -143,10 +133,6 @@ impl TeamReport {
             Self::Removed { team, person, rooms, teams } => {
                 json!({"event": "team_removed", "team": team, "author": person.author, "shared_rooms": rooms, "shared_teams": teams})
             }
-            Self::MissingFiles { team, missing } => {
-                let files: Value = missing.iter().map(file_json).collect();
-                json!({"event": "team_files_missing", "team": team, "files": files})
-            }
             Self::Changed { team, text } => json!({"event": "team_changed", "team": team, "message": text}),
             Self::Undelivered { team, text } => json!({"event": "team_undelivered", "team": team, "message": text}),
             Self::Event { team, event } => json!({"event": "team", "team": team, "change": event_json(event)}),
@@ -165,10 +151,6 @@ fn team_json(team: &Team) -> Value {
 fn member_json(member: &TeamMember) -> Value {
     let TeamMember { person, role, online, is_unaware, .. } = member;
     json!({"author": person.author, "nick": person.nick, "role": role, "online": online, "unaware": is_unaware})
-}
-
-fn file_json(FileAtRisk { room, file }: &FileAtRisk) -> Value {
-    json!({"room": room, "id": file.key.id, "author": file.author, "name": file.name, "size": file.size})
 }
 
 fn invitation_json(open: &OpenInvitation) -> Value {

@@ -31,6 +31,25 @@ pub(crate) fn invited(account: &Account, now_ms: u64) -> BTreeSet<AuthorId> {
     own_teams(account).flat_map(|record| invitees(record, now_ms)).collect()
 }
 
+/// The members who have joined a team of the user without a name, after somebody has left it.
+pub(crate) fn nameless_newcomers(account: &Account, departed: AuthorId) -> BTreeSet<AuthorId> {
+    let mut newcomers = BTreeSet::new();
+    for record in own_teams(account).filter(|record| record.team().former.contains_key(&departed)) {
+        let team = record.team();
+        for entry in team.log.iter().rev() {
+            match entry.action() {
+                Action::Remove(member, _) if *member == departed => break,
+                Action::Leave(_) if entry.author() == departed => break,
+                Action::Join(claim) if claim.nick.is_empty() && team.members.contains_key(&claim.member) => {
+                    newcomers.insert(claim.member);
+                }
+                _ => {}
+            }
+        }
+    }
+    newcomers
+}
+
 fn invitees(record: &TeamRecord, now_ms: u64) -> impl Iterator<Item = AuthorId> {
     invitations::open(record, now_ms).filter_map(|(_, invite)| invite.to)
 }

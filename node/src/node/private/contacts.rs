@@ -51,7 +51,7 @@ impl Node {
     ///
     /// A bound nick is ambiguous if a member of the user's teams has it, too. That of a
     /// [former colleague](Node::former_colleagues) is ambiguous if anybody else has it, or if somebody whose name is not
-    /// known is invited to a team. `dm/NICK` means only the bound key.
+    /// known is invited to a team or has joined since. `dm/NICK` means only the bound key.
     ///
     /// # Errors
     /// If nobody fits or several do, or the person is blocked or can have no conversation.

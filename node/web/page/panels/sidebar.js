@@ -2,6 +2,7 @@
 
 import { button, byId, h, update } from "../dom.js";
 import { shownCount } from "../attention/positions.js";
+import { departure } from "../people/former.js";
 import { closedRooms, isListed, teamNameOf, teams, whyReadOnly } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 
@@ -41,8 +42,8 @@ function teamLabel({ role, joining }) {
   return joining ? "Not joined yet ›" : "Read-only ›";
 }
 
-/** @param {Chat} chat */
-export function showRooms(chat) {
+/** @type {(chat: Chat, partners: {authorOf(room: string): string | null | undefined}) => void} */
+export function showRooms(chat, partners) {
   const { rooms, room: current, positions, openTeam } = chat;
   const entries = listedRooms(chat);
   const archived = teams.flatMap((team) => team.archived);
@@ -52,6 +53,7 @@ export function showRooms(chat) {
   // A room may be listed before its team.
   const labels = new Map(rooms.flatMap(({ name }) => teamNameOf(name) ?? []).map((team) => [team, "Team ›"]));
   for (const team of teams) labels.set(team.name, teamLabel(team));
+  const departures = new Map(rooms.map(({ name }) => [name, departure(partners.authorOf(name) ?? "")]));
   const entry = (/** @type {typeof entries[0]} */ { name, shown, count, mentions, isSilent }) => {
     const attributes = {
       class: count ? "entry unread" : "entry",
@@ -62,7 +64,9 @@ export function showRooms(chat) {
 
     const team = teamNameOf(name);
     const label = team ? [h("span", { class: "unseen" }, `${team}/`), shown.slice(team.length + 1)] : [shown];
-    const mark = archived.includes(name) ? h("small", {}, "archived") : isSilent && h("small", {}, "silent");
+    const state = archived.includes(name) ? "archived" : isSilent && "silent";
+    const words = [departures.get(name), state].filter(Boolean).join(" · ");
+    const mark = words !== "" && h("small", {}, words);
     return h("li", {}, h("button", attributes, h("bdi", {}, ...label), mark, badge({ count, mentions })));
   };
   const group = (/** @type {string} */ team) => {
@@ -80,7 +84,7 @@ export function showRooms(chat) {
     }
     return [h("h2", { class: "team-name" }, heading), h("ul", {}, ...items)];
   };
-  update(byId("rooms"), [entries, current, [...labels], archived, teamsWithMore, left], () => [
+  update(byId("rooms"), [entries, current, [...labels], archived, teamsWithMore, left, [...departures]], () => [
     ...[...labels.keys()].sort().flatMap(group),
     ...Object.entries(SECTIONS).flatMap(([kind, title]) => {
       const items = entries.filter((room) => room.kind === kind && !teamNameOf(room.name)).map(entry);

@@ -6,7 +6,7 @@ use distchat_client::exit::Failure;
 use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
 use distchat_client::private::{former, secret};
-use distchat_client::question::{Consent, Question};
+use distchat_client::question::{self, Consent, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::Client;
 use distchat_client::stdio::output::OutputClosed;
@@ -213,10 +213,20 @@ impl Context {
         }
     }
 
+    /// Asks a person who writes to a former colleague, and may mean a namesake.
+    pub(super) async fn confirm_addressee(&mut self, room: &RoomName) -> Result<(), Failure> {
+        if self.has_person()
+            && let Some(question) = Box::pin(question::former::before_sending(&self.client, room)).await
+        {
+            self.confirm(&question).await?;
+        }
+        Ok(())
+    }
+
     /// Names the former colleagues who can read a room.
     pub(super) async fn warn_of_readers(&mut self, room: &RoomName) -> Result<(), Failure> {
         for warning in former::warnings(&self.client, room).await {
-            self.say_if_read(&Report::Private(warning)).await?;
+            self.notice(warning).await?;
         }
         Ok(())
     }

@@ -190,6 +190,9 @@ impl Verb {
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         context.warn_of_rooms(self.named_rooms(context), self.if_new_room()).await?;
+        if let Some(target) = self.target_to_confirm() {
+            context.confirm_addressee(target).await?;
+        }
         let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
         Box::pin(self.prepare(context, room.as_ref())).await?;
@@ -219,12 +222,17 @@ impl Verb {
     }
 
     fn if_new_room(&self) -> IfNewRoom {
+        if self.target_to_confirm().is_some() { IfNewRoom::Ask } else { IfNewRoom::GoOn }
+    }
+
+    /// Returns the room that the command posts in, if the user may be asked about it first.
+    fn target_to_confirm(&self) -> Option<&RoomName> {
         match self {
             // The message is waiting on stdin already, and a question would read it as its answer.
-            Self::Send(send) if send.reads_stdin() && answers::has_waiting_input() => IfNewRoom::GoOn,
-            Self::Send(_) => IfNewRoom::Ask,
-            Self::Share(share) if !share.yes => IfNewRoom::Ask,
-            _ => IfNewRoom::GoOn,
+            Self::Send(send) if send.reads_stdin() && answers::has_waiting_input() => None,
+            Self::Send(send) => Some(&send.target),
+            Self::Share(share) if !share.yes => Some(&share.target),
+            _ => None,
         }
     }
 

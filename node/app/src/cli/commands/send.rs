@@ -146,12 +146,7 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     reading = false;
                     failure.get_or_insert(problem.into());
                 }
-                Finished::Readers(warnings) => {
-                    for warning in warnings {
-                        context.say_if_read(&Report::Private(warning)).await?;
-                    }
-                }
-                Finished::Mentions(notices) => {
+                Finished::Readers(notices) | Finished::Mentions(notices) => {
                     for notice in notices {
                         context.notice(notice).await?;
                     }

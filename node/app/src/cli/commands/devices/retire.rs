@@ -353,7 +353,9 @@ impl Retire {
             Ok(roll) => roll,
             Err(problem) => return Ok(Err(problem)),
         };
-        tell(context, former_colleagues_in(&roll, room, retiring)).await?;
+        for warning in former_colleagues_in(&roll, room, retiring) {
+            context.notice(warning).await?;
+        }
         if !self.yes {
             tell(context, roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
@@ -411,9 +413,9 @@ async fn members_to_invite(
     Ok(without_old_key.chain(removed).collect())
 }
 
-fn former_colleagues_in(roll: &Roll, room: &RoomName, retiring: &Retiring) -> Vec<PrivateReport> {
+fn former_colleagues_in(roll: &Roll, room: &RoomName, retiring: &Retiring) -> Vec<String> {
     let found = roll.members.iter().filter_map(|member| retiring.former_colleague(member.author));
-    found.map(|known| PrivateReport::Former { known: Box::new(known.clone()), room: Some(room.clone()) }).collect()
+    found.map(|known| former::notice(known, Some(room))).collect()
 }
 
 /// Says that this run has only continued an earlier one.
