@@ -231,6 +231,7 @@ export class Chat {
 
   async #showWaiting() {
     await this.#partners.refresh();
+    showRooms(this, this.#partners);
     await this.inbox.loadWaiting();
     update(byId("inbox"), this.inbox.waiting, () => this.inbox.waiting.map((waiting) => renderWaiting(this, waiting)));
   }
