@@ -221,6 +221,12 @@ pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<Aut
     if !room.is_private() || retirements.is_empty() || node.room_info(room).is_none() {
         return None;
     }
+    // Only a member knows who is in a team now.
+    if let Some(team) = room.team()
+        && node.team(team.to_owned()).await.is_ok_and(|team| team.role.is_none())
+    {
+        return None;
+    }
     let members = node.visit_room(room).await.ok()?.members(MEMBERS).await.ok()?;
     let others = members.iter().filter(|member| !member.own);
     others.map(|member| member.author).find(|author| retirements.iter().any(|retirement| retirement.author == *author))

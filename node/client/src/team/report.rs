@@ -183,6 +183,7 @@ pub fn standing(team: &Team) -> String {
         (TeamStanding::Refused(why), _) => return why.to_string(),
         (TeamStanding::Joining, _) => "you join once a member is online",
         (TeamStanding::Behind, _) => "offline until this computer meets a member who is up to date",
+        (TeamStanding::Left, _) if team.is_inherited => "your new key is not in it yet; its rooms are read-only",
         (TeamStanding::Left, _) => "you have left; its rooms are read-only",
         (_, Some(Role::Owner)) => "you are the owner",
         (_, Some(Role::Admin)) => "you are an admin",

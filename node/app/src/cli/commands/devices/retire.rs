@@ -1,6 +1,7 @@
 //! `distchat retire`: gives up the profile's key for a new one.
 //!
-//! 1. The new key is made in the profile `NAME.next`, while both nodes are offline.
+//! 1. The new key is made in the profile `NAME.next`, while both nodes are offline. Before that, a restored profile
+//!    catches up with its conversations.
 //! 2. The folders are *swapped*: `NAME` becomes `NAME-retired`, and `NAME.next` becomes `NAME`.
 //! 3. The old key's node spreads the retirement, catches up with the private rooms, and leaves its teams.
 //! 4. The new key's node spreads the retirement, too, and replaces each private room with a successor.
@@ -29,6 +30,7 @@ use distchat_node::{
 use futures::future::join_all;
 use tokio::task::block_in_place;
 
+use super::restored::Restored;
 use super::retiring::{PendingRoom, Retiring};
 use super::teams::Caution;
 use crate::cli::commands::Context;
@@ -87,14 +89,17 @@ impl Retire {
         let old = retiring.old;
         let new = retiring.new;
         let old_profile = retiring.old_profile.clone();
-        context.say_if_read(&Report::Device(DeviceReport::Retired { old, new, profile: old_profile.clone() })).await?;
+        let old_directory = directory.with_file_name(&old_profile);
+        let options = old_key::profile_options(&old_directory).unwrap_or_else(|| format!("--name {old_profile}"));
+        let retired = DeviceReport::Retired { old, new, profile: old_profile.clone(), options };
+        context.say_if_read(&Report::Device(retired)).await?;
 
         let waited_before = retiring.waiting_teams().to_vec();
         let mut awaiting_handover = Vec::new();
         let mut latest = BTreeMap::new();
         let mut failed = Vec::new();
         // Step 3, unless the user has deleted the old profile after an interruption.
-        if directory.with_file_name(&old_profile).exists() {
+        if old_directory.exists() {
             context.client = start(context, old_profile.clone()).await?;
             spread_retirement(context).await?;
             latest = self.catch_up_all(context, retiring.rooms()).await?;
@@ -178,10 +183,11 @@ impl Retire {
                 retiring
             }
             None => {
-                let old = self.ask(context).await?;
+                let old = Self::explain(context).await?;
                 let former_colleagues = former::list(&context.client, None).await;
                 context.client.shutdown().await;
-                let (new, rooms) = Box::pin(self.make_new_profile(context, config, &next)).await?;
+                let trusted_until = Box::pin(self.confirm_and_catch_up(context, old)).await?;
+                let (new, rooms) = Box::pin(Self::make_new_profile(context, config, &next, trusted_until)).await?;
                 block_in_place(|| Retiring::begin(old, new, rooms, former_colleagues, directory, &next_directory))?
             }
         };
@@ -220,8 +226,8 @@ impl Retire {
         Ok(failed)
     }
 
-    /// Explains, and returns the key once the user has agreed to retire it.
-    async fn ask(&self, context: &mut Context) -> Result<AuthorId, Failure> {
+    /// Says what will happen, and returns the key to retire.
+    async fn explain(context: &mut Context) -> Result<AuthorId, Failure> {
         for line in RETIRING.lines() {
             context.notice(line.to_owned()).await?;
         }
@@ -242,19 +248,32 @@ impl Retire {
                 .await?;
         }
         super::teams::warn_admin(context).await?;
+        Ok(old)
+    }
+
+    /// Returns up to when the old key's messages count as genuine. The profile's node must be shut down.
+    async fn confirm_and_catch_up(&self, context: &mut Context, old: AuthorId) -> Result<Timestamp, Failure> {
+        let restored = Box::pin(Restored::read(context)).await?;
+        if restored.is_some() {
+            context.notice(Restored::WARNING.to_owned()).await?;
+        }
         if !self.yes {
             let question = Question::yes_or_no(format!("replace your key {}?", old.short()), Consent::Required);
             context.confirm(&question.unchanged("your key stays as it is")).await?;
         }
-        Ok(old)
+        let mut trusted_until = Timestamp::MAX;
+        if let Some(restored) = restored {
+            trusted_until = Box::pin(restored.catch_up(context)).await?;
+        }
+        Ok(self.since.map_or(trusted_until, |since| Timestamp::from_millis(since.millis())))
     }
 
     /// Retires the old key. Returns the new one, and the private rooms that need a successor.
     async fn make_new_profile(
-        &self,
         context: &mut Context,
         config: &Config,
         next: &Config,
+        trusted_until: Timestamp,
     ) -> Result<(AuthorId, Vec<PendingRoom>), Failure> {
         let envelopes = !context.args.no_envelopes;
         let offline = async |config: &Config| -> Result<Node, DeviceError> {
@@ -263,7 +282,6 @@ impl Retire {
         let old = offline(config).await?;
         let new = offline(next).await?;
         let mut notices = old.subscribe_to_notices();
-        let trusted_until = self.since.map_or(Timestamp::MAX, |since| Timestamp::from_millis(since.millis()));
         let retire = async {
             let mut rooms = Vec::new();
             for room in old.retire(&new, trusted_until).await? {
