@@ -64,9 +64,14 @@ pub fn has_relay_address(text: &str) -> bool {
 fn all(text: &str) -> impl Iterator<Item = InvitationMatch> {
     let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
     let separated = separators.filter_map(|(separator, at)| around_separator(text, separator, at));
-    let to_teams =
-        team_digits::find(text).into_iter().map(|found| InvitationMatch { room: None, digits: found.digits });
-    let mut all: Vec<InvitationMatch> = separated.chain(without_tilde(text)).chain(to_teams).collect();
+    let mut all: Vec<InvitationMatch> = separated.chain(without_tilde(text)).collect();
+    for to_team in team_digits::find(text) {
+        // The invitation to a room called `team` has that shape, too, if long words follow it.
+        let is_to_room = all.iter().any(|found| found.room.is_some() && found.digits.contains(&to_team.digits.start));
+        if !is_to_room {
+            all.push(InvitationMatch { room: None, digits: to_team.digits });
+        }
+    }
     all.sort_by_key(|found| found.digits.start);
     all.into_iter()
 }
