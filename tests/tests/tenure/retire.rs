@@ -78,6 +78,7 @@ fn stale_backup_undoes_nothing_and_old_direct_messages_are_found() {
     let new = author(ann.launch());
     assert!(!said.contains("team invite"), "{said}");
     assert_has(&said, "`distchat --name ann-retired --data-dir ");
+    assert_has(&said, "stay only with your contacts");
     let said = run_plain(ann.launch(), &["team"], "", 0);
     assert_has(&said, "`distchat retire --name ann --data-dir ");
     assert_has(&said, "acme: your new key is not in it yet");
@@ -107,6 +108,8 @@ fn stale_backup_undoes_nothing_and_old_direct_messages_are_found() {
     let retired = machine.chat("ann-retired");
     assert_has(&run_plain(&retired, &["search", "door"], "", 0), "the door code");
     assert_eq!(texts(&retired, "dm/bob")[0], "the door code");
+    bob.stop();
+    assert_has(&run_plain(&retired, &["history", "dm/bob", "--sync"], "", 7), "this profile's key was replaced");
 }
 
 #[test]
@@ -214,29 +217,4 @@ fn force_hands_over_a_team_without_other_members() {
     wait_roster(&ann, &author(&ann), &[]);
     let members = run_plain(&ann, &["team", "members", "acme"], "", 0);
     assert!(!members.contains("ann-retired"), "{members}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn direct_messages_newer_than_the_backup_are_fetched_but_not_vouched_for() {
-    let machine = Machine::loopback();
-    let [mut ann, mut bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
-    create_team(&[&ann, &bob], "");
-    run(bob.launch(), &["send", "dm/ann", "hello"]);
-    run(ann.launch(), &["send", "dm/bob", "before the backup"]);
-    run(ann.launch(), &["backup", &backup_path(ann.launch())]);
-    run(ann.launch(), &["send", "dm/bob", "after the backup"]);
-    eventually("Bob has the message", || texts(bob.launch(), "dm/ann").iter().any(|text| text == "after the backup"));
-    ann.stop();
-
-    lose_and_restore(ann.launch());
-    assert_has(&run_plain(ann.launch(), &["retire"], "n\n", 2), "stay only with the people");
-    run_plain(ann.launch(), &["retire", "--yes"], "", 0);
-    bob.stop();
-    let retired = machine.chat("ann-retired").options(["--linger", "0"]);
-    let history = run(&retired, &["history", "dm/bob"]);
-    let line = |text: &str| history.iter().find(|line| line["text"] == text).unwrap();
-    assert!(line("before the backup")["retired"].is_null());
-    assert_eq!(line("after the backup")["retired"], true);
-    assert_has(&run_plain(&retired, &["history", "dm/bob", "--sync"], "", 7), "since this profile's key was replaced");
 }

@@ -19,6 +19,7 @@ Those who hear of it send nothing more to the old key, and mark what it writes l
 confirm your new key.
 The new key keeps your name, rooms, contacts and blocks. Direct messages, notes and files stay readable in a profile \
 of their own.
+Direct messages that this computer lacks, such as those newer than a backup, stay only with your contacts.
 Each private room must move to a new room, since the old key can read the old one. Your other devices must be linked \
 again.";
 

@@ -74,19 +74,6 @@ impl Node {
         self.inner.shared.retirements.all()
     }
 
-    /// Whether the profile was restored or copied lately, and has not caught up with its original.
-    pub fn is_restored(&self) -> bool {
-        self.inner.account.read().awaits_original()
-    }
-
-    /// Returns the time of the user's newest message in the rooms that [`Node::retire`] posts in, or 0. Opens those rooms.
-    ///
-    /// # Errors
-    /// If a history cannot be read.
-    pub async fn last_written(&self) -> Result<Timestamp, RoomError> {
-        self.newest_own_tip().await
-    }
-
     /// Retires the user's key for good, and offers the key of the new profile `new` instead. This is posted in every
     /// room and accepted conversation that has a message, and in the joined private and team rooms.
     /// Others hear of it while either profile runs.

@@ -39,22 +39,6 @@ impl Node {
         Ok(joined.map(|room| room.alias.name()).collect())
     }
 
-    /// See [`Node::last_written`].
-    pub(super) async fn newest_own_tip(&self) -> Result<Timestamp, RoomError> {
-        let mut newest = Timestamp::from_millis(0);
-        for name in self.rooms_to_tell().await? {
-            let room = self.open_room(&name).await?;
-            let mut numbers = vec![room.slot().number];
-            numbers.extend(room.slot().periods().into_iter().map(|period| period.number));
-            for number in numbers {
-                for tip in self.inner.shared.store.own_tips(number, Key::last_of(Timestamp::MAX)).await? {
-                    newest = newest.max(tip.time);
-                }
-            }
-        }
-        Ok(newest)
-    }
-
     /// Takes over the account, the state and the homes.
     async fn inherit_from(&self, old: &Self) -> Result<(), PrivateError> {
         self.inner.driver.committer.commit(AccountInput::Inherit(old.inner.account.read())).await?;

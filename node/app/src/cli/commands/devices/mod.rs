@@ -3,7 +3,6 @@
 pub(super) mod aside;
 mod copying;
 mod link;
-mod restored;
 mod retire;
 mod retiring;
 mod teams;

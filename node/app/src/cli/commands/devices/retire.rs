@@ -1,7 +1,6 @@
 //! `distchat retire`: gives up the profile's key for a new one.
 //!
-//! 1. The new key is made in the profile `NAME.next`, while both nodes are offline. Before that, a restored profile
-//!    catches up with its conversations.
+//! 1. The new key is made in the profile `NAME.next`, while both nodes are offline.
 //! 2. The folders are *swapped*: `NAME` becomes `NAME-retired`, and `NAME.next` becomes `NAME`.
 //! 3. The old key's node spreads the retirement, catches up with the private rooms, and leaves its teams.
 //! 4. The new key's node spreads the retirement, too, and replaces each private room with a successor.
@@ -30,7 +29,6 @@ use distchat_node::{
 use futures::future::join_all;
 use tokio::task::block_in_place;
 
-use super::restored::Restored;
 use super::retiring::{PendingRoom, Retiring};
 use super::teams::Caution;
 use crate::cli::commands::Context;
@@ -183,11 +181,10 @@ impl Retire {
                 retiring
             }
             None => {
-                let old = Self::explain(context).await?;
+                let old = self.ask(context).await?;
                 let former_colleagues = former::list(&context.client, None).await;
                 context.client.shutdown().await;
-                let trusted_until = Box::pin(self.confirm_and_catch_up(context, old)).await?;
-                let (new, rooms) = Box::pin(Self::make_new_profile(context, config, &next, trusted_until)).await?;
+                let (new, rooms) = Box::pin(self.make_new_profile(context, config, &next)).await?;
                 block_in_place(|| Retiring::begin(old, new, rooms, former_colleagues, directory, &next_directory))?
             }
         };
@@ -226,8 +223,8 @@ impl Retire {
         Ok(failed)
     }
 
-    /// Says what will happen, and returns the key to retire.
-    async fn explain(context: &mut Context) -> Result<AuthorId, Failure> {
+    /// Explains, and returns the key once the user has agreed to retire it.
+    async fn ask(&self, context: &mut Context) -> Result<AuthorId, Failure> {
         for line in RETIRING.lines() {
             context.notice(line.to_owned()).await?;
         }
@@ -248,32 +245,19 @@ impl Retire {
                 .await?;
         }
         super::teams::warn_admin(context).await?;
-        Ok(old)
-    }
-
-    /// Returns up to when the old key's messages count as genuine. The profile's node must be shut down.
-    async fn confirm_and_catch_up(&self, context: &mut Context, old: AuthorId) -> Result<Timestamp, Failure> {
-        let restored = Box::pin(Restored::read(context)).await?;
-        if restored.is_some() {
-            context.notice(Restored::WARNING.to_owned()).await?;
-        }
         if !self.yes {
             let question = Question::yes_or_no(format!("replace your key {}?", old.short()), Consent::Required);
             context.confirm(&question.unchanged("your key stays as it is")).await?;
         }
-        let mut trusted_until = Timestamp::MAX;
-        if let Some(restored) = restored {
-            trusted_until = Box::pin(restored.catch_up(context)).await?;
-        }
-        Ok(self.since.map_or(trusted_until, |since| Timestamp::from_millis(since.millis())))
+        Ok(old)
     }
 
     /// Retires the old key. Returns the new one, and the private rooms that need a successor.
     async fn make_new_profile(
+        &self,
         context: &mut Context,
         config: &Config,
         next: &Config,
-        trusted_until: Timestamp,
     ) -> Result<(AuthorId, Vec<PendingRoom>), Failure> {
         let envelopes = !context.args.no_envelopes;
         let offline = async |config: &Config| -> Result<Node, DeviceError> {
@@ -282,6 +266,7 @@ impl Retire {
         let old = offline(config).await?;
         let new = offline(next).await?;
         let mut notices = old.subscribe_to_notices();
+        let trusted_until = self.since.map_or(Timestamp::MAX, |since| Timestamp::from_millis(since.millis()));
         let retire = async {
             let mut rooms = Vec::new();
             for room in old.retire(&new, trusted_until).await? {
