@@ -82,7 +82,7 @@ fn team_is_created_joined_and_managed_by_mouse() {
     // A forgotten room says that no mentions arrive.
     crate::private::run(&lan.host(1).chat("me"), &["forget", "design-team/general", "--yes"]);
     bob.wait_hidden(listed);
-    bob.click("Browse all rooms");
+    bob.click("Browse all rooms (you miss mentions in 1)");
     see(&mut bob, "dialog", "left, no mentions arrive");
     bob.click("Open design-team/general");
     bob.wait_line("@all look");

@@ -61,6 +61,6 @@ fn guest_is_notified_by_first_name_also_beyond_the_limit() {
     max.run("notifications.skipMinute");
     max.run_with("common.waitForNotifications", json!([8]));
 
-    bob.say("/nick Max Berg");
+    bob.send("/nick Max Berg");
     max.expect("notifications.mentions", json!([]));
 }
