@@ -1,4 +1,4 @@
-//! Where an export is written. It grows in a hidden [part](crate::files::part), and is then moved out. Everything here blocks.
+//! Where an export is written. It grows in a hidden [part], and is then moved out. Everything here blocks.
 
 use std::fs;
 use std::io::{self, Write};
