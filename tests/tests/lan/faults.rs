@@ -157,7 +157,7 @@ impl FaultSchedule {
     fn write_and_crash(&self, chat: &mut Chat, lines: &[&str]) {
         let (before, after) = lines.split_at(lines.len() / 2);
         let (steady, burst) = before.split_at(before.len().saturating_sub(IN_FLIGHT));
-        post(chat, steady, self.writing.mul_f64(0.4));
+        write(chat, steady, self.writing.mul_f64(0.4));
         post(chat, burst, Duration::ZERO);
         chat.kill9();
         let told: Vec<_> = chat.reported();
