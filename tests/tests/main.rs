@@ -26,6 +26,7 @@
 //! | `team` | teams: joining, roles, and that a removal holds |
 //! | `tenure` | a team through the years: former members, replaced keys, titles, hidden lines, exports |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
+//! | `unlisted` | a team's private rooms and group messages |
 //! | `via` | the relay's command, and choosing a relay in every front end |
 //! | `web` | the web page in Chromium, and its routes |
 //! | `years` | successors with their history, thinning out, rooms that forget |
@@ -96,6 +97,8 @@ mod tenure;
 #[cfg(unix)]
 mod tui;
 #[cfg(target_os = "linux")]
+mod unlisted;
+#[cfg(target_os = "linux")]
 mod via;
 #[cfg(target_os = "linux")]
 mod web;
@@ -105,4 +108,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, tenure, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, tenure, unlisted, via, web, years);

@@ -1,0 +1,91 @@
+//! A team's private rooms and group messages, with the real program. Ann owns `acme`, and Bob is in the room with her.
+//! Dan is a colleague whom nobody adds, and Eve is removed from the team.
+
+use distchat_crdt::{RoomId, RoomName};
+use distchat_tests::{Chat, Launch, Machine};
+use serde_json::Value;
+
+use crate::{
+    common::{eventually, run},
+    team::create_team,
+    years::{attempt, is_on_disk},
+};
+
+/// Starts a chat for each name. The first creates `acme`, and the others join.
+fn team_on<const N: usize>(machine: &Machine, names: [&str; N]) -> [Chat; N] {
+    let chats = names.map(|name| machine.chat(name).start());
+    create_team(&chats.each_ref(), "");
+    chats
+}
+
+/// Creates a private room such as `acme/deal`, and adds colleagues. Returns its local name, which is the same for all.
+#[track_caller]
+pub(crate) fn create_room(creator: &Launch, short_name: &str, colleagues: &[&str]) -> String {
+    let room = room_in(&run(creator, &["team", "room", short_name, "--private"]));
+    if !colleagues.is_empty() {
+        let mut command = vec!["invite", room.as_str()];
+        command.extend(colleagues);
+        run(creator, &command);
+    }
+    room
+}
+
+/// Returns the first room that a command's output names.
+#[track_caller]
+fn room_in(printed: &[Value]) -> String {
+    let Some(room) = printed.iter().find_map(|object| object["room"].as_str()) else {
+        panic!("no room in {printed:#?}")
+    };
+    room.to_owned()
+}
+
+#[track_caller]
+fn post(launch: &Launch, room: &str, text: &str) {
+    run(launch, &["send", room, text]);
+}
+
+/// Waits until a running profile has a room, and in it a message. Returns the message.
+#[track_caller]
+pub(crate) fn wait_line(launch: &Launch, room: &str, text: &str) -> Value {
+    let mut found = None;
+    eventually(&format!("{room} has {text:?}"), || {
+        let lines = attempt(launch, &["history", room, "-n", "10000"]).stdout;
+        let mut messages = lines.iter().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        found = messages.find(|message| message["text"] == text);
+        found.is_some()
+    });
+    found.unwrap()
+}
+
+/// Reads a private room's full name, which has its secret, from a member's history.
+#[track_caller]
+fn full_name(member: &Launch, room: &str) -> RoomName {
+    let (_, digits) = room.rsplit_once('-').unwrap();
+    let history = rusqlite::Connection::open(member.profile_dir().join("history.sqlite3")).unwrap();
+    let mut query = history.prepare("SELECT name FROM room WHERE name LIKE '%/%~%'").unwrap();
+    let rows = query.query_map([], |row| row.get::<_, String>(0)).unwrap();
+    let names: Vec<RoomName> = rows.map(|name| name.unwrap().parse().unwrap()).collect();
+    let has_digits = |name: &RoomName| RoomId::of(name).topic().to_string().starts_with(digits);
+    names.into_iter().find(has_digits).expect("a member has stored the room")
+}
+
+#[track_caller]
+pub(crate) fn secret_of(member: &Launch, room: &str) -> String {
+    let name = full_name(member, room);
+    let (_, secret) = name.as_str().rsplit_once('~').unwrap();
+    secret.to_owned()
+}
+
+/// Checks that a room's secret and a text of it are in a member's files, and in none of an outsider's.
+#[track_caller]
+fn assert_never_learned(member: &Launch, outsider: &Launch, room: &str, text: &str) {
+    assert_withheld(member, outsider, &secret_of(member, room));
+    assert_withheld(member, outsider, text);
+}
+
+/// Checks that a text is in the holder's files, and in none of the other's.
+#[track_caller]
+fn assert_withheld(holder: &Launch, other: &Launch, text: &str) {
+    eventually(&format!("the holder has {text:?}"), || is_on_disk(holder, text));
+    assert!(!is_on_disk(other, text), "{} has {text:?}", other.profile_dir().display());
+}
