@@ -96,6 +96,8 @@ pub enum Command {
 
     Private(private::PrivateAction),
     Team(Box<team::TeamAction>),
+    /// Go to the group message with these colleagues, given by names or keys.
+    OpenGroup(Vec<String>),
     Device(devices::DeviceAction),
     File(files::FileAction),
     Hook(hooks::HookAction),
@@ -114,6 +116,8 @@ pub enum Agreed {
     Team(Box<team::TeamAction>),
     /// Replace the private room by one with these members.
     Removal(Roll),
+    /// Go to a fresh copy of a team's private room, with only these colleagues. [`private::PrivateAction::Remove`] asks for it.
+    FreshRoom(Vec<AuthorId>),
     /// Continue the room as a private one with this label and these members.
     Move {
         label: RoomName,

@@ -26,11 +26,17 @@ pub enum TeamAction {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Create a room, which every member gets
+    /// Create a room, for the whole team or only for people you choose
     Room {
         /// Its name, such as acme/dev
         #[arg(value_name = "TEAM/ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
+        /// Only you and the colleagues whom you add with `invite` can read it
+        #[arg(long = "private")]
+        is_private: bool,
+        /// Add these colleagues to the private room: names or keys, with commas between them
+        #[arg(long, value_name = "WHO", value_delimiter = ',', requires = "is_private")]
+        with: Vec<String>,
         /// Let new messages and files disappear after this time, such as 30d; this cannot be changed later
         #[arg(long, value_name = "TIME", value_parser = units::lifetime)]
         keep: Option<Lifetime>,

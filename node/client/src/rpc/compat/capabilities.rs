@@ -16,6 +16,8 @@ pub struct Capabilities {
     pub teams: bool,
     /// The node knows a team's titles and hidden lines, and lists its whole log.
     pub team_upkeep: bool,
+    /// The node has private rooms and group messages inside a team.
+    pub private_team_rooms: bool,
 }
 
 impl Capabilities {
@@ -34,6 +36,7 @@ impl Capabilities {
             inbox: since_0_6,
             teams: since_0_6,
             team_upkeep: since_0_7,
+            private_team_rooms: since_0_7,
         }
     }
 }

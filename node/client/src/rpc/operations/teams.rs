@@ -39,6 +39,23 @@ operations! {
         Ok(created.name().clone())
     }
 
+    /// This is a verb of its own, because an older node would ignore a flag in `team-room`, and create an open room.
+    #[operation("team-private-room", Once, answer = "room")]
+    fn create_private_team_room(
+        &self,
+        room: RoomName,
+        lifetime: Option<Lifetime>,
+        #[serde(default)] with: Vec<AuthorId>,
+    ) -> RoomName {
+        let created = self.node.teams().create_private_room(&room, lifetime, &with).await?;
+        Ok(created.name().clone())
+    }
+
+    #[operation("team-group", Idempotent, answer = "room")]
+    fn open_group(&self, with: Vec<AuthorId>) -> RoomName {
+        Ok(self.node.teams().group(&with).await?.name().clone())
+    }
+
     #[operation("team-rename", Once)]
     fn rename_team_room(&self, room: RoomName, title: Option<String>) {
         Ok(self.node.teams().rename_room(&room, title.as_deref()).await?)
