@@ -86,7 +86,7 @@
 //! * **Send direct messages:** [`Contact`], [`Standing`], [`Trust`], [`safety_code()`], [`MAX_DIRECT_BODY`]
 //! * **Manage a team:** [`Teams`], [`Team`], [`TeamMember`], [`Role`], [`TeamChange`], [`TeamError`]
 //! * **Join and follow a team:** [`OpenInvitation`], [`JoinRefusal`], [`TeamStanding`], [`TeamEvent`],
-//!   [`TeamEventKind`], [`TwinRooms`]
+//!   [`TeamEventKind`], [`TwinRooms`], [`PrivateTeamRoom`]
 //! * **Link a device:** [`LinkOffer`], [`LinkCode`], [`LinkState`], [`Linked`]
 //! * **Manage devices and keys:** [`Device`], [`DeviceId`], [`DeviceKind`], [`Retirement`], [`DeviceError`]
 //! * **Use a relay:** [`RelayAddress`], [`RelayAddressError`], [`RoomRelay`], [`RelayState`], [`RelayProposal`]
@@ -165,8 +165,8 @@ pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::team::{
-    JoinRefusal, OpenInvitation, OutdatedTeam, Team, TeamChange, TeamError, TeamEvent, TeamEventKind, TeamMember,
-    TeamStanding, TwinRooms,
+    JoinRefusal, OpenInvitation, OutdatedTeam, PrivateTeamRoom, Team, TeamChange, TeamError, TeamEvent, TeamEventKind,
+    TeamMember, TeamStanding, TwinRooms,
 };
 pub use model::text::address::addressed;
 pub use model::text::bot::{BotName, BotNameError};

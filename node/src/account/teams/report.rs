@@ -68,7 +68,8 @@ impl Report<'_> {
                 .filter(|room| room.is_archived)
                 .filter_map(|room| self.alias(room.topic))
                 .collect(),
-            // These two depend on the history, so the caller adds them.
+            // These three depend on the history, so the caller adds them.
+            private_rooms: Vec::new(),
             titles: BTreeMap::new(),
             twins: Vec::new(),
             invitations,

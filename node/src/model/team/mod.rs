@@ -6,7 +6,7 @@ pub(crate) mod titles;
 
 use std::{collections::BTreeMap, fmt};
 
-use distchat_crdt::{AuthorId, RoomName, relay::RelayAddress, team::Role};
+use distchat_crdt::{AuthorId, RoomName, private::Lifetime, relay::RelayAddress, team::Role};
 use serde::{Deserialize, Serialize};
 
 pub use self::error::{JoinRefusal, TeamError};
@@ -34,12 +34,16 @@ pub struct Team {
     pub role: Option<Role>,
     /// The owner comes first, then the admins.
     pub members: Vec<TeamMember>,
-    /// The aliases of all its rooms, the oldest first.
+    /// The aliases of the rooms that every member has, the oldest first.
     pub rooms: Vec<RoomName>,
+    /// The private rooms and group messages that the user was added to, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private_rooms: Vec<PrivateTeamRoom>,
     /// The rooms that are read-only.
     pub archived: Vec<RoomName>,
     /// The raw titles that people see in place of rooms' names. No two are the same: digits are added to titles that
-    /// clash, and a [twin](TwinRooms) that no member has renamed gets a title such as `hr (by ann)`.
+    /// clash, and a [twin](TwinRooms) that no member has renamed gets a title such as `hr (by ann)`. Each of the
+    /// `private_rooms` has a title, and gives way in a clash: `hr (private)`.
     #[serde(default)]
     pub titles: BTreeMap<RoomName, String>,
     /// The rooms that were created under one name, until a member renames or archives them.
@@ -56,6 +60,26 @@ pub struct Team {
     /// Whether another member or the relay is known to have all changes that this node has, and no exchange of changes is
     /// under way.
     pub is_in_sync: bool,
+}
+
+/// A team's room that only some of its members have.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PrivateTeamRoom {
+    /// Its alias, which ends in digits: `acme/deal-3fa9c1`. People see its [title](Team::titles).
+    pub room: RoomName,
+    /// The name under which it was created: `deal`.
+    pub label: String,
+    /// Whether it is a group message, to which nobody can be added.
+    pub is_group: bool,
+    /// Whether the user has left it.
+    pub is_left: bool,
+    /// For how long it keeps messages, unless for good.
+    pub lifetime: Option<Lifetime>,
+    /// The user, and the team's members who were added or have written there, by name.
+    pub members: Vec<Person>,
+    /// Those who were in it, and are no longer in the team.
+    pub former: Vec<Person>,
 }
 
 /// Whether the user is in a team. Its rooms are online only while the user is a member.
