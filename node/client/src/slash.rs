@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Lifetime, LinkCode, NotifyLevel, Page, Post, RelayAddress, RoomName, Trust};
+use distchat_node::{Lifetime, LinkCode, NotifyLevel, Page, Post, RoomName, Trust};
 
 use super::{
     address,
@@ -13,7 +13,7 @@ use super::{
         invitees::Invitees,
         moving::Moving,
         secret,
-        via::{self, Via},
+        via::{self, RelaySource, Via},
     },
     question::room_name,
     rpc::Problem,
@@ -322,7 +322,7 @@ fn is_option(word: &str, name: &str) -> bool {
 }
 
 /// Takes `--via ADDRESS` out of a text.
-fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), String> {
+fn without_relay(text: &str) -> Result<(String, Option<RelaySource>), String> {
     let mut words = option_words(text);
     let is_via = |word: &&str| is_option(word, "via");
     // A first word `via` without hyphens is the room's label.
@@ -332,7 +332,7 @@ fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), Stri
         return Ok((text.to_owned(), None));
     };
     let typed_address = words.get(at + 1).ok_or("--via needs a relay's address")?;
-    let relay = via::address(typed_address)?;
+    let relay = RelaySource::parse(typed_address)?;
     words.drain(at..=at + 1);
     Ok((words.join(" "), Some(relay)))
 }

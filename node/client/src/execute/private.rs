@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{
-    AuthorId, DeviceKind, Lifetime, PrivateError, RelayAddress, RoomName, Secret, TeamError, Trust, safety_code,
-};
+use distchat_node::{AuthorId, DeviceKind, Lifetime, PrivateError, RoomName, Secret, TeamError, Trust, safety_code};
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
 
@@ -14,7 +12,7 @@ use crate::command::Command;
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::PrivateReport;
 use crate::private::via::report::RelayReport;
-use crate::private::via::{self, Via};
+use crate::private::via::{self, RelaySource, Via};
 use crate::private::{self, PrivateAction, invitations, roll, secret};
 use crate::question::{self, addressee, alert};
 use crate::report::Report;
@@ -77,19 +75,52 @@ async fn create(
     run: &mut Run,
     label: RoomName,
     lifetime: Option<Lifetime>,
-    relay: Option<Box<RelayAddress>>,
+    source: Option<RelaySource>,
 ) -> Result<(), Problem> {
     let node = run.node();
+    let relay = via::resolve(&node, source.as_ref()).await?;
+    let pointer = point_to_team(run, &label, lifetime).await;
     let room = match (lifetime, relay) {
         (None, None) => node.create_private(label).await?,
         (Some(lifetime), None) => node.create_forgetting(label, lifetime).await?,
-        (lifetime, Some(relay)) => node.create_via(label, lifetime, *relay).await?,
+        (lifetime, Some(relay)) => node.create_via(label, lifetime, relay).await?,
     };
-    conclude(run, vec![PrivateReport::Joined(room)]).await
+    let access = source.and_then(|source| source.access_notice(room.as_str()));
+    conclude(run, vec![PrivateReport::Joined(room)]).await?;
+    run.notices(access).await;
+    run.notices(pointer).await;
+    Ok(())
+}
+
+/// Tells a member of a team, who creates a private room beside it, how to make one inside it.
+async fn point_to_team(run: &Run, label: &RoomName, lifetime: Option<Lifetime>) -> Option<String> {
+    let node = run.node();
+    if !node.capabilities().private_team_rooms {
+        return None;
+    }
+    let mut teams = node.teams().await.ok()?;
+    teams.retain(|team| team.role.is_some());
+    let name = match &teams[..] {
+        [] => return None,
+        [only] => only.name.as_str(),
+        _ => "TEAM",
+    };
+    let way = if run.policy().has_buttons() {
+        "create a room in the team, for only the people you choose".to_owned()
+    } else {
+        let keep = if lifetime.is_some() { " --keep TIME" } else { "" };
+        format!("use `{}team room {name}/{} --private{keep}`", run.policy().prefix(), label.label())
+    };
+    Some(format!(
+        "this room is outside your team, and follows neither its relay nor its removals; for colleagues, {way}"
+    ))
 }
 
 async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<(), Problem> {
     let node = run.node();
+    let source = if let Via::Set(source) = &choice { source.clone() } else { None };
+    // A wrong word is refused first, and without waiting for anybody.
+    via::resolve(&node, source.as_ref()).await?;
     let room = match named {
         Some(named) => Some(node.resolve(&named).await?),
         None => run.context.current.clone(),
@@ -97,6 +128,7 @@ async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<()
     let room = require_private(room.as_ref())?;
     fetch_proposals(run, &room, &choice).await?;
     let is_proposal = matches!(choice, Via::Set(_));
+    let access = source.and_then(|source| source.access_notice(room.as_str()));
     let mut reports = choice.run(&node, room).await?;
     // On the page, another member's proposal becomes a question, in place of its report.
     if run.policy().has_buttons()
@@ -108,6 +140,7 @@ async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<()
         return run.ask(question).await;
     }
     conclude(run, reports).await?;
+    run.notices(access).await;
     if is_proposal {
         // A member must get the proposal directly, because none looks into the new relay's mailbox yet.
         run.policy().waiting.linger_for(&node, Keeper::Member).await;

@@ -200,6 +200,8 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
             }
         }
     }
+    let access = team::relay_access_notice(&node, &action).await;
+    run.notices(access).await;
     match &action {
         TeamAction::List => closed::list(run).await?,
         TeamAction::Log { .. } => warn_of_short_log(run).await,

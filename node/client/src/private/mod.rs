@@ -19,12 +19,12 @@ pub mod via;
 
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Contact, Invitation, Lifetime, RelayAddress, RoomName, Secret, Standing, Trust};
+use distchat_node::{AuthorId, Contact, Invitation, Lifetime, RoomName, Secret, Standing, Trust};
 
 use self::invitees::{Invitee, Invitees};
 use self::moving::Moving;
 use self::report::PrivateReport;
-use self::via::{Via, report::RelayReport};
+use self::via::{RelaySource, Via, report::RelayReport};
 use super::clock;
 pub use super::rpc::MEMBERS;
 use super::rpc::{Client, Problem};
@@ -38,7 +38,7 @@ const REMINDER_PERIOD_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PrivateAction {
-    Create(RoomName, Option<Lifetime>, Option<Box<RelayAddress>>),
+    Create(RoomName, Option<Lifetime>, Option<RelaySource>),
     /// About the relay of this room, or else of the current one.
     Via(Option<RoomName>, Via),
     /// Send the invitation to these people, or else show it.

@@ -16,7 +16,7 @@ pub enum TeamAction {
     Create {
         /// Its name, such as acme
         team: String,
-        /// Work across the internet, through the relay with this address; `-` reads it from stdin
+        /// Work across the internet, through the relay with this address, or that of this team; `-` reads stdin
         #[arg(long, value_name = "ADDRESS")]
         via: Option<Secret<String>>,
         /// Bring the history of this room into TEAM/general
@@ -181,7 +181,7 @@ pub enum TeamAction {
     Via {
         /// The team
         team: String,
-        /// A relay's address, `-` to read it from stdin, or `off`
+        /// A relay's address, a team that uses it, `-` for stdin, or `off`
         address: Option<Secret<String>>,
     },
 }

@@ -34,8 +34,27 @@ pub(crate) fn team_of(room: &RoomName) -> Result<String, TeamError> {
     room.team().map(str::to_owned).ok_or_else(|| TeamError::NotTeamRoom(room.clone()))
 }
 
-fn address(text: &Secret<String>) -> Result<RelayAddress, Problem> {
-    via::address(text.expose()).map(|address| *address).map_err(|why| Problem::new("bad-relay", why))
+/// `typed` is a relay's address, or the name of a team that uses it.
+async fn address(node: &Client, typed: &Secret<String>) -> Result<RelayAddress, Problem> {
+    let source = via::RelaySource::parse(typed.expose()).map_err(|why| Problem::new("bad-relay", why))?;
+    Box::pin(source.resolve(node, "bad-relay")).await
+}
+
+fn is_off(typed: &Secret<String>) -> bool {
+    matches!(typed.expose().to_lowercase().as_str(), "off" | "none")
+}
+
+/// Says who has got access to another team's relay by an action that has succeeded.
+pub(crate) async fn relay_access_notice(node: &Client, action: &TeamAction) -> Option<String> {
+    let (name, typed) = match action {
+        TeamAction::Create { team, via: Some(typed), .. } => (team, typed),
+        TeamAction::Via { team, address: Some(typed) } if !is_off(typed) => (team, typed),
+        _ => return None,
+    };
+    let source = via::RelaySource::parse(typed.expose()).ok()?;
+    let team = node.team(name.clone()).await.ok()?;
+    let is_set_for_all = team.role.is_some_and(|role| role >= Role::Admin);
+    if is_set_for_all { source.access_notice(&team.name) } else { None }
 }
 
 pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Problem> {
@@ -45,10 +64,11 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
     let report = match action {
         TeamAction::Create { team, via, from, .. } => {
             name::check(&team)?;
-            return node
-                .create_team(team, via.as_ref().map(address).transpose()?, from)
-                .await
-                .map(TeamOutcome::Created);
+            let relay = match &via {
+                Some(typed) => Some(address(node, typed).await?),
+                None => None,
+            };
+            return node.create_team(team, relay, from).await.map(TeamOutcome::Created);
         }
         TeamAction::Room { target, keep, from, .. } => {
             return node.create_team_room(target, keep, from).await.map(TeamOutcome::Created);
@@ -100,10 +120,9 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
     Ok(TeamOutcome::Reported(vec![report]))
 }
 
-/// `typed` is a relay's address, or `off`.
+/// `typed` is a relay's address, a team's name, or `off`.
 async fn set_relay(node: &Client, team: String, typed: &Secret<String>) -> Result<TeamReport, Problem> {
-    let is_off = matches!(typed.expose().to_lowercase().as_str(), "off" | "none");
-    let relay = if is_off { None } else { Some(address(typed)?) };
+    let relay = if is_off(typed) { None } else { Some(address(node, typed).await?) };
     let own_role = node.team(team.clone()).await?.role;
     let may_set_for_all = own_role.is_some_and(|role| role >= Role::Admin);
     let text = match relay.as_ref().map(RelayAddress::place) {

@@ -305,6 +305,17 @@ impl Teams {
         Ok(self.titles.twins(&record).await?)
     }
 
+    /// The address of a team's relay, for use in a private room or another team. Whoever gets it can use the relay.
+    ///
+    /// # Errors
+    /// If there is no such team, or the user is no member.
+    pub fn relay_address(&self, team: &str) -> Result<Option<RelayAddress>, TeamError> {
+        let record = self.record(team)?;
+        let me = self.account.me();
+        record.check_member(me)?;
+        Ok(mail::relay(&record, me).cloned())
+    }
+
     /// Makes an invitation for one person, which holds for a week. With an author, it is only for them, and is sent to them.
     ///
     /// # Errors

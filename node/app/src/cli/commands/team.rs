@@ -29,7 +29,7 @@ impl Team {
             &mut action
             && address.expose() == "-"
         {
-            *address = pasted::address(context, "-").await?.expose().into();
+            *address = pasted::address(context).await?.expose().into();
         }
         context.run(None, Command::Team(action.into())).await
     }

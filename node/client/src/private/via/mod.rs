@@ -3,12 +3,14 @@
 pub mod invitation;
 pub mod mailbox;
 pub mod report;
+mod source;
 
 use std::time::Duration;
 
 use distchat_node::{RelayAddress, RelayProposal, RoomName};
 
 use self::report::RelayReport;
+pub use self::source::RelaySource;
 use super::report::PrivateReport;
 use crate::rpc::{Client, Problem};
 
@@ -16,7 +18,7 @@ use crate::rpc::{Client, Problem};
 pub enum Via {
     Show,
     /// Use this relay, or none.
-    Set(Option<Box<RelayAddress>>),
+    Set(Option<RelaySource>),
     /// With `id`, the answer holds only for the proposal whose id begins so: another may have come meanwhile.
     Answer {
         yes: bool,
@@ -34,8 +36,11 @@ impl Via {
             [word @ ("yes" | "no"), id @ ..] if id.len() <= 1 && id.iter().all(|id| super::is_key(id)) => {
                 Ok(Self::Answer { yes: *word == "yes", id: id.first().map(|id| (*id).to_owned()) })
             }
-            _ if !text.contains(':') => Err("give the address that `distchat relay` prints, or yes, no or off".into()),
-            _ => address(text).map(|address| Self::Set(Some(address))),
+            _ if !text.contains(':') => {
+                let complaint = "give the address that `distchat relay` prints, or yes, no or off";
+                RelaySource::team(text, complaint.to_owned()).map(|source| Self::Set(Some(source)))
+            }
+            _ => RelaySource::parse(text).map(|source| Self::Set(Some(source))),
         }
     }
 
@@ -50,8 +55,9 @@ impl Via {
                 }
                 reports
             }
-            Self::Set(relay) => {
-                node.open_room(&room).await?.set_relay(relay.map(|relay| *relay)).await?;
+            Self::Set(source) => {
+                let relay = resolve(node, source.as_ref()).await?;
+                node.open_room(&room).await?.set_relay(relay).await?;
                 vec![RelayReport::Set(room)]
             }
             Self::Answer { yes, id } => {
@@ -71,6 +77,12 @@ impl Via {
 
 pub fn address(text: &str) -> Result<Box<RelayAddress>, String> {
     text.parse::<RelayAddress>().map(Box::new).map_err(|error| error.to_string())
+}
+
+/// Returns the address of the relay that the user has named for a private room, if they have.
+pub(crate) async fn resolve(node: &Client, source: Option<&RelaySource>) -> Result<Option<RelayAddress>, Problem> {
+    let Some(source) = source else { return Ok(None) };
+    Box::pin(source.resolve(node, "usage")).await.map(Some)
 }
 
 async fn state(node: &Client, room: RoomName) -> RelayReport {

@@ -71,6 +71,11 @@ operations! {
         Ok(self.node.teams().twins(&team).await?)
     }
 
+    #[operation("team-relay", Read, answer = "relay")]
+    fn team_relay_address(&self, team: String) -> Option<RelayAddress> {
+        Ok(self.node.teams().relay_address(&team)?)
+    }
+
     #[operation("team-invite", Once, answer = "invitation")]
     fn invite_to_team(&self, team: String, author: Option<AuthorId>) -> Secret<String> {
         Ok(self.node.teams().invite(&team, author).await?)

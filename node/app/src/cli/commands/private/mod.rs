@@ -7,7 +7,7 @@ use distchat_client::command::Command;
 use distchat_client::exit::Failure;
 use distchat_client::private::invitees::Invitees;
 use distchat_client::private::moving::Moving;
-use distchat_client::private::via::Via;
+use distchat_client::private::via::{RelaySource, Via};
 use distchat_client::private::{self, PrivateAction};
 use distchat_client::units;
 use distchat_node::{Lifetime, RoomName, Secret};
@@ -26,7 +26,7 @@ pub(crate) enum PrivateVerb {
         /// Let messages and files disappear after this time, such as 12h or 7d; this cannot be changed later
         #[arg(long, value_name = "TIME", value_parser = units::lifetime)]
         keep: Option<Lifetime>,
-        /// Work across the internet, through the relay with this address; `-` reads it from stdin
+        /// Work across the internet, through the relay with this address, or that of this team; `-` reads stdin
         #[arg(long, value_name = "ADDRESS")]
         via: Option<Secret<String>>,
     },
@@ -37,7 +37,7 @@ pub(crate) enum PrivateVerb {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
-        /// A relay's address, `-` to read it from stdin, or `off`; `yes` or `no` answers another member's change
+        /// A relay's address, a team that uses it, `-` for stdin, or `off`; `yes` or `no` answers another member's change
         #[arg(value_name = "ADDRESS")]
         words: Vec<Secret<String>>,
     },
@@ -155,7 +155,7 @@ impl PrivateVerb {
         Ok(match self {
             Self::Private { label, keep, via: None } => PrivateAction::Create(label, keep, None),
             Self::Private { label, keep, via: Some(address) } => {
-                let relay = pasted::address(context, address.expose()).await?;
+                let relay = relay_source(context, address.expose()).await?;
                 PrivateAction::Create(label, keep, Some(relay))
             }
             Self::Via { words, .. } => PrivateAction::Via(None, relay_choice(context, &words).await?),
@@ -182,11 +182,18 @@ impl PrivateVerb {
     }
 }
 
+async fn relay_source(context: &mut Context, argument: &str) -> Result<RelaySource, Failure> {
+    if argument == "-" {
+        return pasted::address(context).await.map(RelaySource::Address);
+    }
+    RelaySource::parse(argument).map_err(Failure::usage)
+}
+
 async fn relay_choice(context: &mut Context, words: &[Secret<String>]) -> Result<Via, Failure> {
     let words: Vec<&str> = words.iter().map(|word| word.expose().as_str()).collect();
     if words == ["-"] {
-        let address = pasted::address(context, "-").await?;
-        return Ok(Via::Set(Some(address)));
+        let source = relay_source(context, "-").await?;
+        return Ok(Via::Set(Some(source)));
     }
     Via::parse(&words.join(" ")).map_err(Failure::usage)
 }

@@ -19,15 +19,9 @@ pub(super) async fn invitation(context: &mut Context, words: &[String]) -> Resul
     }
 }
 
-/// Parses an argument. `-` stands for stdin, which keeps the token out of the shell's history.
-pub(in crate::cli::commands) async fn address(
-    context: &mut Context,
-    argument: &str,
-) -> Result<Box<RelayAddress>, Failure> {
-    let text = match argument {
-        "-" => read(context, "address", " of the relay", |text| via::address(text).is_err()).await?.unwrap_or_default(),
-        _ => argument.to_owned(),
-    };
+/// Reads a relay's address from stdin, which keeps the token out of the shell's history.
+pub(in crate::cli::commands) async fn address(context: &mut Context) -> Result<Box<RelayAddress>, Failure> {
+    let text = read(context, "address", " of the relay", |text| via::address(text).is_err()).await?.unwrap_or_default();
     via::address(&text).map_err(Failure::usage)
 }
 
