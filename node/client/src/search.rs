@@ -98,11 +98,17 @@ async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(R
     let mut complaint = None;
     query.before = before;
     for typed in std::mem::take(&mut query.rooms) {
-        let room = node.resolve(&typed).await?;
+        let private = private_rooms_called(node, &typed).await?;
+        let is_private = !private.is_empty();
+        query.rooms.extend(private);
+        let room = match node.resolve(&typed).await {
+            Err(_) if is_private => continue,
+            resolved => resolved?,
+        };
         let stored: Vec<RoomName> = node.stored_rooms().await?.into_iter().map(|stored| stored.name).collect();
         if !stored.contains(&room) {
             let meant: Vec<RoomName> = stored.into_iter().filter(|name| is_short_for(&typed, name)).collect();
-            if meant.is_empty() && complaint.is_none() {
+            if meant.is_empty() && !is_private && complaint.is_none() {
                 complaint = Some(format!("in:{typed}: you have no room of this name"));
             }
             query.rooms.extend(meant);
@@ -126,6 +132,26 @@ async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(R
         }
     };
     Ok((by_senders(node, &query, senders).await?, complaint))
+}
+
+/// Returns the teams' private rooms that a name without digits means, such as `deal` or `acme/deal`.
+async fn private_rooms_called(node: &Client, typed: &RoomName) -> Result<Vec<RoomName>, Problem> {
+    let mut rooms = Vec::new();
+    if !node.capabilities().private_team_rooms {
+        return Ok(rooms);
+    }
+    let typed = typed.as_str().trim_start_matches('#');
+    for team in node.teams().await? {
+        let prefix = format!("{}/", team.name);
+        let name = typed.strip_prefix(&prefix).unwrap_or(typed);
+        for private in team.private_rooms {
+            let has_title = team.titles.get(&private.room).is_some_and(|title| title.to_lowercase() == name);
+            if has_title || private.label == name {
+                rooms.push(private.room);
+            }
+        }
+    }
+    Ok(rooms)
 }
 
 /// Whether a user means a room by its name as lists show it: with a `#`, or without its team.

@@ -28,6 +28,8 @@ const MAX_NAMED: usize = 10;
 pub struct FileAtRisk {
     pub(crate) room: RoomName,
     pub(crate) file: SharedFile,
+    /// What people call the room.
+    place: String,
 }
 
 /// The result of looking for files at risk.
@@ -37,7 +39,7 @@ pub(crate) struct Survey {
     /// The departing members' files that are safe because this computer holds them.
     held: Vec<(RoomName, Key)>,
     /// The rooms that are not open here, or could not be read, or whose peers have not answered in time.
-    unchecked: Vec<RoomName>,
+    unchecked: Vec<String>,
 }
 
 impl Survey {
@@ -55,7 +57,7 @@ impl Survey {
         if self.unchecked.is_empty() {
             return None;
         }
-        let rooms = join_first(self.unchecked.iter().map(RoomName::to_string).collect(), MAX_NAMED);
+        let rooms = join_first(self.unchecked.clone(), MAX_NAMED);
         Some(format!("This computer could not check who has the files of {rooms}."))
     }
 }
@@ -81,9 +83,9 @@ pub(crate) fn is_any_online(team: &Team, departing: &[AuthorId]) -> bool {
 pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -> Survey {
     let mut survey = Survey::default();
     let mut candidates = Vec::new();
-    for room in &team.rooms {
+    for (room, place) in &rooms_of(team, departing) {
         let Some(files) = list(node, room).await else {
-            survey.unchecked.push(room.clone());
+            survey.unchecked.push(place.clone());
             continue;
         };
         for status in files {
@@ -91,7 +93,7 @@ pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -
                 continue;
             }
             if needs_other_holder(&status, node.author()) {
-                candidates.push(FileAtRisk { room: room.clone(), file: status.file });
+                candidates.push(FileAtRisk { room: room.clone(), file: status.file, place: place.clone() });
             } else if status.file.author != node.author() {
                 survey.held.push((room.clone(), status.file.key));
             }
@@ -106,8 +108,8 @@ pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -
         }
         let answers = join_all(questions).await;
         for (candidate, holders) in round.iter().zip(answers) {
-            if holders.is_none() && !survey.unchecked.contains(&candidate.room) {
-                survey.unchecked.push(candidate.room.clone());
+            if holders.is_none() && !survey.unchecked.contains(&candidate.place) {
+                survey.unchecked.push(candidate.place.clone());
             }
             // Without an answer, the file counts as at risk.
             if holders.unwrap_or_default().iter().all(|holder| departing.contains(holder)) {
@@ -116,6 +118,24 @@ pub(crate) async fn survey(node: &Client, team: &Team, departing: &[AuthorId]) -
         }
     }
     survey
+}
+
+/// Returns the user's rooms in which the departing may have shared files, each with what people call it.
+fn rooms_of(team: &Team, departing: &[AuthorId]) -> Vec<(RoomName, String)> {
+    let mut rooms: Vec<_> = team.rooms.iter().map(|room| (room.clone(), room.to_string())).collect();
+    for private in &team.private_rooms {
+        // After their removal, they are among the former members.
+        let has_departing =
+            private.members.iter().chain(&private.former).any(|person| departing.contains(&person.author));
+        if private.is_left || !has_departing {
+            continue;
+        }
+        let title = team.titles.get(&private.room).unwrap_or(&private.label);
+        let place =
+            if private.is_group { format!("the group message with {title}") } else { format!("{}/{title}", team.name) };
+        rooms.push((private.room.clone(), place));
+    }
+    rooms
 }
 
 /// Returns a room's files, or `None` if the room is not open or cannot be read.
@@ -144,8 +164,9 @@ async fn holders(node: &Client, candidate: &FileAtRisk, deadline: Instant) -> Op
 
 /// Names the first files, with their sizes and rooms.
 pub(crate) fn names(files: &[FileAtRisk]) -> String {
-    let names =
-        files.iter().map(|FileAtRisk { room, file }| format!("{} ({}) in {room}", file.name, ByteSize(file.size)));
+    let names = files
+        .iter()
+        .map(|FileAtRisk { file, place, .. }| format!("{} ({}) in {place}", file.name, ByteSize(file.size)));
     join_first(names.collect(), MAX_NAMED)
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{SyncState, Team, TeamEventKind, TeamStanding};
+use distchat_node::{RoomName, SyncState, Team, TeamEventKind, TeamStanding};
 use tokio::time::{Instant, sleep};
 
 use super::{TeamAction, TeamReport, report::names};
@@ -14,6 +14,13 @@ const LATE_PEER_WAIT: Duration = Duration::from_millis(400);
 
 fn is_other_member_online(team: &Team) -> bool {
     team.members.iter().any(|member| member.online && !member.own)
+}
+
+/// Whether this is a private room whose other members are all offline.
+fn is_deserted(team: &Team, room: &RoomName) -> bool {
+    let Some(private) = team.private_rooms.iter().find(|private| private.room == *room) else { return false };
+    let mut online = team.members.iter().filter(|member| member.online && !member.own);
+    !online.any(|member| private.members.iter().any(|person| person.author == member.person.author))
 }
 
 /// Returns the team once it is in sync, there is nobody to wait for, or the time is up.
@@ -57,6 +64,7 @@ pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool
         let team = node.team(name.to_owned()).await?;
         let mut rooms = node.rooms();
         rooms.retain(|room| room.name.team() == Some(&team.name));
+        rooms.retain(|room| room.sync != SyncState::Alone || !is_deserted(&team, &room.name));
         let messages: u64 = rooms.iter().map(|room| room.messages).sum();
         if messages != last_count {
             last_count = messages;

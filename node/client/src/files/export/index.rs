@@ -66,7 +66,7 @@ fn room_html(room: &ExportedRoom) -> String {
     let folder = html::address(&room.folder);
     let mut facts = vec![count(room.messages, "message"), count(room.files, "file")];
     let has_title = room.heading() != room.room.as_str();
-    if has_title {
+    if has_title && room.private.is_none() {
         facts.insert(0, escaped(room.room.as_str()));
     }
     if room.archived {
@@ -77,6 +77,7 @@ fn room_html(room: &ExportedRoom) -> String {
         escaped(room.heading()),
         facts.join(" · ")
     );
+    section += &room.private_mark();
     if let Some(topic) = &room.topic {
         section += &html::formatted(topic);
     }

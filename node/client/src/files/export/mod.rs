@@ -1,4 +1,4 @@
-//! Exports a team: all its rooms as web pages and as JSON lines, with their files.
+//! Exports a team: all its rooms that the user is in, as web pages and as JSON lines, with their files.
 //!
 //! The invariant: an export has only what a chat would show now, and overwrites no file. It appears once it is whole. A room is
 //! read once, from its oldest line on, and only one page of it is in memory.
@@ -96,7 +96,16 @@ fn check_exportable(node: &Client, team: &Team) -> Result<(), Problem> {
 async fn open_rooms(node: &Client, team: &Team, left_out: &mut LeftOut) -> Result<Vec<Room>, Problem> {
     let stored = node.stored_rooms().await?;
     let mut rooms = Vec::new();
-    for name in &team.rooms {
+    let mut names = team.rooms.clone();
+    for private in &team.private_rooms {
+        if private.is_left {
+            // Opening it would fetch what the others have written since.
+            left_out.left_private_rooms += 1;
+        } else {
+            names.push(private.room.clone());
+        }
+    }
+    for name in &names {
         let is_open = node.room_info(name).is_some();
         let has_messages = stored.iter().any(|room| room.name == *name && room.messages > 0);
         if is_open || has_messages {
@@ -112,16 +121,24 @@ async fn open_rooms(node: &Client, team: &Team, left_out: &mut LeftOut) -> Resul
 /// Fetches what the other members and the relay have. Returns the rooms that may still lack something.
 async fn catch_up_rooms(node: &Client, team: &Team, rooms: &[Room]) -> Result<Vec<RoomName>, Problem> {
     let is_out = matches!(team.standing, TeamStanding::Removed | TeamStanding::Left);
-    let is_only_computer = team.members.len() == 1 && node.devices().await?.len() <= 1;
+    let has_other_devices = node.devices().await?.len() > 1;
+    let is_only_computer = team.members.len() == 1 && !has_other_devices;
     if is_out || is_only_computer {
         return Ok(Vec::new());
     }
     let patience = if node.peers().is_empty() { Duration::ZERO } else { FIRST_MEMBER_WAIT };
+    let mut shared = Vec::new();
     let mut waits = Vec::new();
     for room in rooms {
+        let is_alone =
+            team.private_rooms.iter().any(|private| private.room == *room.name() && private.members.len() == 1);
+        if is_alone && !has_other_devices {
+            continue;
+        }
+        shared.push(room);
         waits.push(catch_up::wait(node, room.name(), patience));
     }
     let results = join_all(waits).await;
-    let failed = rooms.iter().zip(results).filter(|(_, result)| result.is_err());
+    let failed = shared.into_iter().zip(results).filter(|(_, result)| result.is_err());
     Ok(failed.map(|(room, _)| room.name().clone()).collect())
 }
