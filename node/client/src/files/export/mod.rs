@@ -57,7 +57,7 @@ pub async fn run(
     let folder = request.folder;
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
-    let mut left_out = LeftOut::default();
+    let mut left_out = LeftOut::new(&team);
     let rooms = open_rooms(node, &team, &mut left_out).await?;
     // This is read only now, because the node notes a room's lifetime when it opens the room.
     let disappearing: Vec<RoomName> = node.profile_state().await?.lifetimes().map(|(room, _)| room.clone()).collect();
