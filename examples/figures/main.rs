@@ -36,6 +36,7 @@
 //! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |
 //! | `idle` | wake-ups of each front end, alone on a LAN |
 //! | `teams` | a team of `--hosts` (default 20) with 40 rooms, against private rooms; removals; newcomers to `--messages` |
+//! | `unlisted-idle` | wake-ups and traffic of an idle node with 100 private rooms of a team, against 100 open ones |
 //! | `office` | the next four rows, each for private rooms and for a team |
 //! | `office-start` | a daemon starts with 20 rooms that forget, and with 20 others: time, threads, descriptors |
 //! | `office-history` | `history -n 1` without a running node, with 1 and with 20 rooms that forget |
@@ -93,7 +94,7 @@ use tokio::task::block_in_place;
 
 use crate::joiner::Sources;
 
-const ROWS: [&str; 28] = [
+const ROWS: [&str; 29] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -121,6 +122,7 @@ const ROWS: [&str; 28] = [
     "get",
     "idle",
     "teams",
+    "unlisted-idle",
     "office",
 ];
 
@@ -257,9 +259,11 @@ async fn main() -> Result<()> {
                 #[cfg(unix)]
                 "idle" => block_in_place(idle::run)?,
                 #[cfg(not(target_os = "linux"))]
-                "teams" => println!("  skipped: needs the network namespaces of Linux"),
+                "teams" | "unlisted-idle" => println!("  skipped: needs the network namespaces of Linux"),
                 #[cfg(target_os = "linux")]
                 "teams" => block_in_place(|| private::teams::run(options.hosts.unwrap_or(20), options.messages))?,
+                #[cfg(target_os = "linux")]
+                "unlisted-idle" => block_in_place(private::unlisted::run)?,
                 #[cfg(not(target_os = "linux"))]
                 row if row.starts_with("office") => println!("  skipped: needs /proc and the namespaces of Linux"),
                 #[cfg(target_os = "linux")]

@@ -6,6 +6,8 @@ pub(crate) mod export;
 pub(crate) mod forgetting;
 #[cfg(target_os = "linux")]
 pub(crate) mod teams;
+#[cfg(target_os = "linux")]
+pub(crate) mod unlisted;
 
 use std::{
     path::Path,
