@@ -21,14 +21,14 @@ import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
 import { isBy, senderOf, textOf } from "./sender.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
-import { followTeams, isListed, loadTeams, siblingRoom, teamNameOf } from "./teams/list.js";
+import { followTeams, isListed, loadTeams, loadTitle, siblingRoom, teamNameOf } from "./teams/list.js";
 import { uniqueFirstName } from "./transcript/address.js";
 import { isFor } from "./transcript/line.js";
 import { calledName } from "./transcript/markup.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
-import { COPIES_STAY, roomLabel } from "./words.js";
+import { COPIES_STAY, roomLabel, withTitles } from "./words.js";
 
 /** @import { About, Button, Input, Line, Member, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
@@ -85,7 +85,7 @@ export class Chat {
       done: ({ room, input, thread }, output) => {
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
-        this.#showOutput(room ?? "", typedCommand, output);
+        void this.#showOutput(room ?? "", typedCommand, output);
       },
     });
     for (const id of ["to-newest", "mark-read"])
@@ -211,14 +211,15 @@ export class Chat {
   command = async (button, room = this.room) => {
     const output = await press(button, room || null, choose);
     const title = button.do === "show_invitation" ? "Invitation" : "Result";
-    if (output) this.#showOutput(room, title, output);
+    if (output) await this.#showOutput(room, title, output);
   };
 
-  /** @type {(room: string, title: string, output: Output) => void} */
-  #showOutput(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
+  /** @type {(room: string, title: string, output: Output) => Promise<void>} */
+  async #showOutput(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
     if (entered) this.open(entered);
     else if (left && room === this.room) this.open(siblingRoom(room, this.rooms) ?? "");
-    const texts = advice === null ? notices : [advice, ...notices];
+    if (entered) await loadTitle(entered);
+    const texts = (advice === null ? notices : [advice, ...notices]).map(withTitles);
     if (hits.length)
       void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));
     else if (form === "toasts") data.forEach((text) => toast(text));
@@ -263,7 +264,7 @@ export class Chat {
         this.#takeCount(push);
         break;
       case "notice":
-        errorToast(push.text);
+        errorToast(withTitles(push.text));
         break;
       case "inbox":
         void this.#showWaiting().catch(tryLater);

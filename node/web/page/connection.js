@@ -2,6 +2,7 @@
 
 import { sleep } from "./dom.js";
 import { followVersion } from "./update.js";
+import { withTitles } from "./words.js";
 
 /** @import { Operations, Push } from "./types.js" */
 
@@ -17,7 +18,7 @@ export class Problem extends Error {
    * @param {string} message
    */
   constructor(code, message) {
-    super(message);
+    super(withTitles(message));
     this.code = code;
   }
 }

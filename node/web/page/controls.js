@@ -50,6 +50,7 @@ export function wireControls(chat) {
   const actions = {
     "add-room": async () => (await import("./panels/join.js")).showJoin(chat),
     "add-team": async () => (await import("./teams/start.js")).showStart(chat),
+    "write-to": async () => (await import("./people/write.js")).showWrite(chat),
     rename,
     "choose-name": rename,
     "show-settings": async () => (await import("./panels/settings.js")).showSettings(chat),

@@ -3,7 +3,7 @@
 import { catchBack, closeOnBack } from "./back.js";
 import { tryLater } from "./connection.js";
 import { attempt, button, byId, h, sleep, svg } from "./dom.js";
-import { capitalized, withoutCommand } from "./words.js";
+import { capitalized, withTitles, withoutCommand } from "./words.js";
 
 /** @import { Child } from "./dom.js" */
 /** @import { Question } from "./types.js" */
@@ -114,7 +114,7 @@ export function choose({ title, text, answers }) {
     const explanation = h(
       "div",
       { tabindex: "-1", autofocus: true },
-      ...text.map((line) => h("p", { class: "paragraph" }, line)),
+      ...text.map((line) => h("p", { class: "paragraph" }, withTitles(line))),
     );
     const { close, closed } = openDialog(
       capitalized(title),
@@ -122,7 +122,7 @@ export function choose({ title, text, answers }) {
       button("Cancel", () => close(), { class: "primary" }),
       ...answers.map((answer) =>
         button(
-          withoutCommand(answer),
+          withTitles(withoutCommand(answer)),
           () => {
             resolve(answer);
             close();

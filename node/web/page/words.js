@@ -18,13 +18,42 @@ export const LIFETIMES = {
  */
 export const roomTitles = new Map();
 
+/** @type {Map<string, import("./types.js").PrivateTeamRoom>} The teams' private rooms and group messages, likewise. */
+export const privateRooms = new Map();
+
+/** @type {Set<string>} The teams' other rooms, likewise. */
+export const wholeTeamRooms = new Set();
+
+/** The name of a team's private room ends in digits, which only scripts need. */
+const WITH_DIGITS = /^(?!p\/|dm\/)([^/]+\/.+)-[0-9a-f]{6,}$/;
+
+/**
+ * Whether a room may be a team's private one that has arrived before the list of teams.
+ * @type {(room: string) => boolean}
+ */
+export const awaitsTitle = (room) => WITH_DIGITS.test(room) && !privateRooms.has(room) && !wholeTeamRooms.has(room);
+
+/** @type {(room: string) => boolean} */
+export const isGroup = (room) => privateRooms.get(room)?.group ?? (awaitsTitle(room) && room.includes("/dm-group-"));
+
 /**
  * Shows `dm/ann` as `@ann`, and a title after its team's name. A bare name could be taken for a public room.
  * @type {(room: string) => string}
  */
 export function roomLabel(room) {
   const title = roomTitles.get(room);
+  if (isGroup(room)) return title ?? "Group message";
+  if (awaitsTitle(room)) return room.replace(WITH_DIGITS, "$1");
   return title ? room.slice(0, room.indexOf("/") + 1) + title : room.replace(/^dm\//, "@");
+}
+
+/**
+ * Puts the titles of teams' private rooms in place of their names in a text of the program. Commands keep the names.
+ * @type {(text: string) => string}
+ */
+export function withTitles(text) {
+  const commandOrName = /`[^`]*`|[^\s`(“"]+-[0-9a-f]{6,}/g;
+  return text.replace(commandOrName, (found) => (privateRooms.has(found) ? roomLabel(found) : found));
 }
 
 /**

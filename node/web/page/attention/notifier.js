@@ -3,6 +3,7 @@
 import { call, tryLater } from "../connection.js";
 import { byId, isAttended, sleep } from "../dom.js";
 import { senderOf, textOf } from "../sender.js";
+import { loadTitle } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 import { canNotify, notify } from "./notify.js";
 
@@ -55,6 +56,7 @@ async function tell(chat, room, line) {
     const isUnread = await isStillUnread(chat, room, line);
     if (!isUnread) return;
   }
+  await loadTitle(room);
   notify({
     author,
     key,

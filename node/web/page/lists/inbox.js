@@ -4,7 +4,8 @@ import { canAskToNotify } from "../attention/notify.js";
 import { call } from "../connection.js";
 import { button, h, update } from "../dom.js";
 import { renderWaiting } from "../people/waiting.js";
-import { roomLabel } from "../words.js";
+import { followTeams } from "../teams/list.js";
+import { roomLabel, roomTitles } from "../words.js";
 import { emptyList, renderHit } from "./hits.js";
 import { openPanel } from "./panel.js";
 
@@ -51,7 +52,7 @@ export function showInbox(chat) {
     return inbox.reload();
   };
   const draw = () =>
-    update(list, [inbox.items, inbox.waiting, inbox.hasMore, chat.hasInbox, canAskToNotify()], () => {
+    update(list, [inbox.items, [...roomTitles], inbox.waiting, inbox.hasMore, chat.hasInbox, canAskToNotify()], () => {
       const rows = [
         ...inbox.waiting.map((waiting) => renderWaiting(chat, waiting)),
         ...section(
@@ -82,6 +83,7 @@ export function showInbox(chat) {
   draw();
   const signal = openPanel({ title: "Inbox" }, list);
   inbox.addEventListener("change", draw, { signal });
+  followTeams(draw, signal);
   signal.addEventListener("abort", () => (inbox.pages = 1));
   void inbox.reload();
 }

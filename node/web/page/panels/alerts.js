@@ -3,6 +3,7 @@
 import { call } from "../connection.js";
 import { choose } from "../dialogs.js";
 import { button, byId, h, update } from "../dom.js";
+import { withTitles } from "../words.js";
 
 /** @import { Alert } from "../types.js" */
 /** @import { Command } from "../buttons.js" */
@@ -28,7 +29,7 @@ export function showAlerts(present, currentRoom, command) {
     return h(
       "p",
       { class: "banner" },
-      h("bdi", {}, alert.summary),
+      h("bdi", {}, withTitles(alert.summary)),
       " ",
       button(alert.choices.length ? "Review" : "Details", ask),
     );

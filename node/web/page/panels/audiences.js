@@ -1,9 +1,10 @@
 // The answers to "Who can read it?" for a new room. Each brings its own fields, and says what becomes of a name.
 
 import { h } from "../dom.js";
+import { PeoplePicker } from "../people/picker.js";
 import { historyField, options, plainName, textInput } from "../teams/fields.js";
 import { teamNameOf, teams } from "../teams/list.js";
-import { LIFETIMES, roomLabel } from "../words.js";
+import { LIFETIMES, isGroup, privateRooms, roomLabel } from "../words.js";
 
 /** @import { Button, Room, Team } from "../types.js" */
 
@@ -16,13 +17,13 @@ import { LIFETIMES, roomLabel } from "../words.js";
  * @property {Button} button
  * @property {string} [refusal] Why the form cannot be sent.
  */
-/** @typedef {{id: string, label: string, plan: (name: string) => Plan}} Audience */
+/** @typedef {{id: string, label: string, team?: string, isPrivate?: boolean, plan: (name: string) => Plan}} Audience */
 /** @typedef {{element: HTMLElement, value: () => string | null}} LifetimeField */
 
 const CREATE = "Create the room";
 
 /** @type {(team: string) => string} */
-export const teamAudienceId = (team) => `team ${team}`;
+const teamAudienceId = (team) => `team ${team}`;
 
 /** @returns {LifetimeField} */
 function lifetimeField() {
@@ -32,7 +33,7 @@ function lifetimeField() {
 }
 
 /**
- * Returns the plan to open a room outside of the team, such as `p/plans`, if the user has typed its name or title.
+ * Returns the plan to open a room that is not the whole team's, such as `p/plans`, if the user has typed its name or title.
  * @type {(typed: string, prefix: string, rooms: Room[]) => Plan | undefined}
  */
 function namesakePlan(typed, prefix, rooms) {
@@ -40,7 +41,7 @@ function namesakePlan(typed, prefix, rooms) {
   if (!wanted || typed.startsWith(prefix)) return undefined;
   /** @type {(name: string) => boolean} */
   const isMeant = (name) => plainName(name.slice(name.indexOf("/") + 1)) === wanted;
-  const outside = rooms.filter(({ name }) => !name.startsWith(prefix));
+  const outside = rooms.filter(({ name }) => !isGroup(name) && (!name.startsWith(prefix) || privateRooms.has(name)));
   const namesakes = outside.filter(({ name }) => isMeant(name) || isMeant(roomLabel(name)));
   const room = namesakes.find(({ kind }) => kind !== "public") ?? namesakes[0];
   if (!room) return undefined;
@@ -51,6 +52,12 @@ function namesakePlan(typed, prefix, rooms) {
     fields: [],
     button: { do: "join", room: room.name },
   };
+}
+
+/** @type {(typed: string, team: Team) => string | undefined} */
+function refusalOfOtherTeam(typed, team) {
+  const typedTeam = teamNameOf(typed) ?? team.name;
+  return typedTeam === team.name ? undefined : `You have no team called ${typedTeam}.`;
 }
 
 /** @type {(team: Team, rooms: Room[], lifetime: LifetimeField) => Audience} */
@@ -74,16 +81,50 @@ function wholeTeam(team, rooms, lifetime) {
       };
     const ofNamesake = namesakePlan(typed, prefix, rooms);
     if (ofNamesake) return ofNamesake;
-    const typedTeam = teamNameOf(typed) ?? team.name;
     return {
       label: CREATE,
       note: name ? `It will be called ${name}.` : "",
-      refusal: typedTeam === team.name ? undefined : `You have no team called ${typedTeam}.`,
+      refusal: refusalOfOtherTeam(typed, team),
       fields: [lifetime.element, history.element],
       button: { do: "create_team_room", name, from: history.room(), keep: lifetime.value() },
     };
   };
-  return { id: teamAudienceId(team.name), label: `Everybody in the team ${team.name}`, plan };
+  return { id: teamAudienceId(team.name), label: `Everybody in the team ${team.name}`, team: team.name, plan };
+}
+
+/** @type {(team: Team, me: string, lifetime: LifetimeField) => Audience} */
+function chosenColleagues(team, me, lifetime) {
+  const colleagues = team.members.filter(({ author }) => author !== me);
+  const picker = new PeoplePicker("Find colleagues", colleagues);
+  picker.tickOnEnter();
+  const fields = colleagues.length > 0 ? [picker.element, lifetime.element] : [lifetime.element];
+  const prefix = `${team.name}/`;
+  /** @type {Audience["plan"]} */
+  const plan = (typed) => {
+    const name = plainName(typed, prefix);
+    const existing = team.private_rooms.find(({ label, left }) => !left && prefix + label === name);
+    if (existing)
+      return {
+        label: "Open the room",
+        note: `You already have ${roomLabel(existing.name)}. A new room needs another name.`,
+        fields: [],
+        button: { do: "join", room: existing.name },
+      };
+    return {
+      label: CREATE,
+      note: "Anybody in it can add colleagues, who then get all its messages.",
+      refusal: refusalOfOtherTeam(typed, team),
+      fields,
+      button: { do: "create_private_team_room", name, keep: lifetime.value(), authors: picker.chosen },
+    };
+  };
+  return {
+    id: `chosen ${team.name}`,
+    label: `Only people I choose from ${team.name}`,
+    team: team.name,
+    isPrivate: true,
+    plan,
+  };
 }
 
 /** @type {(lifetime: LifetimeField) => Audience} */
@@ -98,7 +139,8 @@ function invitedPeople(lifetime) {
     // Mail breaks long lines.
     button: { do: "create_private", name, keep: lifetime.value(), relay: relay.value.replace(/\s/g, "") || null },
   });
-  return { id: "private", label: "Only people I invite", plan };
+  const label = teams.length > 0 ? "Only people I invite, outside of any team" : "Only people I invite";
+  return { id: "private", label, isPrivate: true, plan };
 }
 
 /** @type {Audience} */
@@ -113,10 +155,12 @@ const ANYBODY = {
   }),
 };
 
-/** @type {(rooms: Room[]) => Audience[]} */
-export function listAudiences(rooms) {
+/** @type {(rooms: Room[], me: string) => Audience[]} */
+export function listAudiences(rooms, me) {
   const lifetime = lifetimeField();
-  const ofTeams = teams.filter((team) => team.role).map((team) => wholeTeam(team, rooms, lifetime));
+  const ofTeams = teams
+    .filter((team) => team.role)
+    .flatMap((team) => [wholeTeam(team, rooms, lifetime), chosenColleagues(team, me, lifetime)]);
   return [...ofTeams, invitedPeople(lifetime), ANYBODY];
 }
 

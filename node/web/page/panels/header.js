@@ -2,8 +2,9 @@
 
 import { isConnected } from "../connection.js";
 import { byId, h, update } from "../dom.js";
-import { teamNameOf } from "../teams/list.js";
-import { roomLabel } from "../words.js";
+import { shownTeamOf, teamNameOf } from "../teams/list.js";
+import { lockOf } from "../teams/lock.js";
+import { awaitsTitle, isGroup, privateRooms, roomLabel } from "../words.js";
 
 /** @import { Room } from "../types.js" */
 
@@ -35,13 +36,21 @@ function progress({ sync, state }) {
 }
 
 /** @type {(room: Room) => string} */
+function audience({ name, kind }) {
+  if (awaitsTitle(name)) return "";
+  if (isGroup(name)) return "Group message";
+  if (privateRooms.has(name)) return "Only people who were added";
+  return teamNameOf(name) ? "The whole team" : AUDIENCE[kind];
+}
+
+/** @type {(room: Room) => string} */
 function describe(room) {
-  const { name, kind, lifetime } = room;
+  const { name, lifetime } = room;
   // A team's room may have brought older messages along, which stay.
-  const what = teamNameOf(name) ? "new messages" : "messages";
+  const what = teamNameOf(name) && !privateRooms.has(name) ? "new messages" : "messages";
   const parts = [
     isConnected() ? TROUBLE[room.state] : "Not connected",
-    teamNameOf(name) ? "The whole team" : AUDIENCE[kind],
+    audience(room),
     lifetime && `${what} disappear after ${counted(parseInt(lifetime), UNITS[lifetime.slice(-1)] ?? "")}`,
     isConnected() && online !== null && `${online ? counted(online, "other") : "nobody else"} online`,
     isConnected() && progress(room),
@@ -60,13 +69,14 @@ export function showOnline(count) {
 
 /** @type {(room: string, info: Room | undefined) => void} */
 export function showHeader(room, info) {
-  const team = teamNameOf(room);
+  const team = shownTeamOf(room);
   const label = roomLabel(room);
-  update(byId("room-name"), label, () =>
-    team
-      ? [h("span", { class: "team-prefix" }, `${team}/`), new Text(label.slice(team.length + 1))]
-      : [new Text(label || "No room")],
-  );
+  update(byId("room-name"), [label, privateRooms.has(room)], () => {
+    if (!team) return [new Text(label || "No room")];
+    const name = [h("span", { class: "team-prefix" }, `${team}/`), new Text(label.slice(team.length + 1))];
+    const lock = lockOf(room);
+    return lock ? [...name, lock] : name;
+  });
   const isSame = room === shown?.name;
   shown = info;
   showOnline(isSame ? online : null);

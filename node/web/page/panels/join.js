@@ -6,7 +6,7 @@ import { openDialog } from "../dialogs.js";
 import { attempt, button, h, sleep, update } from "../dom.js";
 import { textInput } from "../teams/fields.js";
 import { findTeam, loadTeams, teamNameOf } from "../teams/list.js";
-import { firstAudienceId, listAudiences, teamAudienceId } from "./audiences.js";
+import { firstAudienceId, listAudiences } from "./audiences.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { NearbyRoom } from "../types.js" */
@@ -24,44 +24,60 @@ function isToTeam(invitation) {
   return /team[a-z0-9]{78}/i.test(compact);
 }
 
+/** @type {(text: string) => string} */
+const asName = (text) => text.toLowerCase().replace(/^#/, "");
+
 /**
- * Returns the plan for a text that leaves no choice of readers: an invitation, or a name such as `p/plans` or `acme/dev`.
- * @type {(text: string, audiences: Audience[]) => Plan | undefined}
+ * Returns the plan for a text that leaves no choice of readers: an invitation, or a name such as `p/plans`.
+ * @type {(text: string) => Plan | undefined}
  */
-function fixedPlan(text, audiences) {
+function fixedPlan(text) {
   const join = { label: "Join", note: "", fields: [] };
   if (text.includes("~") || hasSecret(text)) return { ...join, button: { do: "accept", invitation: text } };
-  const name = text.toLowerCase().replace(/^#/, "");
+  const name = asName(text);
   if (/^(p|dm)\//.test(name)) return { ...join, button: { do: "join_by_name", name } };
   const team = findTeam(teamNameOf(name));
-  if (!team) return undefined;
-  const audience = audiences.find(({ id }) => id === teamAudienceId(team.name));
-  if (!audience) return { ...join, button: { do: "join_by_name", name } };
-  const plan = audience.plan(name);
-  return { ...plan, note: `${audience.label} can read it. ${plan.note}` };
+  if (team && !team.role) return { ...join, button: { do: "join_by_name", name } };
+  return undefined;
 }
 
 /** @type {(chat: Chat, firstId: string, done: () => void) => HTMLElement} */
 function roomForm(chat, firstId, done) {
-  const audiences = listAudiences(chat.rooms);
+  const audiences = listAudiences(chat.rooms, chat.me);
   let chosen = audiences.find(({ id }) => id === firstId);
   const choices = audiences.map((audience) => {
     const choose = () => (chosen = audience);
-    const radio = h("input", { type: "radio", name: "audience", checked: audience === chosen, input: choose });
-    return h("label", {}, radio, audience.label);
+    const radio = h("input", { type: "radio", name: "audience", input: choose });
+    return { audience, radio, element: h("label", {}, radio, audience.label) };
   });
   const input = textInput({ required: true, autofocus: true });
-  const question = h("fieldset", { id: "audiences" }, h("legend", {}, "Who can read it?"), ...choices);
+  const question = h(
+    "fieldset",
+    { id: "audiences" },
+    h("legend", {}, "Who can read it?"),
+    ...choices.map(({ element }) => element),
+  );
   const note = h("small");
   const fields = h("div", { class: "stack" });
   const send = h("button", { class: "primary" });
 
   const typed = () => input.value.trim();
-  const currentPlan = () => fixedPlan(typed(), audiences) ?? chosen?.plan(typed());
+  // A name such as `acme/dev` leaves only the answers of its team.
+  const typedTeam = () => findTeam(teamNameOf(asName(typed())))?.name;
+  const currentAudience = () => {
+    const team = typedTeam();
+    if (!team) return chosen;
+    return audiences.find((audience) => audience.team === team && audience.isPrivate === chosen?.isPrivate);
+  };
+  const currentPlan = () => fixedPlan(typed()) ?? currentAudience()?.plan(typedTeam() ? asName(typed()) : typed());
   const draw = () => {
     const plan = currentPlan();
     if (!plan) return;
-    question.hidden = fixedPlan(typed(), audiences) !== undefined;
+    question.hidden = fixedPlan(typed()) !== undefined;
+    for (const { audience, radio, element } of choices) {
+      element.hidden = typedTeam() !== undefined && audience.team !== typedTeam();
+      radio.checked = audience === currentAudience();
+    }
     note.textContent = plan.refusal ?? plan.note;
     fields.replaceChildren(...plan.fields);
     fields.hidden = plan.fields.length === 0;

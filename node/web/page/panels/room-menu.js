@@ -5,7 +5,7 @@ import { call } from "../connection.js";
 import { byId, h } from "../dom.js";
 import { showFiles, showPins } from "../lists/room.js";
 import { openMenu } from "../menu.js";
-import { roomLabel } from "../words.js";
+import { isGroup, roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { NotifyLevel } from "../types.js" */
@@ -25,7 +25,8 @@ export function showLevels({ room, rooms }, anchor) {
     return call("set-notify", { room, level });
   };
   // Every direct message concerns the user.
-  const levels = LEVELS.filter(([level]) => kind !== "direct" || level !== "mentions");
+  const isDirect = kind === "direct" || isGroup(room);
+  const levels = LEVELS.filter(([level]) => !isDirect || level !== "mentions");
   const chosen = levels.some(([level]) => level === notify) ? notify : "all";
   openMenu(
     "Notify me of",

@@ -3,8 +3,9 @@
 import { button, byId, h, update } from "../dom.js";
 import { shownCount } from "../attention/positions.js";
 import { departure } from "../people/former.js";
-import { closedRooms, isListed, teamNameOf, teams, whyReadOnly } from "../teams/list.js";
-import { roomLabel } from "../words.js";
+import { closedRooms, isListed, shownTeamOf, teamNameOf, teams, whyReadOnly } from "../teams/list.js";
+import { lockOf } from "../teams/lock.js";
+import { isGroup, privateRooms, roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 
@@ -16,11 +17,13 @@ const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Direct me
  */
 export function listedRooms({ rooms, room: current, positions }) {
   const listed = rooms.filter((room) => room.name === current || isListed(room));
-  const entries = listed.map(({ name, kind, notify }) => {
+  const entries = listed.map((room) => {
+    const { name, notify } = room;
+    const kind = isGroup(name) ? "direct" : room.kind;
     const { unread = 0, mentions = 0 } = positions.known.get(name) ?? {};
     const isSilent = notify === "none";
     // Teams come before all other sections.
-    const section = teamNameOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind);
+    const section = shownTeamOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind);
     return { name, shown: roomLabel(name), kind, section, isSilent, mentions, count: isSilent ? mentions : unread };
   });
   return entries.sort((a, b) => a.section - b.section || a.shown.localeCompare(b.shown));
@@ -62,12 +65,12 @@ export function showRooms(chat, partners) {
       click: () => chat.open(name),
     };
 
-    const team = teamNameOf(name);
+    const team = shownTeamOf(name);
     const label = team ? [h("span", { class: "unseen" }, `${team}/`), shown.slice(team.length + 1)] : [shown];
     const state = archived.includes(name) ? "archived" : isSilent && "silent";
     const words = [departures.get(name), state].filter(Boolean).join(" · ");
     const mark = words !== "" && h("small", {}, words);
-    return h("li", {}, h("button", attributes, h("bdi", {}, ...label), mark, badge({ count, mentions })));
+    return h("li", {}, h("button", attributes, h("bdi", {}, ...label), lockOf(name), mark, badge({ count, mentions })));
   };
   const group = (/** @type {string} */ team) => {
     const heading = button(h("bdi", {}, team), () => openTeam(team), {
@@ -75,7 +78,7 @@ export function showRooms(chat, partners) {
       title: "Members, invitations and rooms",
     });
     heading.append(h("small", {}, labels.get(team)));
-    const items = entries.filter(({ name }) => teamNameOf(name) === team).map(entry);
+    const items = entries.filter(({ name }) => shownTeamOf(name) === team).map(entry);
     if (teamsWithMore.includes(team)) {
       const leftCount = left.filter((name) => teamNameOf(name) === team).length;
       const label = leftCount > 0 ? `Browse all rooms (you miss mentions in ${leftCount})` : "Browse all rooms";
@@ -84,10 +87,11 @@ export function showRooms(chat, partners) {
     }
     return [h("h2", { class: "team-name" }, heading), h("ul", {}, ...items)];
   };
-  update(byId("rooms"), [entries, current, [...labels], archived, teamsWithMore, left, [...departures]], () => [
+  const locked = [...privateRooms.keys()];
+  update(byId("rooms"), [entries, locked, current, [...labels], archived, teamsWithMore, left, [...departures]], () => [
     ...[...labels.keys()].sort().flatMap(group),
     ...Object.entries(SECTIONS).flatMap(([kind, title]) => {
-      const items = entries.filter((room) => room.kind === kind && !teamNameOf(room.name)).map(entry);
+      const items = entries.filter((room) => room.kind === kind && !shownTeamOf(room.name)).map(entry);
       return items.length ? [h("h2", {}, title), h("ul", {}, ...items)] : [];
     }),
   ]);

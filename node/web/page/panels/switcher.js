@@ -5,10 +5,11 @@ import { openDialog } from "../dialogs.js";
 import { attempt, byId, folded, h } from "../dom.js";
 import { knownPeople } from "../people/known.js";
 import { absenceLabel, closedRooms } from "../teams/list.js";
-import { roomLabel, shortKey } from "../words.js";
+import { lockOf } from "../teams/lock.js";
+import { isGroup, privateRooms, roomLabel, shortKey } from "../words.js";
 import { badge, listedRooms } from "./sidebar.js";
 
-/** @typedef {{name: string, label?: string, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
+/** @typedef {{name: string, label?: string, mark?: import("../dom.js").Child, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
 
 /** This many matches fit without scrolling. */
 const SHOWN = 10;
@@ -30,7 +31,9 @@ export async function showSwitcher(chat) {
   const places = listedRooms(chat)
     .sort((a, b) => urgency(b) - urgency(a))
     .map((room) => ({
-      name: room.name,
+      // The digits in the name of a private room would match by chance.
+      name: privateRooms.has(room.name) ? room.shown : room.name,
+      mark: lockOf(room.name),
       label: roomLabel(room.name),
       detail: badge(room),
       go: () => chat.open(room.name),
@@ -38,6 +41,10 @@ export async function showSwitcher(chat) {
   for (const room of closedRooms(chat.rooms).filter((name) => name !== chat.room)) {
     const detail = h("small", {}, absenceLabel(room, chat.rooms));
     places.push({ name: room, label: roomLabel(room), detail, go: () => chat.command({ do: "join", room }) });
+  }
+  for (const { name: room } of chat.rooms.filter(({ name, closed }) => closed && isGroup(name) && name !== chat.room)) {
+    const detail = h("small", {}, "group message");
+    places.push({ name: roomLabel(room), detail, go: () => chat.command({ do: "join", room }) });
   }
   for (const name of ["Inbox", "Settings"]) places.push({ name, go: () => byId(`show-${name.toLowerCase()}`).click() });
 
@@ -77,6 +84,7 @@ export async function showSwitcher(chat) {
           "li",
           { ...attributes, click: () => go(place) },
           h("bdi", {}, place.label ?? place.name),
+          place.mark,
           place.detail,
         );
       }),

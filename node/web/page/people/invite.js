@@ -2,31 +2,21 @@
 
 import { call } from "../connection.js";
 import { openDialog } from "../dialogs.js";
-import { attempt, button, folded, h } from "../dom.js";
-import { shortKey } from "../words.js";
+import { attempt, button, h } from "../dom.js";
 import { knownPeople } from "./known.js";
+import { PeoplePicker } from "./picker.js";
 
 /** @param {import("../chat.js").Chat} chat */
 export async function showInvite({ room, rooms, me, command }) {
   const [people, { members }] = await Promise.all([knownPeople(rooms), call("about", { room })]);
   for (const author of [me, ...members.map((member) => member.author)]) people.delete(author);
-  const rows = [...people]
-    .sort(([, a], [, b]) => a.localeCompare(b))
-    .map(([author, nick]) => {
-      const box = h("input", { type: "checkbox" });
-      // Anybody can take a name, and an invitation opens the whole history.
-      const element = h("label", { class: "entry" }, box, h("bdi", {}, nick), h("small", {}, shortKey(author)));
-      return { author, nick, box, element };
-    });
-  const typed = h("input", { dir: "auto", autofocus: true, autocomplete: "off" });
-  typed.addEventListener("input", () => {
-    const wanted = folded(typed.value.trim());
-    for (const { author, nick, box, element } of rows)
-      element.hidden = !(box.checked || folded(nick).includes(wanted) || author.startsWith(wanted));
-  });
+  // Anybody can take a name, and an invitation opens the whole history.
+  const candidates = [...people].map(([author, nick]) => ({ author, nick, showsKey: true }));
+  const picker = new PeoplePicker("Find people by name or key", candidates);
+  picker.input.autofocus = true;
   const invite = async () => {
-    const authors = rows.filter(({ box }) => box.checked).map(({ author }) => author);
-    const name = typed.value.trim();
+    const authors = picker.chosen;
+    const name = picker.input.value.trim();
     if (!authors.length && !name) throw new Error("Choose somebody, or type a name or a key.");
     close();
     await command(authors.length ? { do: "invite", authors } : { do: "invite_by_name", name }, room);
@@ -39,8 +29,7 @@ export async function showInvite({ room, rooms, me, command }) {
   const form = h(
     "form",
     { class: "stack", submit },
-    h("label", {}, "Find people by name or key", typed),
-    h("div", { class: "choices" }, ...rows.map((row) => row.element)),
+    picker.element,
     h(
       "small",
       {},

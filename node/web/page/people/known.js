@@ -2,6 +2,7 @@
 
 import { call, tryLater } from "../connection.js";
 import { teams } from "../teams/list.js";
+import { privateRooms, wholeTeamRooms } from "../words.js";
 import { departure } from "./former.js";
 
 /** @import { Room } from "../types.js" */
@@ -12,7 +13,7 @@ import { departure } from "./former.js";
  */
 export async function knownPeople(rooms) {
   const people = new Map(teams.flatMap((team) => team.members).map(({ author, nick }) => [author, nick]));
-  for (const { name } of rooms.filter(({ name }) => !teams.some((team) => team.rooms.includes(name)))) {
+  for (const { name } of rooms.filter(({ name }) => !wholeTeamRooms.has(name) && !privateRooms.has(name))) {
     const about = await call("about", { room: name }).catch(tryLater);
     for (const { author, nick, guest } of about?.members ?? []) if (!guest) people.set(author, nick);
   }

@@ -3,11 +3,17 @@
 import { ask } from "../dialogs.js";
 import { attempt, button, byId, h, toast, update } from "../dom.js";
 import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
-import { roomLabel, shortKey } from "../words.js";
+import { awaitsTitle, isGroup, privateRooms, roomLabel, shortKey } from "../words.js";
 import { departure } from "./former.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Button, Member } from "../types.js" */
+
+/** @type {(room: string) => string} */
+function leaveLabel(room) {
+  if (isGroup(room)) return "Close this group message";
+  return teamNameOf(room) && !privateRooms.has(room) ? "Close this room" : "Leave";
+}
 
 /** @type {(chat: Chat, members: Member[]) => void} */
 export function showMembers(chat, members) {
@@ -16,6 +22,8 @@ export function showMembers(chat, members) {
   const command = (/** @type {Button} */ pressed) => attempt(() => chat.command(pressed, room));
   const team = teamNameOf(room);
   const isInTeam = !!findTeam(team)?.role;
+  const isPrivate = privateRooms.has(room);
+  const isForWholeTeam = !!team && !isPrivate;
   const canWrite = !whyReadOnly(room);
   const entry = (/** @type {Member} */ { author, nick, ambiguous, unknown, online, muted }) => {
     const placeholder = author === me ? "You" : "Somebody";
@@ -46,8 +54,12 @@ export function showMembers(chat, members) {
     toast(`The messages of ${roomLabel(room)} stay on this computer. To return, ${way}.`);
   };
   const tools = [
-    team && isInTeam && button("Invite somebody", () => openTeam(team, "Invite")),
-    team && button("Members and rooms", () => openTeam(team)),
+    isPrivate &&
+      !isGroup(room) &&
+      isInTeam &&
+      button("Add people", async () => (await import("./add.js")).showAdd(chat)),
+    isForWholeTeam && isInTeam && button("Invite somebody", () => openTeam(team, "Invite")),
+    isForWholeTeam && button("Members and rooms", () => openTeam(team)),
     kind === "private" &&
       !team &&
       button("Invite somebody", async () => (await import("./invite.js")).showInvite(chat)),
@@ -58,6 +70,7 @@ export function showMembers(chat, members) {
         }),
       ),
     team &&
+      !isGroup(room) &&
       canWrite &&
       button("Rename this room", async () => (await import("../teams/rename.js")).showRename(chat, room)),
     kind !== "direct" &&
@@ -67,13 +80,14 @@ export function showMembers(chat, members) {
           "Choose people": (name) => command({ do: "move", name }),
         }),
       ),
-    button(team ? "Close this room" : "Leave", () => attempt(leave)),
+    button(leaveLabel(room), () => attempt(leave)),
   ];
   const online = members.filter((member) => member.online);
   const away = members.filter((member) => !member.online);
   const marks = members.map((member) => departure(member.author));
-  update(byId("members"), [room, kind, members, marks, isInTeam, canWrite], () => [
+  const hasTools = room !== "" && !awaitsTitle(room);
+  update(byId("members"), [room, kind, isPrivate, hasTools, members, marks, isInTeam, canWrite], () => [
     h("div", { id: "people" }, ...section("Online", online), ...section("Away", away)),
-    h("div", { class: "tools owner", hidden: !room }, ...tools),
+    h("div", { class: "tools owner", hidden: !hasTools }, ...tools),
   ]);
 }

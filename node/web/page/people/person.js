@@ -4,7 +4,7 @@ import { call } from "../connection.js";
 import { h } from "../dom.js";
 import { openMenu } from "../menu.js";
 import { findTeam, isAdmin, teamNameOf } from "../teams/list.js";
-import { shortKey } from "../words.js";
+import { privateRooms, shortKey } from "../words.js";
 import { departure } from "./former.js";
 import { block } from "./waiting.js";
 
@@ -18,6 +18,8 @@ export async function showPerson(chat, { author, nick }, anchor) {
   const team = findTeam(teamNameOf(room));
   const role = team?.members.find(isThem)?.role;
   const outranks = !!team && !!role && (team.role === "owner" || (isAdmin(team) && role === "member"));
+  const privateRoom = privateRooms.get(room);
+  const canLeaveOut = !!team?.role && !!privateRoom && !privateRoom.group && privateRoom.members.includes(author);
   const hasOwnNode = !member?.guest;
   const run = (/** @type {import("../types.js").Button} */ button) => () => chat.command(button, room);
   const facts = [shortKey(author), role, contact?.verified && "verified", contact?.blocked && "blocked"];
@@ -34,6 +36,7 @@ export async function showPerson(chat, { author, nick }, anchor) {
           ? ["Unblock", run({ do: "block", author, blocked: false })]
           : ["Block", () => block(chat, nick, author)]),
       kind === "private" && !team && !!member && ["Remove from the room…", run({ do: "remove", author })],
+      canLeaveOut && [`New room without ${nick}…`, run({ do: "remove", author })],
       outranks && ["Remove from the team…", run({ do: "remove_from_team", team: team.name, author })],
     ],
     h("small", {}, facts.filter(Boolean).join(" · ")),

@@ -32,6 +32,7 @@ export function exportSection(dialog, team) {
 
   const explanation =
     "Saves the messages and files as web pages, in the Downloads folder of the computer that runs DistributedChat. " +
+    "It includes your private rooms and group messages. " +
     "You can go on chatting meanwhile.";
   return h(
     "div",

@@ -2,7 +2,7 @@
 
 import { hasSecret } from "../composer/drafts.js";
 import { attempt, h } from "../dom.js";
-import { roomLabel } from "../words.js";
+import { privateRooms, roomLabel } from "../words.js";
 import { teamNameOf } from "./list.js";
 
 /** @import { Attributes, Child } from "../dom.js" */
@@ -83,7 +83,9 @@ export function relayField(label, { required }) {
  * @type {(rooms: Room[], team?: string) => {element: HTMLElement, room: () => string | null}}
  */
 export function historyField(rooms, team = "") {
-  const sources = rooms.filter(({ name, kind }) => kind !== "direct" && teamNameOf(name) !== team);
+  const sources = rooms.filter(
+    ({ name, kind }) => kind !== "direct" && teamNameOf(name) !== team && !privateRooms.has(name),
+  );
   const choices = options(sources.map(({ name }) => [name, roomLabel(name)]));
   const select = h("select", {}, ...options([["", "No room"]]), ...choices);
   const element = h("label", { hidden: sources.length === 0 }, "Include the earlier messages of", select);

@@ -1,7 +1,7 @@
 // The user's teams, as the program has last listed them.
 
-import { call } from "../connection.js";
-import { roomTitles } from "../words.js";
+import { call, tryLater } from "../connection.js";
+import { awaitsTitle, isGroup, privateRooms, roomTitles, wholeTeamRooms } from "../words.js";
 
 /** @import { Room, Team } from "../types.js" */
 
@@ -20,8 +20,20 @@ export async function loadTeams() {
   teams = listed;
   roomTitles.clear();
   for (const [room, title] of teams.flatMap((team) => team.titles)) roomTitles.set(room, title);
+  privateRooms.clear();
+  for (const room of teams.flatMap((team) => team.private_rooms)) privateRooms.set(room.name, room);
+  wholeTeamRooms.clear();
+  for (const room of teams.flatMap((team) => team.rooms)) wholeTeamRooms.add(room);
   answered = number;
   changes.dispatchEvent(new Event("change"));
+}
+
+/**
+ * Waits until a room that has only just arrived can be called by its title.
+ * @param {string} room
+ */
+export async function loadTitle(room) {
+  if (awaitsTitle(room)) await loadTeams().catch(tryLater);
 }
 
 /** @type {(listener: () => void, signal?: AbortSignal) => void} */
@@ -32,6 +44,12 @@ export const followTeams = (listener, signal) => changes.addEventListener("chang
  * @type {(room: string) => string | undefined}
  */
 export const teamNameOf = (room) => /^(?!p\/|dm\/)([^/]+)\//.exec(room)?.[1];
+
+/**
+ * Returns the team under whose name a room is shown. A group message stands among the direct messages instead.
+ * @type {(room: string) => string | undefined}
+ */
+export const shownTeamOf = (room) => (isGroup(room) ? undefined : teamNameOf(room));
 
 /** @type {(name: string | undefined) => Team | undefined} */
 export const findTeam = (name) => teams.find((team) => team.name === name);
@@ -68,6 +86,8 @@ export function closedRooms(rooms) {
  * @type {(name: string, rooms: Room[]) => string | undefined}
  */
 export function siblingRoom(name, rooms) {
+  // What is typed next must not reach the whole team.
+  if (!wholeTeamRooms.has(name)) return undefined;
   const ofTeam = findTeam(teamNameOf(name))?.rooms ?? [];
   const lifetime = rooms.find((room) => room.name === name)?.lifetime;
   const others = rooms.filter(isListed).filter((room) => room.name !== name && ofTeam.includes(room.name));

@@ -1,7 +1,7 @@
 // Gives a team's room a title.
 
 import { button, h, toast } from "../dom.js";
-import { roomTitles } from "../words.js";
+import { privateRooms, roomTitles, withTitles } from "../words.js";
 import { CommandDialog } from "./command-dialog.js";
 import { form, textInput } from "./fields.js";
 
@@ -10,7 +10,7 @@ import { form, textInput } from "./fields.js";
  * @type {(chat: import("../chat.js").Chat, room: string, parent?: CommandDialog) => void}
  */
 export function showRename(chat, room, parent) {
-  const dialog = new CommandDialog(chat, `Rename ${room}`);
+  const dialog = new CommandDialog(chat, withTitles(`Rename ${room}`));
   const input = textInput({ required: true, autofocus: true });
   input.value = roomTitles.get(room) ?? "";
   const rename = async (/** @type {string | null} */ title) => {
@@ -21,12 +21,14 @@ export function showRename(chat, room, parent) {
       parent.tell(output.notices);
     } else {
       dialog.close();
-      output.notices.forEach(toast);
+      output.notices.map(withTitles).forEach(toast);
     }
   };
   const field = h("label", {}, "The title that all members see", input);
   dialog.content.append(form("Save the title", () => rename(input.value), field));
-  if (roomTitles.has(room)) {
+  // Without a member's title, a private room has its label as one.
+  const hasTitle = roomTitles.has(room) && roomTitles.get(room) !== privateRooms.get(room)?.label;
+  if (hasTitle) {
     const remove = button("Remove the title", () => rename(null));
     dialog.content.append(h("div", {}, remove));
   }

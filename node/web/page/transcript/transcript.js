@@ -6,7 +6,7 @@ import { call, tryLater } from "../connection.js";
 import { byId, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
 import { isBy } from "../sender.js";
-import { roomLabel } from "../words.js";
+import { isGroup, roomLabel } from "../words.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { MINUTE_SECONDS, isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
@@ -398,7 +398,8 @@ export class Transcript {
 
   /** Names the room above its first line, if that is loaded. */
   showRoomName() {
-    const prefix = this.#reader.kind === "direct" ? "your messages with " : "";
+    const isDirect = this.#reader.kind === "direct" || isGroup(this.#reader.room);
+    const prefix = isDirect ? "your messages with " : "";
     this.#log.dataset.start = this.#hasStart
       ? `This is the beginning of ${prefix}${roomLabel(this.#reader.room)}.`
       : "";

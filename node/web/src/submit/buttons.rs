@@ -33,6 +33,9 @@ pub(crate) enum Button {
     Message {
         author: AuthorId,
     },
+    MessageGroup {
+        authors: Vec<AuthorId>,
+    },
     Verify {
         author: AuthorId,
     },
@@ -102,6 +105,11 @@ pub(crate) enum Button {
         name: String,
         from: Option<RoomName>,
         keep: Option<String>,
+    },
+    CreatePrivateTeamRoom {
+        name: String,
+        keep: Option<String>,
+        authors: Vec<AuthorId>,
     },
     Archive {
         room: RoomName,
@@ -178,6 +186,7 @@ impl Button {
             Self::ShowTyping { on } => Command::Typing(Some(on)),
 
             Self::Message { author } => Command::Join(RoomName::direct(&author.to_string()).map_err(usage)?),
+            Self::MessageGroup { authors } => Command::OpenGroup(keys(&authors)),
             Self::Verify { author } => PrivateAction::Verify(author.to_string(), None).into(),
             Self::Mute { author, muted: true } => Command::Mute(Some(author.to_string())),
             Self::Mute { author, muted: false } => Command::Unmute(author.to_string()),
@@ -187,10 +196,7 @@ impl Button {
 
             Self::CreatePrivate { name, keep, relay } => create_private(&name, keep, relay)?,
             Self::ShowInvitation => PrivateAction::Invite(None).into(),
-            Self::Invite { authors } => {
-                let keys = authors.iter().map(AuthorId::to_string).collect();
-                PrivateAction::Invite(Some(Invitees::Listed(keys))).into()
-            }
+            Self::Invite { authors } => PrivateAction::Invite(Some(Invitees::Listed(keys(&authors)))).into(),
             Self::InviteByName { name } => PrivateAction::Invite(Some(Invitees::Typed(name))).into(),
             Self::Accept { invitation } => PrivateAction::Accept(invitation).into(),
             Self::Decline { invitation } => PrivateAction::Decline(Some(invitation)).into(),
@@ -212,7 +218,21 @@ impl Button {
             }
             Self::CreateTeamRoom { name, from, keep } => {
                 let target = RoomName::parse_local(&name).map_err(usage)?;
-                TeamAction::Room { target, keep: lifetime(keep)?, from, yes: false }.into()
+                TeamAction::Room {
+                    target,
+                    is_private: false,
+                    with: Vec::new(),
+                    keep: lifetime(keep)?,
+                    from,
+                    yes: false,
+                }
+                .into()
+            }
+            Self::CreatePrivateTeamRoom { name, keep, authors } => {
+                let target = RoomName::parse_local(&name).map_err(usage)?;
+                let with = keys(&authors);
+                TeamAction::Room { target, is_private: true, with, keep: lifetime(keep)?, from: None, yes: false }
+                    .into()
             }
             Self::RenameRoom { room, title } => {
                 let off = title.is_none();
@@ -284,6 +304,10 @@ fn create_private(name: &str, keep: Option<String>, relay: Option<Secret<String>
         }
     }
     Ok(command)
+}
+
+fn keys(authors: &[AuthorId]) -> Vec<String> {
+    authors.iter().map(AuthorId::to_string).collect()
 }
 
 fn lifetime(text: Option<String>) -> Result<Option<Lifetime>, Problem> {

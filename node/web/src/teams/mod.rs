@@ -32,12 +32,35 @@ pub(super) struct Team {
     /// Who has left it, or was removed.
     former: Vec<AuthorId>,
     rooms: Vec<RoomName>,
+    private_rooms: Vec<PrivateTeamRoom>,
     archived: Vec<RoomName>,
     titles: Vec<(RoomName, String)>,
     invitations: Vec<TeamInvitation>,
     relay: Option<String>,
     log: Vec<TeamEvent>,
     alerts: Vec<String>,
+}
+
+/// A private room or a group message that the user has been in.
+#[derive(Serialize)]
+struct PrivateTeamRoom {
+    name: RoomName,
+    label: String,
+    group: bool,
+    left: bool,
+    members: Vec<AuthorId>,
+}
+
+impl From<&distchat_node::PrivateTeamRoom> for PrivateTeamRoom {
+    fn from(room: &distchat_node::PrivateTeamRoom) -> Self {
+        Self {
+            name: room.room.clone(),
+            label: escaped(&room.label),
+            group: room.is_group,
+            left: room.is_left,
+            members: room.members.iter().map(|member| member.author).collect(),
+        }
+    }
 }
 
 #[derive(Serialize)]
@@ -99,6 +122,7 @@ impl Team {
             log: team.log.iter().map(TeamEvent::from).collect(),
             alerts: team.alerts.iter().map(|alert| escaped(&alert.to_string())).collect(),
             titles: team.titles.iter().map(|(room, title)| (room.clone(), escaped(title))).collect(),
+            private_rooms: team.private_rooms.iter().map(PrivateTeamRoom::from).collect(),
             name: team.name,
             rooms: team.rooms,
             archived: team.archived,
