@@ -2,7 +2,7 @@
 
 import { h } from "../dom.js";
 import { PeoplePicker } from "../people/picker.js";
-import { historyField, options, plainName, textInput } from "../teams/fields.js";
+import { historyField, options, plainName, relayPlaceholder, textInput } from "../teams/fields.js";
 import { teamNameOf, teams } from "../teams/list.js";
 import { LIFETIMES, isGroup, privateRooms, roomLabel } from "../words.js";
 
@@ -129,7 +129,7 @@ function chosenColleagues(team, me, lifetime) {
 
 /** @type {(lifetime: LifetimeField) => Audience} */
 function invitedPeople(lifetime) {
-  const relay = textInput({ id: "via", placeholder: "HOST:PORT:CODE" });
+  const relay = textInput({ id: "via", placeholder: relayPlaceholder() });
   const fields = [lifetime.element, h("label", {}, "Relay address (optional, to chat over the internet)", relay)];
   /** @type {Audience["plan"]} */
   const plan = (name) => ({

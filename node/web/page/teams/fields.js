@@ -3,7 +3,7 @@
 import { hasSecret } from "../composer/drafts.js";
 import { attempt, h } from "../dom.js";
 import { privateRooms, roomLabel } from "../words.js";
-import { teamNameOf } from "./list.js";
+import { teamNameOf, teams } from "./list.js";
 
 /** @import { Attributes, Child } from "../dom.js" */
 /** @import { Room } from "../types.js" */
@@ -63,14 +63,21 @@ export function nameField(label) {
 /** Roughly: it has a port, and does not begin with a dash, as a copied option would. */
 const RELAY_ADDRESS = /^\P{Pd}.*:/u;
 
+/** @type {(text: string) => boolean} */
+const isTeamName = (text) => teams.some(({ name }) => name === text.toLowerCase());
+
+/** @type {() => string} */
+export const relayPlaceholder = () =>
+  teams.some(({ role, relay }) => role && relay) ? "HOST:PORT:CODE, or a team's name" : "HOST:PORT:CODE";
+
 /** @type {(label: string, options: {required: boolean}) => {element: HTMLElement, address: () => string}} */
 export function relayField(label, { required }) {
-  const input = textInput({ required, placeholder: "HOST:PORT:CODE" });
+  const input = textInput({ required, placeholder: relayPlaceholder() });
   // Mail breaks long lines.
   const address = () => input.value.replace(/\s/g, "");
   input.addEventListener("input", () =>
     input.setCustomValidity(
-      !input.value || RELAY_ADDRESS.test(address())
+      !input.value || RELAY_ADDRESS.test(address()) || isTeamName(address())
         ? ""
         : "Paste the whole relay address. Whoever runs the relay has it.",
     ),

@@ -2,7 +2,7 @@
 
 use distchat_client::command::Command;
 use distchat_client::private::invitees::Invitees;
-use distchat_client::private::via::{self, Via};
+use distchat_client::private::via::{RelaySource, Via};
 use distchat_client::private::{self, secret};
 use distchat_client::rpc::Problem;
 use distchat_client::{devices, emoji, homes, question, team, units};
@@ -300,7 +300,7 @@ fn create_private(name: &str, keep: Option<String>, relay: Option<Secret<String>
             *typed_lifetime = Some(chosen);
         }
         if let Some(chosen) = relay {
-            *typed_relay = Some(via::address(chosen.expose()).map_err(usage)?);
+            *typed_relay = Some(RelaySource::parse(chosen.expose()).map_err(usage)?);
         }
     }
     Ok(command)
