@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use distchat_crdt::file::safe_name;
-use distchat_node::{Key, RoomName, Team};
+use distchat_node::{Key, Person, PrivateTeamRoom, RoomName, Team};
 use jiff::civil::Date;
 use serde::Serialize;
 
@@ -16,6 +16,7 @@ use crate::escape::visible;
 use crate::files::part::with_free_name;
 use crate::rpc::Problem;
 use crate::system::owner_only;
+use crate::team::report::names;
 
 /// A page ends at either limit, so that a browser opens it at once.
 const PAGE_LINES: usize = 1_000;
@@ -28,6 +29,30 @@ const JSON_LINES: &str = "messages.jsonl";
 /// The list of the shared files that the export lacks.
 pub(super) const MISSING_FILES: &str = "missing-files.txt";
 
+/// Whom a private room or a group message is for.
+#[derive(Serialize)]
+pub(super) struct PrivateReaders {
+    pub(super) group: bool,
+    members: Vec<Person>,
+    former: Vec<Person>,
+}
+
+impl PrivateReaders {
+    fn of(room: &PrivateTeamRoom) -> Self {
+        Self { group: room.is_group, members: room.members.clone(), former: room.former.clone() }
+    }
+
+    /// The result is raw.
+    fn describe(&self) -> String {
+        let kind = if self.group { "Group message" } else { "Private room" };
+        let mut text = format!("{kind} of {}", names(&self.members));
+        if !self.former.is_empty() {
+            text += &format!("; formerly also {}", names(&self.former));
+        }
+        text
+    }
+}
+
 /// What the export has of a room.
 #[derive(Serialize)]
 pub(super) struct ExportedRoom {
@@ -35,6 +60,8 @@ pub(super) struct ExportedRoom {
     title: Option<String>,
     pub(super) topic: Option<String>,
     pub(super) archived: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) private: Option<PrivateReaders>,
     /// Relative to the export's folder. Empty until [`RoomWriter::begin`] has created it.
     pub(super) folder: String,
     pub(super) messages: u64,
@@ -51,6 +78,7 @@ impl ExportedRoom {
             title: team.titles.get(room).cloned(),
             topic,
             archived: team.archived.contains(room),
+            private: team.private_rooms.iter().find(|private| private.room == *room).map(PrivateReaders::of),
             folder: String::new(),
             messages: 0,
             files: 0,
@@ -60,6 +88,14 @@ impl ExportedRoom {
 
     pub(super) fn heading(&self) -> &str {
         self.title.as_deref().unwrap_or(self.room.as_str())
+    }
+
+    /// Returns the HTML that marks a private room or a group message. It is empty for any other room.
+    pub(super) fn private_mark(&self) -> String {
+        match &self.private {
+            Some(readers) => format!("<p>🔒 <bdi>{}</bdi></p>\n", escaped(&readers.describe())),
+            None => String::new(),
+        }
     }
 
     /// Returns the address of a line that has been added, from a page of the room or of a thread.
@@ -174,6 +210,7 @@ impl RoomWriter {
             text += &page_start(&title, &format!(r#"<a href="{in_room}">Back to the room</a>"#));
             // `</main>` is never written, since more replies may be appended. Browsers supply it.
             text += "<main class=\"thread\">\n";
+            text += &self.room.private_mark();
         }
         text += article;
         if size + text.len() as u64 >= THREAD_BYTES {
@@ -194,7 +231,8 @@ impl RoomWriter {
         if let Some(next) = next {
             links += &format!(r#"<a rel="next" href="{next}.html">Newer →</a>"#);
         }
-        let text = format!("{}<main>\n{}</main>\n", page_start(self.room.heading(), &links), self.page.html);
+        let mark = self.room.private_mark();
+        let text = format!("{}<main>\n{mark}{}</main>\n", page_start(self.room.heading(), &links), self.page.html);
         append(&self.folder.join(format!("pages/{number}.html")), &text)
     }
 
