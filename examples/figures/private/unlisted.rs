@@ -86,7 +86,6 @@ impl Team {
             colleague.ask(&format!("/accept {invitation}"), "joined");
             keys.push(colleague.author());
         }
-        let keys = keys.join(" ");
 
         for number in 0..ROOMS {
             match kind {
@@ -95,7 +94,9 @@ impl Team {
                 }
                 RoomKind::Unlisted => {
                     owner.ask(&format!("/team room acme/room{number} --private"), "joined");
-                    owner.send(&format!("/invite {keys}"));
+                    for key in &keys {
+                        owner.send(&format!("/invite {key}"));
+                    }
                 }
             }
             owner.say(&format!("hello {number}"));
