@@ -10,7 +10,7 @@ use crate::idle::WakeUps;
 
 const HOSTS: usize = 3;
 const ROOMS: usize = 100;
-/// After this time, the hosts have met, and their rooms are asleep.
+/// After this time, the hosts have met, and have compared all their rooms.
 const SETTLE: Duration = Duration::from_secs(45);
 /// Twice as long as discovery and pings take to repeat themselves.
 const MEASURE: Duration = Duration::from_secs(120);

@@ -1,6 +1,9 @@
 //! A team's private rooms and group messages, with the real program. Ann owns `acme`, and Bob is in the room with her.
 //! Dan is a colleague whom nobody adds, and Eve is removed from the team.
 
+mod copies;
+mod via;
+
 use distchat_crdt::{RoomId, RoomName};
 use distchat_tests::{Chat, Launch, Machine};
 use serde_json::Value;
