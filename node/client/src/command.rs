@@ -209,7 +209,7 @@ impl Command {
             self,
             Self::Private(private::PrivateAction::Remove { confirmed: true, .. })
                 | Self::Private(private::PrivateAction::Move(Moving { confirmed: true, .. }))
-                | Self::Agreed(Agreed::Removal(_) | Agreed::Move { .. })
+                | Self::Agreed(Agreed::Removal(_) | Agreed::FreshRoom(_) | Agreed::Move { .. })
         )
     }
 

@@ -85,6 +85,11 @@ impl Policy {
 
     /// Whether the user is told of colleagues who miss a mention. Finding that out can take seconds, so a script is not.
     pub(crate) fn checks_mentions(self) -> bool {
+        self.is_person()
+    }
+
+    /// Whether a person has typed the command, in a chat or in a shell.
+    pub(crate) fn is_person(self) -> bool {
         self.is_person_in_chat() || self.asking == Asking::InShell(Stdin::Person)
     }
 

@@ -92,11 +92,14 @@ pub const COMMANDS: &[Slash] = &[
             _ => return Err(format!("`{}` is not all, mentions or none", arg.text)),
         }))
     }),
-    slash("/msg WHO [TEXT]", "write to one person, by name or key; or to `me`", |arg| {
+    slash("/msg WHO [TEXT]", "write to one person, to several (bo,cy), or to `me`", |arg| {
         let (who, text) = arg.required("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
         let to = RoomName::direct(who).map_err(|error| error.to_string())?;
         let text = text.trim_start().to_owned();
-        Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(PrivateAction::Message { to, text }) })
+        if text.is_empty() {
+            return Ok(Command::Join(to));
+        }
+        Ok(Command::Private(PrivateAction::Message { to, is_marked: who.starts_with('@'), text }))
     }),
     slash("/share PATH", "share files or a folder; a caption may follow", |arg| {
         Ok(Command::File(files::FileAction::Share(arg.required("a path")?.into())))

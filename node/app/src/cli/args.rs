@@ -17,13 +17,16 @@ use distchat_client::private::secret;
 use distchat_client::private::via::mailbox;
 use distchat_client::question::room_name;
 use distchat_client::rpc::{Client, Problem};
+use distchat_client::team::lookup::{self, Purpose};
 use distchat_client::units::{seconds, size};
 use distchat_client::{address, session};
 use distchat_node::{Multiaddr, RoomName};
 use distchat_tui::theme::ThemeChoice;
 use tracing_subscriber::EnvFilter;
 
+use super::Mode;
 use super::commands::Verb;
+use super::terminal::answers::Answers;
 use super::{help, hints};
 
 /// The default log filter: warnings of this project's own crates, except those of the supervisor, which are shown as
@@ -325,19 +328,18 @@ impl Args {
     pub(super) async fn resolve_rooms(&mut self, node: &Client) -> Result<(), Problem> {
         // Rooms from the environment or the file are meant for the chat, the daemon and the page.
         let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon | Verb::Web(_)));
+        let writes = self.verb.as_ref().is_none_or(Verb::needs_lasting_name);
+        let is_full_screen = Mode::of(self) == Mode::Terminal;
+        let is_person = is_full_screen || Answers::new(self.json).is_person();
+        let purpose = if writes { Purpose::writing(is_person) } else { Purpose::Reading };
         let mut rooms: Vec<&mut RoomName> = if uses_rooms { self.rooms.iter_mut().collect() } else { Vec::new() };
         rooms.extend(self.verb.as_mut().and_then(Verb::room_to_resolve));
         for room in rooms {
             secret::check_room(node, room).await?;
             // The other person of a conversation may be known only from mail that waits at a relay.
             mailbox::look_for(node, room).await;
-            if let Some(team) = room.team()
-                && node.resolve(room).await.is_err()
-            {
-                // Another member may have created the room while this node was away.
-                distchat_client::team::sync::catch_up(node, team, self.linger).await?;
-            }
-            *room = node.resolve(room).await?;
+            let resolved = Box::pin(lookup::resolve_argument(node, room, purpose, self.linger)).await?;
+            *room = resolved;
         }
         Ok(())
     }

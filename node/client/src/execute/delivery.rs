@@ -17,6 +17,8 @@ use crate::private::via::report::RelayReport;
 use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
 use crate::session::{self, Keeper};
+use crate::team::TeamReport;
+use crate::team::private::{PrivateRoom, may_be_private};
 
 pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(), Problem> {
     let room = run.room()?;
@@ -25,9 +27,11 @@ pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(),
     }
     linger(run.policy().waiting, &room, delivery.last).await;
     if let Some(last) = delivery.last {
-        deposit(run, &room, last).await?;
+        let is_at_relay = deposit(run, &room, last).await?;
         if room.name().is_conversation() {
             locate_direct_message(run, &room, last).await?;
+        } else if !is_at_relay {
+            warn_if_private_and_undelivered(run, &room).await?;
         }
     }
     if delivery.is_new_room && !room.name().is_alias() {
@@ -104,6 +108,9 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
             return Ok(false);
         }
         node.hand_over().await?;
+    } else if may_be_private(name) && !node_keeps_running {
+        // A message is of no use to members who lack their invitation, as those of a new group message do.
+        node.hand_over().await?;
     }
     // A relay that is not connected is waited for only if no member has the message.
     if relays.iter().any(mailbox::is_connected) || !room.delivered().await? {
@@ -146,6 +153,24 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     let report =
         if keys.contains(&last) { PrivateReport::Carried { room, keys } } else { PrivateReport::Undelivered(room) };
     run.tell(Report::Private(report)).await;
+    Ok(())
+}
+
+/// Says so if the node ends now with the only copy. Colleagues outside of a private room cannot pass its messages on.
+async fn warn_if_private_and_undelivered(run: &mut Run, room: &Room) -> Result<(), Problem> {
+    let node = room.client();
+    if node.is_attached() {
+        return Ok(());
+    }
+    let Some(private) = PrivateRoom::find(node, room.name()).await? else { return Ok(()) };
+    if private.others(node.author()).is_empty() || room.delivered().await? {
+        return Ok(());
+    }
+    let text = format!(
+        "nobody else in {} has this yet: they get it once they are online while distchat runs here",
+        private.shown()
+    );
+    run.tell(Report::Team(TeamReport::Undelivered { team: private.team.name, text }.into())).await;
     Ok(())
 }
 

@@ -6,13 +6,14 @@ use distchat_node::{Key, Line, Page, Post, RoomName};
 
 use super::run::Run;
 use super::target::{self, DefaultTarget, LOOK_BACK};
-use super::{people, rooms, warnings};
+use super::{people, rooms, unlisted, warnings};
 use crate::command::KEY_CHOSEN_LATER;
 use crate::private::via::mailbox;
 use crate::private::{former, secret};
 use crate::question::{self, addressee};
 use crate::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
+use crate::team::groups::GroupMessage;
 use crate::team::{hiding, mentions};
 use crate::{catch_up, clock, profile, text};
 
@@ -132,8 +133,12 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
     Ok(Some(key))
 }
 
-pub(super) async fn message(run: &mut Run, to: RoomName, text: String) -> Result<(), Problem> {
-    let result = try_message(run, &to, text).await;
+pub(super) async fn message(run: &mut Run, to: RoomName, is_marked: bool, text: String) -> Result<(), Problem> {
+    let group = GroupMessage::read(&run.node(), &to, is_marked, &text, run.policy().is_person()).await;
+    let result = match group {
+        Some(message) => Box::pin(unlisted::message_group(run, message)).await,
+        None => try_message(run, &to, text).await,
+    };
     run.outcome.unsent = result.clone().err();
     result
 }

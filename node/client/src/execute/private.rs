@@ -7,7 +7,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
 
 use super::run::Run;
-use super::{people, posts, successors};
+use super::{people, posts, successors, unlisted};
 use crate::command::Command;
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::PrivateReport;
@@ -33,7 +33,7 @@ pub(super) fn dispatch(run: &mut Run, action: PrivateAction) -> BoxFuture<'_, Re
         PrivateAction::Remove { who, confirmed } => successors::remove(run, who, confirmed).boxed(),
         PrivateAction::Move(moving) => successors::move_on(run, moving).boxed(),
         PrivateAction::Dismiss => successors::dismiss(run).boxed(),
-        PrivateAction::Message { to, text } => posts::message(run, to, text).boxed(),
+        PrivateAction::Message { to, is_marked, text } => posts::message(run, to, is_marked, text).boxed(),
         PrivateAction::Block(who) => block(run, who).boxed(),
         PrivateAction::Unblock(who) => unblock(run, who).boxed(),
         PrivateAction::Verify(who, None) => show_code(run, who).boxed(),
@@ -125,6 +125,9 @@ async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<()
         Some(named) => Some(node.resolve(&named).await?),
         None => run.context.current.clone(),
     };
+    if let Some(room) = &room {
+        team::private::refuse(&node, room, "uses the relay of its team: `team via` shows or changes that").await?;
+    }
     let room = require_private(room.as_ref())?;
     fetch_proposals(run, &room, &choice).await?;
     let is_proposal = matches!(choice, Via::Set(_));
@@ -167,6 +170,9 @@ async fn fetch_proposals(run: &Run, room: &RoomName, choice: &Via) -> Result<(),
 
 /// Sends the current room's invitation to these people. Without `who`, only shows it.
 async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
+    if let Some(target) = unlisted::current(run).await? {
+        return Box::pin(unlisted::add(run, target, who)).await;
+    }
     let node = run.node();
     let waiting = run.policy().waiting;
     let room = require_private(run.context.current.as_ref())?;

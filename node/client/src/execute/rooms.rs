@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use distchat_node::{RoomName, RoomRef, StateChange};
 
-use super::closed;
 use super::run::Run;
+use super::{closed, unlisted};
 use crate::command::Command;
 use crate::homes::new_room;
 use crate::nearby::MAX_SEEN_ROOMS;
@@ -14,11 +14,16 @@ use crate::question::readers::PublicJoin;
 use crate::question::switch;
 use crate::report::{Report, Row};
 use crate::rpc::{Client, Problem, Room};
+use crate::team::lookup::{self, Purpose};
+use crate::team::private::PrivateRoom;
 use crate::team::rooms::TeamRooms;
-use crate::team::titles;
+use crate::team::{groups, sync, titles};
 
 pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> {
     let node = run.node();
+    if let Some(people) = groups::listed_in(&node, &typed).await {
+        return Box::pin(unlisted::open_group(run, people)).await;
+    }
     let name = resolve(run, typed).await?;
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let already_open = node.room_info(&name);
@@ -42,6 +47,8 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     } else if let Some(titled) = titles::namesake(&node, &name).await {
         run.notice(switch::namesake_warning(&name, &titled)).await;
     } else if let Some(warning) = public_warning {
+        run.notice(warning).await;
+    } else if let Some(warning) = lookup::clash_warning(&node, &name).await {
         run.notice(warning).await;
     }
     Ok(())
@@ -68,7 +75,7 @@ async fn resolve(run: &mut Run, typed: RoomName) -> Result<RoomName, Problem> {
             secret::check_room(&node, &typed).await?;
             Ok(typed)
         }
-        RoomRef::Private(_) => node.resolve(&typed).await,
+        RoomRef::Private(_) => lookup::resolve(&node, &typed, Purpose::writing(run.policy().is_person())).await,
         RoomRef::Direct(_) => conversation(run, &typed).await,
     }
 }
@@ -109,16 +116,32 @@ pub(super) async fn new_room_here(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
     let node = run.node();
-    let name = run.named_or_current(named)?;
+    let mut name = run.named_or_current(named)?;
+    lookup::expand(&node, &mut name, Purpose::Reading).await?;
+    let private = PrivateRoom::find(&node, &name).await?;
     let is_current = run.context.current.as_ref() == Some(&name);
-    // A person only closes a team's room: it leaves their list, but the node goes on receiving it.
+    // A person only closes a team's open room or a group message: it leaves their list, but the node goes on receiving it.
     let can_close = name.team().is_some() && run.policy().is_person_in_chat() && node.room_info(&name).is_some();
-    let keeps_receiving = if can_close { closed::close(run, &name).await? } else { false };
+    let keeps_receiving = match &private {
+        None if can_close => closed::close(run, &name).await?,
+        Some(group) if can_close && group.details.is_group => {
+            node.change_state(StateChange::Closed { room: name.clone(), closed: true }).await?;
+            true
+        }
+        _ => false,
+    };
     if !keeps_receiving {
         match node.leave_room(name.clone()).await {
             // Another program has left the room, or it was never opened. This chat still has to switch away from it.
             Err(problem) if problem.code == "room-not-open" && is_current => {}
             left => left?,
+        }
+        if let Some(left) = private.filter(|private| !private.details.is_group) {
+            run.notice(format!(
+                "you have left {}, and get nothing new there; a member can add you again",
+                left.shown()
+            ))
+            .await;
         }
         warn_of_hooks(run, &name).await;
     }
@@ -154,7 +177,12 @@ pub(super) async fn list_open(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
-    run.policy().waiting.find_peers(&node).await;
+    let waiting = run.policy().waiting;
+    if let Some(patience) = waiting.for_own_node(&node) {
+        let catching_up = Box::pin(sync::catch_up_all(&node, patience));
+        let ((), caught_up) = tokio::join!(waiting.find_peers(&node), catching_up);
+        caught_up?;
+    }
     let open: BTreeMap<RoomName, Row> = node.rooms().iter().map(|info| (info.name.clone(), info.into())).collect();
     let not_open = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed" };
     let mut rows = Vec::new();

@@ -6,7 +6,7 @@ use distchat_node::RoomName;
 
 use super::private::{conclude, require_private};
 use super::run::Run;
-use super::{people, rooms, warnings};
+use super::{people, rooms, unlisted, warnings};
 use crate::command::Agreed;
 use crate::policy::Asking;
 use crate::private::moving::Moving;
@@ -14,9 +14,12 @@ use crate::private::report::PrivateReport;
 use crate::private::roll::Roll;
 use crate::report::Report;
 use crate::rpc::Problem;
-use crate::{private, question};
+use crate::{private, question, team};
 
 pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> Result<(), Problem> {
+    if let Some(target) = unlisted::current(run).await? {
+        return Box::pin(unlisted::remove(run, target, &who, confirmed)).await;
+    }
     let node = run.node();
     let waiting = run.policy().waiting;
     let room = require_private(run.context.current.as_ref())?;
@@ -61,6 +64,7 @@ pub(super) async fn replace(run: &mut Run, roll: Roll) -> Result<(), Problem> {
 pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem> {
     let node = run.node();
     let room = rooms::stored(run).await?;
+    team::private::refuse(&node, &room, "cannot be moved: `team room TEAM/ROOM --private` creates another").await?;
     let behind = moving.catch_up(&node, &room, run.policy().waiting.for_members()).await?;
     run.notices(behind).await;
     tell_alerts(run, &room).await;

@@ -1,14 +1,12 @@
 //! The commands for teams: catching up, asking, acting, and letting the members hear of it.
 
-use std::time::Duration;
-
 use distchat_node::{AuthorId, RoomName};
 use futures::future::try_join_all;
 use tokio::sync::watch;
 
 use super::run::Run;
 use super::waiting::ANSWER_OF_MEMBERS;
-use super::{closed, people, private};
+use super::{closed, people, private, unlisted};
 use crate::command::Command;
 use crate::files::FileAction;
 use crate::files::export::{self, ExportProgress, ExportRequest};
@@ -18,14 +16,13 @@ use crate::private::report::PrivateReport;
 use crate::private::via;
 use crate::report::Report;
 use crate::rpc::Problem;
+use crate::team::lookup::{self, Purpose};
 use crate::team::{self, TeamAction, TeamOutcome, TeamReport, sync};
 use crate::{catch_up, question};
 
-/// How long a list of the teams waits for new titles.
-const LIST_TITLES_WAIT: Duration = Duration::from_secs(1);
-
 /// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
 pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
+    Box::pin(check_private_rooms(run, &mut action)).await?;
     catch_up_for(run, &action).await?;
     if let TeamAction::Invite { team, who } = &action
         && !who.is_empty()
@@ -59,6 +56,29 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     run.ask(question).await
 }
 
+/// Replaces the short name of a private room, and refuses what cannot be done with such a room.
+async fn check_private_rooms(run: &Run, action: &mut TeamAction) -> Result<(), Problem> {
+    let node = run.node();
+    let writing = Purpose::writing(run.policy().is_person());
+    match action {
+        TeamAction::Room { is_private: true, from: Some(_), .. } => {
+            Err(Problem::new("usage", "a private room begins empty: it cannot bring a history along"))
+        }
+        TeamAction::Create { from: Some(source), .. } | TeamAction::Room { from: Some(source), .. } => {
+            lookup::expand(&node, source, Purpose::Reading).await?;
+            team::private::refuse(&node, source, "its history stays there: `invite` adds colleagues to it").await
+        }
+        TeamAction::Archive { target, .. } => {
+            lookup::expand(&node, target, Purpose::Reading).await?;
+            team::private::refuse(&node, target, "cannot be archived: each member can `/leave` it").await
+        }
+        TeamAction::Rename { target, .. } | TeamAction::Hide { target, .. } => {
+            lookup::expand(&node, target, writing).await
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Sends invitations. If one is for a former colleague, a person is asked first, and a script is told.
 async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem> {
     let node = run.node();
@@ -85,11 +105,7 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
     // A chat follows its teams all the time. It waits only before a right is taken away, since it may have just started.
     let is_new_node = waiting.ends_node(&node);
     if *action == TeamAction::List && is_new_node {
-        let teams = node.teams().await?;
-        try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
-        if !teams.is_empty() {
-            catch_up_titles(run, LIST_TITLES_WAIT).await?;
-        }
+        Box::pin(sync::catch_up_all(&node, patience)).await?;
     }
     if let Some(team) = action.team() {
         let revokes_as_member =
@@ -104,7 +120,7 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
         {
             catch_up_source(run, source).await?;
         }
-        TeamAction::Rename { .. } if is_new_node => catch_up_titles(run, ANSWER_OF_MEMBERS).await?,
+        TeamAction::Rename { .. } if is_new_node => catch_up_titles(run).await?,
         TeamAction::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
         _ => {}
     }
@@ -140,10 +156,10 @@ async fn warn_of_short_log(run: &mut Run) {
 }
 
 /// Titles are messages, so a node that has just started needs more than the rosters to know them.
-async fn catch_up_titles(run: &Run, limit: Duration) -> Result<(), Problem> {
+async fn catch_up_titles(run: &Run) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
-    let patience = waiting.for_members().min(limit);
+    let patience = waiting.for_members().min(ANSWER_OF_MEMBERS);
     let teams = node.teams().await?;
     let has_relay = teams.iter().any(|team| team.relay.is_some() && team.is_in_sync);
     let fetching = async {
@@ -191,6 +207,10 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     match Box::pin(team::run(&node, action.clone())).await? {
         TeamOutcome::Created(room) => private::conclude(run, vec![PrivateReport::Joined(room)]).await?,
         TeamOutcome::ToExport { team, folder } => Box::pin(export_team(run, ExportRequest { team, folder })).await?,
+        // The roster does not change, so the team has nothing to hear of.
+        TeamOutcome::ToCreatePrivate { short_name, lifetime, with } => {
+            return Box::pin(unlisted::create(run, &short_name, lifetime, &with)).await;
+        }
         TeamOutcome::Reported(reports) => {
             for report in reports {
                 if let TeamReport::Removed { person, .. } = &report {

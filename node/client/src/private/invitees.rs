@@ -131,7 +131,7 @@ async fn interpret(node: &Client, text: &str) -> Result<Interpretation, Problem>
 }
 
 /// Divides a text at its commas, or else into words.
-fn parts(text: &str) -> Vec<String> {
+pub(crate) fn parts(text: &str) -> Vec<String> {
     let has_commas = text.contains(',');
     let parts = text.split(|c: char| if has_commas { c == ',' } else { c.is_whitespace() });
     parts.map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()

@@ -54,9 +54,11 @@ pub enum PrivateAction {
     Move(Moving),
     /// Stay in the room, although others have moved on.
     Dismiss,
-    /// Write in the conversation with this alias.
+    /// Write in the conversation with this alias. If further names of colleagues follow, it is a group message.
     Message {
         to: RoomName,
+        /// Whether the name was typed with an `@`.
+        is_marked: bool,
         text: String,
     },
     Block(String),

@@ -153,6 +153,9 @@ impl PrivateReport {
 
     fn notice(&self, prefix: &str) -> Option<String> {
         Some(match self {
+            Self::Joined(room) if crate::team::private::may_be_private(room) => {
+                format!("you are in {room}; `{prefix}team` shows who can read it")
+            }
             Self::Joined(room) if room.team().is_some() => {
                 format!("you are in {room}, which the whole team can read; `{prefix}team` lists its rooms")
             }

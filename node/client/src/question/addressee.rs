@@ -37,7 +37,7 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
                 "" => question.answer(format!("open your direct messages with {who}"), Command::Join(to)),
                 text => {
                     let start: String = text.chars().take(PREVIEW_CHARS).collect();
-                    let message = PrivateAction::Message { to, text: text.to_owned() };
+                    let message = PrivateAction::Message { to, is_marked: false, text: text.to_owned() };
                     question.answer(format!("to {who}: {start}"), Command::Private(message))
                 }
             };

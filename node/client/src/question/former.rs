@@ -59,7 +59,7 @@ pub async fn before_sending(node: &Client, to: &RoomName) -> Option<Question> {
 pub(crate) async fn before_message(node: &Client, to: &RoomName, text: &str) -> Option<Question> {
     let (addressee, doubt) = doubtful_addressee(node, to).await?;
     let by_key = RoomName::direct(&addressee.author.to_string()).ok()?;
-    let message = PrivateAction::Message { to: by_key, text: text.to_owned() };
+    let message = PrivateAction::Message { to: by_key, is_marked: false, text: text.to_owned() };
     let question = Question::new(TITLE, doubt).answer("send it to the one who has left", Command::Private(message));
     Some(question.holding(format!("/msg {} {text}", to.label())))
 }

@@ -41,13 +41,21 @@ impl PublicJoin {
         let mut question = Question::new("new room", format!("Who can read {room}?")).holding(line);
         if let Some(target) = self.team_room {
             let label = format!("everybody in the team: create {target}");
-            let create = TeamAction::Room { target, keep: None, from: None, yes: false };
-            question = question.answer(label, create.into());
+            let create = |is_private| TeamAction::Room {
+                target: target.clone(),
+                is_private,
+                with: Vec::new(),
+                keep: None,
+                from: None,
+                yes: false,
+            };
+            question = question.answer(label, create(false).into());
+            question = question.answer("only people I choose: create a private room", create(true).into());
+        } else {
+            let create_private = PrivateAction::Create(room.clone(), None, None);
+            question = question.answer("only people I invite: create a private room", create_private.into());
         }
-        let create_private = PrivateAction::Create(room.clone(), None, None);
-        question
-            .answer("only people I invite: create a private room", create_private.into())
-            .answer("anybody on this network: open the public room", Command::Join(room))
+        question.answer("anybody on this network: open the public room", Command::Join(room))
     }
 
     /// The warning for somebody who cannot be asked.

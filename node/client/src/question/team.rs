@@ -23,6 +23,7 @@ struct Warning {
 /// name meanwhile.
 pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Option<Question>, Problem> {
     let warning = match action {
+        TeamAction::Room { is_private: true, .. } => None,
         TeamAction::Create { from: Some(source), .. } => Some(history_warning(node, source, None).await?),
         TeamAction::Room { target, from: Some(source), keep, .. } => {
             let team = node.team(team_of(target)?).await?;
@@ -58,7 +59,7 @@ fn duplicate_warning(team: &Team, target: &RoomName) -> Option<Warning> {
     if will_be_refused {
         return None;
     }
-    let titles = Titles::new(&team.titles);
+    let titles = Titles::new(team.titles.iter().filter(|(room, _)| team.rooms.contains(room)));
     let existing = titles.with_name(titles.find(target.label())?);
     let text = format!("The team already has {existing}. {target} is another room, and rooms cannot be deleted.");
     Some(Warning { text, change: format!("create {target}") })

@@ -138,7 +138,7 @@ fn later_command(line: &str, command: &Command) -> Option<Question> {
 
 /// Asks about a `/msg` of several lines. In a draft of unsent lines, the later ones may be meant for the room.
 fn later_lines(command: &Command) -> Option<Question> {
-    let Command::Private(PrivateAction::Message { to, text }) = command else { return None };
+    let Command::Private(PrivateAction::Message { to, text, .. }) = command else { return None };
     if !text.trim().contains('\n') {
         return None;
     }

@@ -41,7 +41,7 @@ pub enum TeamAction {
         #[arg(long, value_name = "TIME", value_parser = units::lifetime)]
         keep: Option<Lifetime>,
         /// Bring the history of this room along, such as p/dev
-        #[arg(long, value_name = "ROOM", value_parser = RoomName::parse_local)]
+        #[arg(long, conflicts_with = "is_private", value_name = "ROOM", value_parser = RoomName::parse_local)]
         from: Option<RoomName>,
         /// Do not ask
         #[arg(short, long)]

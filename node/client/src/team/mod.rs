@@ -2,16 +2,20 @@
 
 mod action;
 pub mod files;
+pub(crate) mod groups;
 pub(crate) mod hiding;
+pub mod lookup;
 pub mod mentions;
 mod name;
+pub(crate) mod newcomers;
+pub(crate) mod private;
 pub mod report;
 pub mod rooms;
 pub mod sync;
 pub mod titles;
 
 use distchat_crdt::team::Invitation;
-use distchat_node::{OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
+use distchat_node::{Lifetime, OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
 
 pub use self::{action::TeamAction, report::TeamReport};
 use super::{
@@ -23,6 +27,12 @@ use super::{
 pub enum TeamOutcome {
     Created(RoomName),
     Reported(Vec<TeamReport>),
+    /// The caller creates the room, and gets it to these colleagues.
+    ToCreatePrivate {
+        short_name: RoomName,
+        lifetime: Option<Lifetime>,
+        with: Vec<String>,
+    },
     /// The caller exports the team, and shows the progress.
     ToExport {
         team: String,
@@ -69,6 +79,9 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
                 None => None,
             };
             return node.create_team(team, relay, from).await.map(TeamOutcome::Created);
+        }
+        TeamAction::Room { target, keep, with, is_private: true, .. } => {
+            return Ok(TeamOutcome::ToCreatePrivate { short_name: target, lifetime: keep, with });
         }
         TeamAction::Room { target, keep, from, .. } => {
             return node.create_team_room(target, keep, from).await.map(TeamOutcome::Created);

@@ -1,12 +1,14 @@
 //! What users are told about teams, as text and as JSON.
 
 use distchat_node::{
-    AuthorId, OpenInvitation, Person, Role, RoomName, Secret, Team, TeamEvent, TeamMember, TeamStanding,
+    AuthorId, OpenInvitation, Person, PrivateTeamRoom, Role, RoomName, Secret, Team, TeamEvent, TeamMember,
+    TeamStanding,
 };
 use serde_json::{Value, json};
 
 use crate::clock::{self, Clock};
 use crate::escape::visible;
+use crate::policy::SHELL_PREFIX;
 
 #[derive(Clone, Debug)]
 pub enum TeamReport {
@@ -24,6 +26,16 @@ pub enum TeamReport {
     InvitationSent {
         team: String,
         to: Person,
+    },
+    PrivateRoomCreated {
+        room: RoomName,
+        text: String,
+    },
+    /// The user has added a colleague to a private room.
+    Added {
+        room: RoomName,
+        to: AuthorId,
+        text: String,
     },
     /// With the rooms and the teams that the user still shares with them.
     Removed {
@@ -101,7 +113,14 @@ impl TeamReport {
                 };
                 notice(format!("you removed {} from {team}{still}", name(person)))
             }
-            Self::Changed { text, .. } | Self::Undelivered { text, .. } => notice(text.clone()),
+            // A script needs the local name to post there.
+            Self::PrivateRoomCreated { room, text } if prefix == SHELL_PREFIX => {
+                (vec![room.to_string()], Some(text.clone()))
+            }
+            Self::PrivateRoomCreated { text, .. }
+            | Self::Added { text, .. }
+            | Self::Changed { text, .. }
+            | Self::Undelivered { text, .. } => notice(text.clone()),
             Self::Event { team, event } => notice(format!("{team}: {event}")),
         };
         (rows.iter().map(|row| visible(row).to_string()).collect(), notice)
@@ -133,6 +152,8 @@ impl TeamReport {
             Self::Removed { team, person, rooms, teams } => {
                 json!({"event": "team_removed", "team": team, "author": person.author, "shared_rooms": rooms, "shared_teams": teams})
             }
+            Self::PrivateRoomCreated { room, .. } => json!({"event": "joined", "room": room}),
+            Self::Added { room, to, .. } => json!({"event": "invitation_sent", "room": room, "to": to}),
             Self::Changed { team, text } => json!({"event": "team_changed", "team": team, "message": text}),
             Self::Undelivered { team, text } => json!({"event": "team_undelivered", "team": team, "message": text}),
             Self::Event { team, event } => json!({"event": "team", "team": team, "change": event_json(event)}),
@@ -142,10 +163,19 @@ impl TeamReport {
 
 fn team_json(team: &Team) -> Value {
     let Team { name, standing, role, rooms, archived, relay, titles, twins, .. } = team;
-    json!({
+    let mut object = json!({
         "team": name, "standing": standing, "role": role, "rooms": rooms, "archived": archived, "relay": relay,
         "titles": titles, "twins": twins,
-    })
+    });
+    if !team.private_rooms.is_empty() {
+        object["private_rooms"] = team.private_rooms.iter().map(private_room_json).collect();
+    }
+    object
+}
+
+fn private_room_json(private: &PrivateTeamRoom) -> Value {
+    let PrivateTeamRoom { room, label, is_group, is_left, members, former, .. } = private;
+    json!({"room": room, "label": label, "group": is_group, "left": is_left, "members": members, "former": former})
 }
 
 fn member_json(member: &TeamMember) -> Value {
@@ -199,7 +229,17 @@ fn overview(team: &Team) -> impl Iterator<Item = String> {
         let mark = if team.archived.contains(room) { " (archived)" } else { "" };
         format!("  {room}{title}{mark}")
     };
-    [format!("{}: {}", team.name, standing(team))].into_iter().chain(team.rooms.iter().map(room))
+    let heading = format!("{}: {}", team.name, standing(team));
+    let private_rooms = team.private_rooms.iter().map(move |private| private_room(team, private));
+    [heading].into_iter().chain(team.rooms.iter().map(room)).chain(private_rooms)
+}
+
+/// The row begins with the local name, as that of an open room does: this list is where scripts get it.
+fn private_room(team: &Team, private: &PrivateTeamRoom) -> String {
+    let title = team.titles.get(&private.room).unwrap_or(&private.label);
+    let sort = if private.is_group { "group message" } else { "private" };
+    let people = if private.is_left { "you have left".to_owned() } else { names(&private.members) };
+    format!("  {} “{title}” ({sort}: {people})", private.room)
 }
 
 fn member(member: &TeamMember) -> String {

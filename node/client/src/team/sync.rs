@@ -3,14 +3,25 @@
 use std::time::Duration;
 
 use distchat_node::{RoomName, SyncState, Team, TeamEventKind, TeamStanding};
-use tokio::time::{Instant, sleep};
+use futures::future::try_join_all;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{TeamAction, TeamReport, report::names};
+use crate::private::via::mailbox;
 use crate::rpc::{Client, Problem};
 
 const POLL: Duration = Duration::from_millis(40);
 /// How long to wait for further members after the first. They are found at about the same time, and may know more.
 const LATE_PEER_WAIT: Duration = Duration::from_millis(400);
+/// How long a listing waits for the rooms' messages. A long history is not worth waiting for.
+const MESSAGES_WAIT: Duration = Duration::from_secs(1);
+/// How long the node gets to open an envelope that has arrived, and to accept the invitation in it.
+const ACCEPTANCE_WAIT: Duration = Duration::from_millis(600);
+
+/// Whether news can come now, from a member or from the relay.
+pub(super) fn is_reachable(team: &Team) -> bool {
+    is_other_member_online(team) || (team.relay.is_some() && team.is_in_sync)
+}
 
 fn is_other_member_online(team: &Team) -> bool {
     team.members.iter().any(|member| member.online && !member.own)
@@ -54,6 +65,55 @@ pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<b
     Ok(team.is_in_sync)
 }
 
+/// Lets a node that was started for a command learn which rooms its teams have now, and their titles.
+pub(crate) async fn catch_up_all(node: &Client, patience: Duration) -> Result<(), Problem> {
+    if node.is_attached() {
+        return Ok(());
+    }
+    let before = node.teams().await?;
+    try_join_all(before.iter().map(|team| catch_up(node, &team.name, patience))).await?;
+    let mut teams = node.teams().await?;
+    teams.retain(is_reachable);
+    if teams.is_empty() {
+        return Ok(());
+    }
+    // Titles, and the invitations to private rooms, are messages.
+    fetch_messages(node, &teams, patience).await?;
+    sleep(ACCEPTANCE_WAIT.min(patience)).await;
+    let after = node.teams().await?;
+    if count_private_rooms(&after) > count_private_rooms(&before) {
+        // Only its own messages say who is in a new room.
+        fetch_messages(node, &teams, patience).await?;
+        sleep(LATE_PEER_WAIT.min(patience)).await;
+    }
+    // This request only serves to wait: the node answers it once the fetched titles are on disk.
+    node.team_titles().await?;
+    Ok(())
+}
+
+fn count_private_rooms(teams: &[Team]) -> usize {
+    teams.iter().map(|team| team.private_rooms.len()).sum()
+}
+
+async fn fetch_messages(node: &Client, teams: &[Team], patience: Duration) -> Result<(), Problem> {
+    if teams.iter().any(|team| team.relay.is_some()) && mailbox::is_served(node).await {
+        mailbox::exchange_within(node, patience).await;
+    }
+    let patience = patience.min(MESSAGES_WAIT);
+    let syncing = try_join_all(teams.iter().map(|team| rooms(node, &team.name, patience)));
+    if let Ok(synced) = timeout(patience, syncing).await {
+        synced?;
+    }
+    Ok(())
+}
+
+/// Whether this is a private room in which no other member is online.
+fn is_deserted(team: &Team, room: &RoomName) -> bool {
+    let Some(private) = team.private_rooms.iter().find(|private| private.room == *room) else { return false };
+    let mut online = team.members.iter().filter(|member| member.online && !member.own);
+    !online.any(|member| private.members.iter().any(|person| person.author == member.person.author))
+}
+
 /// Waits until the team's rooms are in sync, and returns whether they are.
 ///
 /// It gives up if no other member is online, or nothing has arrived for the time `patience`.
@@ -65,6 +125,7 @@ pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool
         let mut rooms = node.rooms();
         rooms.retain(|room| room.name.team() == Some(&team.name));
         rooms.retain(|room| room.sync != SyncState::Alone || !is_deserted(&team, &room.name));
+        rooms.retain(|room| room.peers > 0 || !is_deserted(&team, &room.name));
         let messages: u64 = rooms.iter().map(|room| room.messages).sum();
         if messages != last_count {
             last_count = messages;

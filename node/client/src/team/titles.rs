@@ -36,9 +36,8 @@ impl Titles {
 
     /// Returns the room whose title is like a name, as `Design Team` is like `design-team`.
     pub(crate) fn find(&self, name: &str) -> Option<&RoomName> {
-        let letters = |text: &str| text.to_lowercase().replace(|c: char| c == ' ' || c.is_ascii_punctuation(), "");
-        let is_alike = |shown: &str| shown.split_once('/').is_some_and(|(_, title)| letters(title) == letters(name));
-        let (room, _) = self.shown.iter().find(|(_, shown)| is_alike(shown.as_str()))?;
+        let fits = |shown: &str| shown.split_once('/').is_some_and(|(_, title)| is_alike(title, name));
+        let (room, _) = self.shown.iter().find(|(_, shown)| fits(shown.as_str()))?;
         Some(room)
     }
 
@@ -54,6 +53,12 @@ impl Titles {
             None => room.to_string(),
         }
     }
+}
+
+/// Whether a title and a name differ only in case, spaces and punctuation.
+pub(super) fn is_alike(title: &str, name: &str) -> bool {
+    let letters = |text: &str| text.to_lowercase().replace(|c: char| c == ' ' || c.is_ascii_punctuation(), "");
+    letters(title) == letters(name)
 }
 
 /// Returns the team's room whose title a public room is named like.
@@ -85,7 +90,8 @@ pub(super) async fn rename(node: &Client, room: RoomName, title: Option<String>)
         return Err(Problem::new("bad-label", "this looks like an invitation or a relay's address, not like a title"));
     }
     let team = node.team(team_of(&room)?).await?;
-    if !team.rooms.contains(&room) {
+    let is_private = team.private_rooms.iter().any(|private| private.room == room);
+    if !team.rooms.contains(&room) && !is_private {
         return Err(TeamError::UnknownRoom(room).into());
     }
     node.visit_room(&room).await?;
@@ -93,6 +99,7 @@ pub(super) async fn rename(node: &Client, room: RoomName, title: Option<String>)
     // The title is read back, because the node adds digits to one that clashes with another.
     let titles = node.team_titles().await?;
     let text = match titles.get(&room) {
+        Some(title) if is_private => format!("the private room is now titled “{title}”"),
         Some(title) => format!("{room} is now titled “{title}”; in commands it stays {room}"),
         None => format!("{room} has no title"),
     };

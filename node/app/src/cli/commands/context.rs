@@ -10,6 +10,7 @@ use distchat_client::question::{self, Consent, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::Client;
 use distchat_client::stdio::output::OutputClosed;
+use distchat_client::team::lookup;
 use distchat_node::{ByteSize, RoomName};
 use tokio::sync::mpsc;
 
@@ -201,6 +202,18 @@ impl Context {
                 let question = Question::yes_or_no("post in the public room anyway?", consent).without_yes_flag();
                 self.confirm(&question.unchanged("nothing was sent")).await?;
             }
+        }
+        Ok(())
+    }
+
+    /// Warns of a team's open room that is named like a private one, and asks a person whether it is meant.
+    pub(super) async fn warn_of_private_namesake(&mut self, room: &RoomName, may_ask: bool) -> Result<(), Failure> {
+        let Some(warning) = Box::pin(lookup::clash_warning(&self.client, room)).await else { return Ok(()) };
+        self.notice(warning).await?;
+        if may_ask {
+            let consent = Consent::Assumed { fallback: "it is posted there" };
+            let question = Question::yes_or_no("post for the whole team?", consent).without_yes_flag();
+            self.confirm(&question.unchanged("nothing was sent")).await?;
         }
         Ok(())
     }

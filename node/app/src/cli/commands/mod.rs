@@ -102,6 +102,11 @@ pub(crate) enum Verb {
     Man(completions::Man),
 }
 
+/// `dm/bo,cy` may be a group message.
+fn names_one_person(room: &RoomName) -> bool {
+    room.is_conversation() && !room.label().contains(',')
+}
+
 impl Verb {
     /// Returns the output of a command that only describes the command line.
     pub(super) fn fixed_output(&self) -> Option<String> {
@@ -116,8 +121,8 @@ impl Verb {
     pub(super) fn room_to_resolve(&mut self) -> Option<&mut RoomName> {
         match self {
             // These look up a person themselves, to warn of namesakes.
-            Self::Send(send) if send.target.is_conversation() => None,
-            Self::Share(share) if share.target.is_conversation() => None,
+            Self::Send(send) if names_one_person(&send.target) => None,
+            Self::Share(share) if names_one_person(&share.target) => None,
             Self::Here(here) => here.target.as_mut(),
             Self::Hook(hook) => hook.room_mut(),
             Self::Line(verb) => Some(verb.room_mut()),
@@ -143,6 +148,15 @@ impl Verb {
     /// Returns the room of [`Self::room_to_resolve`], which has been resolved by the time a command runs.
     fn resolved_room(&self) -> Option<RoomName> {
         self.clone().room_to_resolve().cloned()
+    }
+
+    /// Whether it would do harm if the name of the command's room came to mean another room.
+    pub(super) fn needs_lasting_name(&self) -> bool {
+        match self {
+            Self::Private(_) => false,
+            Self::Hook(_) | Self::Forget(_) => true,
+            _ => self.writes(),
+        }
     }
 
     /// Whether the command itself says what is wrong with the relay that it needs.
@@ -195,6 +209,12 @@ impl Verb {
         }
         let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
+        if let Some(room) = &room
+            && (self.writes() || self.needs_lasting_name())
+        {
+            let may_ask = self.target_to_confirm().is_some();
+            context.warn_of_private_namesake(room, may_ask).await?;
+        }
         Box::pin(self.prepare(context, room.as_ref())).await?;
         let result = Box::pin(self.perform(context)).await;
         if let Some(room) = written_room

@@ -10,8 +10,8 @@ use super::private::pasted;
 
 /// Create a team, and manage its rooms and members.
 ///
-/// Every member has all rooms of the team, so you invite or remove a person only once. Without a command, lists your
-/// teams.
+/// Every member has all open rooms of the team, and a removal also covers its private rooms. Without a command, lists
+/// your teams.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Team {
     #[command(subcommand)]

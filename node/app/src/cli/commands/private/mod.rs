@@ -42,8 +42,10 @@ pub(crate) enum PrivateVerb {
         words: Vec<Secret<String>>,
     },
     /// Print the invitation to a private room, or send it to people
+    ///
+    /// In a team's private room, adds these colleagues at once. They get its whole history, for good.
     Invite {
-        /// The private room, such as p/team
+        /// The private room, such as acme/deal or p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
         /// Names or keys, one in each argument
@@ -69,6 +71,8 @@ pub(crate) enum PrivateVerb {
     ///
     /// Creates a new room, and invites all other members. Until they accept, the removed people can still read what
     /// they write. For a team, use `distchat team remove`.
+    ///
+    /// For a team's private room, creates an empty one with the other members. The old room stays as it is.
     Remove {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]

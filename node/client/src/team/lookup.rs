@@ -1,0 +1,155 @@
+//! Which room a typed name means.
+//!
+//! A private room's local name ends in digits: `acme/deal-3fa9c1`. Its *short name* `acme/deal` leads to it for as long
+//! as no other room has that name.
+
+use std::time::Duration;
+
+use distchat_node::{PrivateTeamRoom, RoomName, Team};
+use tokio::time::{Instant, sleep};
+
+use super::report::names;
+use super::{groups, sync, titles};
+use crate::private::via::mailbox;
+use crate::rpc::{Client, Problem};
+
+const POLL: Duration = Duration::from_millis(100);
+/// How long an invitation may take to arrive from a colleague who is online. A mistyped name costs this time.
+const INVITATION_WAIT: Duration = Duration::from_secs(8);
+
+/// What a room is named for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// Reading, or anything else that would do no harm in an open room of that name.
+    Reading,
+    PersonWrites,
+    ScriptWrites,
+}
+
+impl Purpose {
+    pub fn writing(is_person: bool) -> Self {
+        if is_person { Self::PersonWrites } else { Self::ScriptWrites }
+    }
+}
+
+/// Like [`Client::resolve`], but also takes a short name.
+pub(crate) async fn resolve(node: &Client, typed: &RoomName, purpose: Purpose) -> Result<RoomName, Problem> {
+    let unknown = match node.resolve(typed).await {
+        Ok(room) => return Ok(room),
+        Err(problem) => problem,
+    };
+    let Some(team) = team_with(node, typed).await else { return Err(unknown) };
+    let fitting = fitting(&team, typed);
+    let why = match &fitting[..] {
+        [] => return Err(unknown),
+        [only] if purpose != Purpose::ScriptWrites => return Ok(only.room.clone()),
+        [only] => format!(
+            "a script must call this private room {}, because anybody in the team can create an open room {typed}",
+            only.room
+        ),
+        several => format!("{typed} may mean {}: give the whole name", describe(several)),
+    };
+    Err(Problem::new("bad-room", why))
+}
+
+/// Replaces a short name by the local name. Any other name stays, also an unknown one: the caller has an error for that.
+pub(crate) async fn expand(node: &Client, room: &mut RoomName, purpose: Purpose) -> Result<(), Problem> {
+    if room.team().is_none() {
+        return Ok(());
+    }
+    let found = resolve(node, room, purpose).await;
+    match found {
+        Ok(resolved) => *room = resolved,
+        Err(problem) if problem.code == "bad-room" => return Err(problem),
+        Err(_) => {}
+    }
+    Ok(())
+}
+
+/// Resolves a room on the command line. A node that has just started first fetches what the name may depend on.
+pub async fn resolve_argument(
+    node: &Client,
+    typed: &RoomName,
+    purpose: Purpose,
+    patience: Duration,
+) -> Result<RoomName, Problem> {
+    if let Some(people) = groups::listed_in(node, typed).await {
+        return resolve_group(node, &people, purpose, patience).await;
+    }
+    let mut found = resolve(node, typed, purpose).await;
+    let Some(team) = typed.team() else { return found };
+    if found.is_ok() || node.is_attached() {
+        return found;
+    }
+    // While this node was away, another member may have created the room, or added the user to it.
+    sync::catch_up(node, team, patience).await?;
+    found = resolve(node, typed, purpose).await;
+    if !is_unknown(&found) || !sync::is_reachable(&node.team(team.to_owned()).await?) {
+        return found;
+    }
+    mailbox::exchange_within(node, patience).await;
+    let deadline = Instant::now() + patience.min(INVITATION_WAIT);
+    while is_unknown(&found) && Instant::now() < deadline {
+        sleep(POLL).await;
+        found = resolve(node, typed, purpose).await;
+    }
+    found
+}
+
+fn is_unknown(found: &Result<RoomName, Problem>) -> bool {
+    found.as_ref().is_err_and(|problem| problem.code == "no-such-room")
+}
+
+async fn resolve_group(
+    node: &Client,
+    people: &[String],
+    purpose: Purpose,
+    patience: Duration,
+) -> Result<RoomName, Problem> {
+    if groups::find(node, people).await.is_err() {
+        // One of the others may have begun it.
+        sync::catch_up_all(node, patience).await?;
+    }
+    match purpose {
+        Purpose::Reading => groups::find(node, people).await,
+        Purpose::PersonWrites | Purpose::ScriptWrites => groups::open(node, people).await,
+    }
+}
+
+/// Warns if an open room's name is also the short name of a private one.
+pub async fn clash_warning(node: &Client, room: &RoomName) -> Option<String> {
+    let team = team_with(node, room).await?;
+    let mut fitting = fitting(&team, room);
+    fitting.retain(|private| !private.is_left);
+    if fitting.is_empty() || !team.rooms.contains(room) {
+        return None;
+    }
+    Some(format!("the whole team can read {room}; your private room is {}", describe(&fitting)))
+}
+
+async fn team_with(node: &Client, room: &RoomName) -> Option<Team> {
+    let name = room.team()?.to_owned();
+    node.team(name).await.ok()
+}
+
+/// Returns the private rooms with this label or title. One that was left counts only if no other fits.
+pub(crate) fn fitting<'a>(team: &'a Team, short_name: &RoomName) -> Vec<&'a PrivateTeamRoom> {
+    let label = short_name.label();
+    let mut fitting = Vec::new();
+    for private in &team.private_rooms {
+        let has_title = team.titles.get(&private.room).is_some_and(|title| titles::is_alike(title, label));
+        if !private.is_group && (private.label == label || has_title) {
+            fitting.push(private);
+        }
+    }
+    if fitting.iter().any(|private| !private.is_left) {
+        fitting.retain(|private| !private.is_left);
+    }
+    fitting
+}
+
+fn describe(rooms: &[&PrivateTeamRoom]) -> String {
+    let described: Vec<String> =
+        rooms.iter().map(|private| format!("{} ({})", private.room, names(&private.members))).collect();
+    described.join(" or ")
+}

@@ -1,0 +1,97 @@
+//! What commands need to know about a team's private rooms and group messages.
+
+use distchat_node::{AuthorId, Person, PrivateTeamRoom, RoomName, Team};
+
+use super::report::name;
+use super::titles::Titles;
+use crate::private::{invitees, people};
+use crate::rpc::{Client, Problem};
+
+/// With how many hexadecimal digits the local name of a private room ends, at least.
+const NAME_DIGITS: usize = 6;
+
+/// A private room or a group message, with its team.
+pub(crate) struct PrivateRoom {
+    pub(crate) team: Team,
+    pub(crate) details: PrivateTeamRoom,
+}
+
+impl PrivateRoom {
+    /// Returns `None` for any other room.
+    pub(crate) async fn find(node: &Client, room: &RoomName) -> Result<Option<Self>, Problem> {
+        if !may_be_private(room) {
+            return Ok(None);
+        }
+        let team = node.team(super::team_of(room)?).await?;
+        let details = team.private_rooms.iter().find(|private| private.room == *room).cloned();
+        Ok(details.map(|details| Self { team, details }))
+    }
+
+    /// Returns what people call the room. Not yet escaped.
+    pub(crate) fn shown(&self) -> String {
+        let room = &self.details.room;
+        match self.team.titles.get(room) {
+            Some(people) if self.details.is_group => format!("the group message with {people}"),
+            _ => Titles::new(&self.team.titles).shown(room).to_owned(),
+        }
+    }
+
+    /// Returns the members other than the user.
+    pub(crate) fn others(&self, user: AuthorId) -> Vec<Person> {
+        self.details.members.iter().filter(|member| member.author != user).cloned().collect()
+    }
+}
+
+/// Whether a name has the form of a private room's. An open room may be named like that, too: only the node knows.
+pub(crate) fn may_be_private(room: &RoomName) -> bool {
+    let Some((_, ending)) = room.label().rsplit_once('-') else { return false };
+    let ends_in_digits = ending.len() >= NAME_DIGITS && ending.bytes().all(|byte| byte.is_ascii_hexdigit());
+    room.team().is_some() && ends_in_digits
+}
+
+pub(crate) fn require_capability(node: &Client) -> Result<(), Problem> {
+    if node.capabilities().private_team_rooms {
+        return Ok(());
+    }
+    let why = "the distchat that is running is an older release, without private rooms in a team: restart it";
+    Err(Problem::new("node-too-old", why))
+}
+
+/// Fails if this is a private room of a team. `reason` goes on after "ROOM is private, and".
+pub(crate) async fn refuse(node: &Client, room: &RoomName, reason: &str) -> Result<(), Problem> {
+    match PrivateRoom::find(node, room).await? {
+        Some(private) => Err(Problem::new("bad-room", format!("{} is private, and {reason}", private.shown()))),
+        None => Ok(()),
+    }
+}
+
+/// Finds each of these members once, or fails if one of the names is wrong. The user is left out.
+pub(crate) async fn colleagues(node: &Client, team: &str, names: &[String]) -> Result<Vec<Person>, Problem> {
+    let mut found = Vec::new();
+    for name in names {
+        let person = people::team_member(node, team, name.trim_end_matches(',')).await?;
+        if person.author != node.author() && !found.contains(&person) {
+            found.push(person);
+        }
+    }
+    Ok(found)
+}
+
+/// Like [`colleagues`], for a text such as `bo smith`, which may be one name or several.
+pub(crate) async fn typed_colleagues(node: &Client, team: &str, text: &str) -> Result<Vec<Person>, Problem> {
+    let parts = invitees::parts(text);
+    let several = colleagues(node, team, &parts).await;
+    if parts.len() < 2 {
+        return several;
+    }
+    let one = match people::team_member(node, team, text).await {
+        Ok(one) => one,
+        Err(problem) if problem.code == "ambiguous-person" => return Err(problem),
+        Err(_) => return several,
+    };
+    if several.is_ok() {
+        let why = format!("this may mean {} ({}), or several people: give keys", name(&one), one.author.short());
+        return Err(Problem::new("ambiguous-person", why));
+    }
+    Ok(vec![one])
+}
