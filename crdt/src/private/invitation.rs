@@ -27,6 +27,7 @@ impl Invitation {
     pub fn body(&self) -> Vec<u8> {
         let name = self.room.as_str().as_bytes();
         // The length fits into a byte: a label has at most 31 characters of 4 bytes, and `~` and the secret add 33.
+        // A team adds 53.
         let mut body = [self.replaces.as_slice(), &[name.len() as u8], name].concat();
         body.extend(self.invited.iter().flat_map(|author| author.0));
         body
@@ -34,12 +35,21 @@ impl Invitation {
 
     /// Decodes a body. Returns `None` if it is malformed or does not name a private room.
     pub fn read(body: &[u8]) -> Option<Self> {
+        Self::read_with(body, super::read_name)
+    }
+
+    /// Like [`Invitation::read`], for the invitation to an [unlisted](crate::team::is_unlisted) room of a team.
+    pub fn read_unlisted(body: &[u8]) -> Option<Self> {
+        Self::read_with(body, |name| RoomName::parse(name).ok().filter(crate::team::is_unlisted))
+    }
+
+    fn read_with(body: &[u8], read_name: fn(&str) -> Option<RoomName>) -> Option<Self> {
         let (replaces, rest) = body.split_first_chunk::<32>()?;
         let (length, rest) = rest.split_first()?;
         let (name, keys) = rest.split_at_checked(usize::from(*length))?;
         let (keys, []) = keys.as_chunks::<32>() else { return None };
         let name = std::str::from_utf8(name).ok()?;
-        let room = super::read_name(name)?;
+        let room = read_name(name)?;
         Some(Self { room, replaces: *replaces, invited: keys.iter().copied().map(AuthorId).collect() })
     }
 }

@@ -56,6 +56,10 @@ pub fn lifetime(name: &RoomName) -> Option<Lifetime> {
     PrivateName::of(name)?.lifetime
 }
 
+pub(crate) fn secret_of(name: &RoomName) -> Option<[u8; SECRET_LEN]> {
+    PrivateName::of(name).map(|parts| parts.secret)
+}
+
 /// What the name of a private room consists of.
 struct PrivateName<'a> {
     label: &'a str,
@@ -140,6 +144,20 @@ mod tests {
         assert_eq!(read_name(&name.as_str().replace("~7d~", "~9d~")), None);
         assert_eq!(lifetime(&private("team~7d").unwrap()), None);
         assert_eq!(lifetime(&successor(&name, &[1; SUCCESSOR_RANDOM_LEN]).unwrap()), week);
+    }
+
+    #[test]
+    fn only_an_unlisted_room_of_a_team_has_an_invitation() {
+        let team = crate::team::TeamId([1; 32]);
+        let label = "deal".parse().unwrap();
+        let invitation_to = |room| Invitation { room, replaces: [0; 32], invited: Vec::new() };
+
+        let unlisted = invitation_to(team.unlisted_room(&label, "7d".parse().ok(), &[7; 14]).unwrap());
+        assert_eq!(Invitation::read(&unlisted.body()), None);
+        assert_eq!(Invitation::read_unlisted(&unlisted.body()), Some(unlisted));
+
+        let listed = invitation_to(team.room(&label, None, &[7; SECRET_LEN]).unwrap());
+        assert_eq!(Invitation::read_unlisted(&listed.body()), None);
     }
 
     #[test]

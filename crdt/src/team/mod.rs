@@ -33,6 +33,9 @@ use crate::{
 const ID_DIGITS: usize = 52;
 /// The longest local name of a team, in characters: its label, and a number.
 const MAX_PREFIX: usize = private::MAX_LABEL + 4;
+/// How many bytes of an unlisted room's secret are random. The rest is the same in all.
+pub const UNLISTED_RANDOM_LEN: usize = SECRET_LEN - UNLISTED_SUFFIX.len();
+const UNLISTED_SUFFIX: &[u8] = b"unl";
 
 impl TeamId {
     pub(crate) fn digits(&self) -> String {
@@ -48,6 +51,19 @@ impl TeamId {
         Some(private.in_team(self))
     }
 
+    /// Like [`TeamId::room`], for a room that no roster is to name: see [`is_unlisted`].
+    pub fn unlisted_room(
+        self,
+        label: &RoomName,
+        lifetime: Option<Lifetime>,
+        random: &[u8; UNLISTED_RANDOM_LEN],
+    ) -> Option<RoomName> {
+        let mut secret = [0; SECRET_LEN];
+        secret[..UNLISTED_RANDOM_LEN].copy_from_slice(random);
+        secret[UNLISTED_RANDOM_LEN..].copy_from_slice(UNLISTED_SUFFIX);
+        self.room(label, lifetime, &secret)
+    }
+
     /// What a relay calls the team.
     pub fn tag(&self) -> Tag {
         Tag(sha256(&[b"distchat/1/team-tag\0", &self.0]))
@@ -57,6 +73,13 @@ impl TeamId {
     pub fn proof(&self, from: &[u8], to: &[u8]) -> Proof {
         Proof(sha256(&[b"distchat/1/team-proof\0", &self.0, from, to]))
     }
+}
+
+/// Whether this is the full name of an *unlisted* room: a team's room that only some of its members have.
+///
+/// The name tells, because a roster that lacks a room may merely be out of date.
+pub fn is_unlisted(name: &RoomName) -> bool {
+    name.team_id().is_some() && private::secret_of(name).is_some_and(|secret| secret.ends_with(UNLISTED_SUFFIX))
 }
 
 /// Whether a team can be called so.

@@ -16,11 +16,13 @@ use super::{
     observed::{Observed, People},
     planted::Bug,
     rooms::RoomEntry,
-    teams,
+    teams::{self, adding},
 };
 use crate::model::{
+    kinds::ADDED,
     post::PostToken,
     private::{Standing, Trust},
+    team::added,
 };
 
 /// How many removed members the farewell text lists by name.
@@ -44,7 +46,7 @@ pub(crate) enum IntentKind {
         room: SecretName,
         /// The room that `room` succeeds.
         replaces: Option<Mark>,
-        /// Whom the invitation lists as members.
+        /// Whom the invitation lists as members. For an unlisted room, whom the *added* names.
         invited: Vec<AuthorId>,
         /// Who gets the invitation.
         to: Vec<AuthorId>,
@@ -114,6 +116,21 @@ impl Intent {
                 // Older releases show no move, so a text follows. A room that forgets needs none: they cannot join one.
                 if room.expose().lifetime().is_none() {
                     post(room, kind::TEXT, farewell(room, left_out, &observed.people).into_bytes());
+                }
+            }
+            (IntentKind::Invite { room, invited, to, .. }, Some(entry)) if room.is_unlisted => {
+                let may_be_added = |author: &AuthorId| adding::may_be_added(account, observed, entry, *author);
+                let mut named = invited.clone();
+                named.retain(|author| *author == account.me || may_be_added(author));
+                if !named.is_empty() {
+                    post(room, ADDED, added::body(&named));
+                }
+                let invitation =
+                    private::Invitation { room: room.expose().clone(), replaces: Mark::default(), invited: Vec::new() };
+                let invitees = to.iter().copied().filter(may_be_added);
+                for conversation in invitees.filter_map(|to| account.rooms.conversation_with(to)) {
+                    post(&conversation.name, kind::INVITATION, invitation.body());
+                    post(&conversation.name, kind::TEXT, added::UPDATE_HINT.into());
                 }
             }
             (IntentKind::Invite { room, replaces, invited, to }, Some(entry)) => {

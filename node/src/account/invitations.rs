@@ -10,12 +10,18 @@ use super::{
     names::{Mark, SecretName},
     observed::{Invite, Observed, ObservedMessage},
     rooms::{Membership, RoomEntry, Rooms},
-    teams,
+    teams::{
+        self,
+        adding::{self, Verdict},
+    },
 };
-use crate::model::private::{Invitation, PrivateError, Standing};
+use crate::model::{
+    private::{Invitation, PrivateError, Standing},
+    team::TeamError,
+};
 
 /// How many declined invitations are remembered for a conversation. This is more than are read from its history.
-const MAX_DECLINED: usize = 128;
+const MAX_DECLINED: usize = 512;
 /// How many moves in a row a member may miss, and still have the last one take over the alias.
 const MAX_SKIPPED: usize = 8;
 
@@ -92,6 +98,8 @@ pub(crate) struct Pending<'a> {
     pub(super) replaces: Option<Mark>,
     pub(super) relation: Option<Relation>,
     pub(crate) relay: Option<RelayAddress>,
+    /// Why the node has not accepted it, if it is to an unlisted room.
+    obstacle: Option<TeamError>,
 }
 
 /// Returns the pending invitations, the oldest first, except those to rooms whose members have moved on.
@@ -100,19 +108,38 @@ pub(crate) fn pending<'a>(account: &'a Account, observed: &'a Observed) -> Vec<P
         .invitations
         .iter()
         .filter(|invitation| invitation.author != account.me && !observed.is_retired(invitation.author));
-    let mut all: Vec<_> = received.filter_map(|invitation| Pending::of(&account.rooms, observed, invitation)).collect();
+    let mut all: Vec<_> = received.filter_map(|invitation| Pending::of(account, observed, invitation)).collect();
     all.sort_by_key(|pending| pending.key);
     all
 }
 
+/// Returns the conversation in which an invitation has come, unless it is declined or its sender is blocked.
+pub(super) fn conversation_of<'a>(rooms: &'a Rooms, invitation: &ObservedMessage<Invite>) -> Option<&'a RoomEntry> {
+    let conversation = rooms.get(invitation.room).filter(|entry| !entry.declined.contains(&invitation.key))?;
+    let partner = conversation.partner.as_ref()?;
+    let is_from_partner = partner.author == invitation.author;
+    (is_from_partner && partner.standing != Standing::Blocked).then_some(conversation)
+}
+
 impl<'a> Pending<'a> {
     /// Returns `None` if the invitation is declined, accepted or outdated, or its sender is blocked.
-    fn of(rooms: &'a Rooms, observed: &Observed, invitation: &'a ObservedMessage<Invite>) -> Option<Self> {
-        let ObservedMessage { room, key, author: from, ref content } = *invitation;
-        let conversation = rooms.get(room).filter(|entry| !entry.declined.contains(&key))?;
-        let partner = conversation.partner.as_ref()?;
-        if partner.author != from || partner.standing == Standing::Blocked {
-            return None;
+    fn of(account: &'a Account, observed: &Observed, invitation: &'a ObservedMessage<Invite>) -> Option<Self> {
+        let ObservedMessage { key, author: from, ref content, .. } = *invitation;
+        let rooms = &account.rooms;
+        let conversation = conversation_of(rooms, invitation)?;
+        if content.room.is_unlisted {
+            let Verdict::Wait(reason) = adding::judge(account, observed, invitation) else { return None };
+            let obstacle = Some(reason);
+            return Some(Self {
+                key,
+                from,
+                conversation,
+                content,
+                replaces: None,
+                relation: None,
+                relay: None,
+                obstacle,
+            });
         }
 
         let known = rooms.get(content.room.topic);
@@ -139,7 +166,7 @@ impl<'a> Pending<'a> {
             return None;
         }
         let relay = relay_of(observed, invitation);
-        Some(Self { key, from, conversation, content, replaces, relation, relay })
+        Some(Self { key, from, conversation, content, replaces, relation, relay, obstacle: None })
     }
 
     pub(crate) fn describe(&self, account: &Account, observed: &Observed) -> Invitation {
@@ -154,6 +181,7 @@ impl<'a> Pending<'a> {
             lifetime: self.content.room.expose().lifetime(),
             relay: self.relay.as_ref().map(RelayAddress::place),
             is_team: false,
+            obstacle: self.obstacle.as_ref().map(ToString::to_string),
         }
     }
 }

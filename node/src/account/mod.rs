@@ -51,7 +51,7 @@ use self::{
     relays::RelayInput,
     rooms::{RoomEntry, Rooms},
     sharing::Baseline,
-    teams::{Founding, TeamInput, Teams},
+    teams::{Founding, TeamInput, Teams, adding},
 };
 use crate::model::{
     devices::ledger::{Agreed, Ledger, Values},
@@ -226,6 +226,7 @@ impl Step<'_> {
         match input {
             AccountInput::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
             AccountInput::Adopt(room, observed) => successors::adopt(self, &room, &observed),
+            AccountInput::Accept { room, observed, .. } if room.is_unlisted => adding::enter(self, &room, &observed)?,
             AccountInput::Accept { room, from, relay, observed } => {
                 if let Some(from) = from {
                     contacts::allow(self, from, &observed.people)?;
@@ -236,15 +237,19 @@ impl Step<'_> {
                 }
             }
             AccountInput::Decline(key, observed) => invitations::decline(self, key, &observed)?,
+            AccountInput::Invite { room, to, observed } if self.account.is_unlisted(room) => {
+                adding::add(self, room, to, &observed)?
+            }
             AccountInput::Invite { room, to, observed } => successors::invite(self, room, to, &observed)?,
             AccountInput::Move { room, label, members, observed } => {
                 successors::move_on(self, &room, &label, &members, &observed)?
             }
             AccountInput::Dismiss(room, observed) => moves::dismiss(self, room, &observed),
-            AccountInput::Join(room) => self.account.rooms.set_joined(room, true),
+            AccountInput::Join(room) => self.join(room)?,
             AccountInput::Leave(room, observed) => {
                 self.account.rooms.set_joined(room, false);
                 self.edit(room, |entry| invitations::note_before_leaving(entry, &observed));
+                adding::spend_invitations(self, room, &observed);
             }
             AccountInput::Erase(room, author) => {
                 let is_thinning = author.is_some();
@@ -261,6 +266,7 @@ impl Step<'_> {
             AccountInput::Team(team, input) => teams::handle(self, team, input)?,
             AccountInput::Review(observed) => {
                 teams::rooms::follow(self);
+                adding::accept_all(self, &observed)?;
                 successors::follow_own_moves(self, &observed);
                 invitations::note_left_rooms(&mut self.account.rooms, &observed);
                 sharing::expire_baseline(self);
@@ -273,6 +279,15 @@ impl Step<'_> {
             AccountInput::CaughtUp(ledger) => sharing::yield_to(self, &ledger),
             AccountInput::Agree(posted, ledger) => sharing::agree(self, &posted, &ledger),
             AccountInput::Inherit(old) => sharing::inherit(self, &old),
+        }
+        Ok(())
+    }
+
+    fn join(&mut self, room: Topic) -> Result<(), PrivateError> {
+        let name = self.account.rooms.get(room).map(|entry| entry.name.clone());
+        match name {
+            Some(name) if self.account.is_unlisted(room) => adding::enter(self, &name, &Observed::default())?,
+            _ => self.account.rooms.set_joined(room, true),
         }
         Ok(())
     }

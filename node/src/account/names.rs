@@ -6,6 +6,7 @@ use std::{fmt, ops::Deref};
 use distchat_crdt::{
     RoomId, RoomName, Topic,
     private::{self, CONVERSATION},
+    team,
 };
 use serde::{Deserialize, Serialize};
 
@@ -76,6 +77,8 @@ pub(super) fn is_key(text: &str) -> bool {
 pub(crate) struct SecretName {
     pub(crate) topic: Topic,
     pub(crate) mark: Mark,
+    /// Whether it was made for an unlisted room. [`super::Account::is_unlisted`] also asks the roster.
+    pub(super) is_unlisted: bool,
     name: Secret<RoomName>,
 }
 
@@ -91,7 +94,12 @@ impl SecretName {
 
 impl From<RoomName> for SecretName {
     fn from(name: RoomName) -> Self {
-        Self { topic: RoomId::of(&name).topic(), mark: private::Invitation::mark(&name), name: name.into() }
+        Self {
+            topic: RoomId::of(&name).topic(),
+            mark: private::Invitation::mark(&name),
+            is_unlisted: team::is_unlisted(&name),
+            name: name.into(),
+        }
     }
 }
 

@@ -119,7 +119,7 @@ pub(crate) struct Invite {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Observed {
     pub(crate) people: People,
-    /// The sent and received invitations to private rooms.
+    /// The sent and received invitations to private and unlisted rooms.
     pub(super) invitations: Vec<ObservedMessage<Invite>>,
     pub(super) team_invitations: Vec<ObservedMessage<distchat_crdt::team::Invitation>>,
     pub(super) moves: Vec<ObservedMessage<Moved>>,
@@ -136,6 +136,10 @@ impl Observed {
             kind::INVITATION => {
                 if let Some(content) = super::teams::invitations::read(body) {
                     self.team_invitations.push(ObservedMessage { room, key, author, content });
+                }
+                if let Some(invitation) = private::Invitation::read_unlisted(body) {
+                    let content = Invite { room: invitation.room.into(), replaces: None, invited: invitation.invited };
+                    self.invitations.push(ObservedMessage { room, key, author, content });
                 }
                 if let Some(invitation) = private::Invitation::read(body) {
                     // A mark of zeros means that the room replaces none.

@@ -17,7 +17,7 @@ use super::{
 use crate::model::{
     lookalike::look,
     private::{Contact, PrivateError, Standing, Trust},
-    team::TeamError,
+    team::{GROUP_LABEL, TeamError},
 };
 
 /// The alias of the own room.
@@ -37,7 +37,7 @@ pub(crate) struct RoomEntry {
     /// `None` for a private room.
     pub(crate) partner: Option<Partner>,
     /// The successors that the user does not want to be told of. An earlier room lists its own mark here once it no
-    /// longer waits for its invitees.
+    /// longer waits for its invitees. An unlisted room has no successors, and lists the ids of its spent invitations.
     pub(super) dismissed: Vec<Mark>,
     /// The invitations in this conversation that the user has declined.
     pub(super) declined: Vec<Key>,
@@ -202,6 +202,12 @@ impl RoomEntry {
         self.partner.is_none() && self.departure().is_none() && self.team.is_none()
     }
 
+    /// The error for a command that does not apply to this room, which is an unlisted one.
+    pub(super) fn unlisted_refusal(&self) -> TeamError {
+        let is_group = self.name.expose().label() == GROUP_LABEL;
+        if is_group { TeamError::FixedGroup } else { TeamError::PrivateRoom(self.alias.name()) }
+    }
+
     pub(crate) fn standing(&self) -> Option<Standing> {
         self.partner.as_ref().map(|partner| partner.standing)
     }
@@ -274,6 +280,9 @@ impl Rooms {
     /// Finds a private room by its alias.
     pub(crate) fn private(&self, alias: &RoomName) -> Result<&RoomEntry, PrivateError> {
         if alias.team().is_some() {
+            if let Some(entry) = self.find(alias).filter(|entry| entry.name.is_unlisted) {
+                return Err(entry.unlisted_refusal().into());
+            }
             return Err(TeamError::TeamRoom(alias.clone()).into());
         }
         if !alias.is_private() {
@@ -357,9 +366,11 @@ impl Rooms {
     /// Whether an alias is in use, or one that looks like it. `dm/me` always counts as in use.
     pub(super) fn is_taken(&self, alias: &Alias) -> bool {
         let called = self.iter().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
-        let taken = self.iter().map(|entry| &entry.alias).chain(called).map(|taken| taken.as_str());
+        // `acme/deal-3fa9c1` looks like `acme/deal`, but an unlisted room must not take that name from a listed one.
+        let others = self.iter().filter(|entry| !entry.name.is_unlisted);
+        let taken = others.map(|entry| &entry.alias).chain(called).map(|taken| taken.as_str());
         let taken: Vec<&str> = taken.chain([NOTES]).collect();
-        if taken.contains(&alias.as_str()) {
+        if taken.contains(&alias.as_str()) || self.find(alias).is_some() {
             return true;
         }
         let is_label_of_successor =

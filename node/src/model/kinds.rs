@@ -34,6 +34,9 @@ pub(crate) const HIDE: u32 = 19;
 pub(crate) const HIDDEN: &str = "1";
 const SHOWN: &str = "0";
 
+/// The body has the keys of those whom its author has added to an unlisted room of a team.
+pub(crate) const ADDED: u32 = 20;
+
 /// A message that no other one of its author refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AuthorTip {

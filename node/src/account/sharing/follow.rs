@@ -14,6 +14,7 @@ use crate::{
         names::SecretName,
         planted::Bug,
         rooms::{Membership, Partner, RoomEntry, Rooms},
+        teams,
     },
     model::{
         devices::{
@@ -29,6 +30,9 @@ pub(super) fn all(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledge
     follow_moves(step, wanted, ledger);
     for (field, value) in wanted {
         add(step, field, *value, ledger);
+        if let (Field::Room(_), Some(Value::Name(name))) = (field, value) {
+            add_unlisted(step, &name.expose().clone().into(), ledger);
+        }
     }
     // The rooms that were just added may have successors, too.
     follow_moves(step, wanted, ledger);
@@ -125,6 +129,18 @@ fn add(step: &mut Step<'_>, field: &Field, value: Option<&Value>, ledger: &Ledge
     Some(())
 }
 
+/// Adds a room if it is an unlisted one, unless the user has forgotten its team.
+fn add_unlisted(step: &mut Step<'_>, room: &SecretName, ledger: &Ledger) {
+    let Some(team) = room.expose().team_id() else { return };
+    // The room's alias begins with the team's name, which may be as new here as the room.
+    if room.is_unlisted
+        && let Some(Value::Text(alias)) = ledger.get(&Field::Team(team))
+    {
+        step.account.teams.add(team, alias);
+        teams::rooms::add(&mut step.account, team, room);
+    }
+}
+
 /// Gives one field its value. Returns `None`, and changes nothing, if the account lacks the field's room or contact.
 pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) -> Option<()> {
     let rooms = &mut step.account.rooms;
@@ -136,6 +152,9 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
         (Field::Left(room), _) => {
             let topic = rooms.get(*room)?.topic();
             rooms.set_joined(topic, value.is_none());
+        }
+        (Field::Dismissed(room, invitation), Some(_)) if rooms.get(*room)?.name.is_unlisted => {
+            rooms.get_mut(*room)?.dismissed.push(invitation.0);
         }
         // These decisions apply neither to an unknown room, nor to a team's room, which follows the roster.
         (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)

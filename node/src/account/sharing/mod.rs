@@ -18,7 +18,7 @@ use super::{
     Account, DAY_MS, Keys, Step,
     planted::Bug,
     rooms::{Membership, Partner, RoomEntry},
-    teams::has_admin_rights,
+    teams::{adding, has_admin_rights},
 };
 use crate::model::{
     devices::{
@@ -60,7 +60,12 @@ fn values(account: &Account) -> Values {
 
 fn add_values(entry: &RoomEntry, values: &mut Values) {
     let topic = entry.topic();
-    // Each device gets a team's rooms from the roster, so it only needs to learn that one was left.
+    // Both fields only grow, so release 0.6, which drops them, cannot take them back.
+    if entry.name.is_unlisted {
+        values.push((Field::Room(topic), Value::Name(entry.name.secret())));
+        values.extend(entry.dismissed.iter().map(|id| (Field::Dismissed(topic, Topic(*id)), Value::Set)));
+    }
+    // Each device gets a team's listed rooms from the roster, so it only needs to learn that one was left.
     if entry.team.is_some() {
         if !entry.is_joined() {
             values.push((Field::Left(topic), Value::Set));
@@ -216,10 +221,15 @@ fn is_settled_by(ledger: &Ledger, field: &Field) -> bool {
 }
 
 /// Takes over the rooms, contacts and teams of the key that the user has retired.
-pub(super) fn inherit(Step { account, context, .. }: &mut Step<'_>, old: &Account) {
+pub(super) fn inherit(step: &mut Step<'_>, old: &Account) {
+    let account = &mut step.account;
+    let mut unlisted = Vec::new();
     for old_entry in old.rooms.iter() {
-        let Some(entry) = inherited_entry(old_entry, old.me, context.keys) else { continue };
+        let Some(entry) = inherited_entry(old_entry, old.me, step.context.keys) else { continue };
         if account.rooms.get(entry.topic()).is_none() && account.rooms.find(&entry.alias).is_none() {
+            if entry.is_joined() && old.is_unlisted(entry.topic()) {
+                unlisted.push(entry.name.clone());
+            }
             account.rooms.insert(entry);
         }
     }
@@ -228,6 +238,12 @@ pub(super) fn inherit(Step { account, context, .. }: &mut Step<'_>, old: &Accoun
     }
     account.thinned.extend(&old.thinned);
     account.teams.inherit(&old.teams, account.me);
+
+    // The new key adds itself. That reaches the members, and counts, once it is in the team.
+    let me = account.me;
+    for room in unlisted {
+        adding::intend_adding(step, room, vec![me], Vec::new());
+    }
 }
 
 /// A private room stays as it is. A contact gets a new conversation, because its name depends on both keys.

@@ -11,7 +11,7 @@ use distchat_crdt::{
     team::{self, Action, Invitation, MailboxKey, Role, Roster, TeamId, Tip},
 };
 
-use super::{Founding, RemovalNotice, TeamRecord, invitations, rooms};
+use super::{Founding, RemovalNotice, TeamRecord, adding, invitations, rooms};
 use crate::{
     account::{Step, observed::Observed},
     model::{
@@ -32,6 +32,13 @@ pub(crate) enum TeamCommand {
         label: RoomName,
         lifetime: Option<Lifetime>,
         from: Option<RoomName>,
+    },
+    /// Creates an unlisted room for the user and these colleagues. The roster stays as it is.
+    Unlisted {
+        label: RoomName,
+        lifetime: Option<Lifetime>,
+        with: Vec<AuthorId>,
+        observed: Arc<Observed>,
     },
     Invite {
         invitation: Invitation,
@@ -77,6 +84,9 @@ pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: TeamCommand) -> Resu
         TeamCommand::Change(TeamChange::Relay(relay), _) => set_relay(step, id, relay),
         TeamCommand::Change(change, tips) => apply_change(step, id, &change, tips),
         TeamCommand::Room { label, lifetime, from } => rooms::create(step, id, &label, lifetime, from.as_ref()),
+        TeamCommand::Unlisted { label, lifetime, with, observed } => {
+            adding::create(step, id, &label, lifetime, &with, &observed)
+        }
         TeamCommand::Invite { invitation, to, observed } => invitations::invite(step, invitation, to, &observed),
         TeamCommand::Retire { heir, nick, tips } => retire(step, id, heir, nick, tips),
     }
@@ -99,6 +109,12 @@ fn leave(step: &mut Step<'_>, id: TeamId, tips: Vec<Tip>) -> Result<(), PrivateE
 }
 
 fn apply_change(step: &mut Step<'_>, id: TeamId, change: &TeamChange, tips: Vec<Tip>) -> Result<(), PrivateError> {
+    if let TeamChange::Archive(room, _) = change
+        && let Some(entry) = step.account.rooms.find(room)
+        && step.account.is_unlisted(entry.topic())
+    {
+        return Err(entry.unlisted_refusal().into());
+    }
     let room = match change {
         TeamChange::Archive(room, _) => Some(step.account.rooms.full_name(room)),
         _ => None,

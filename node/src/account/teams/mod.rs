@@ -7,6 +7,7 @@
 //! entry is *void* if it does not count, for example because its author was being removed. A *claim* is a newcomer's
 //! proof that they hold an invitation. Somebody is *out* if they have left or were removed.
 
+pub(crate) mod adding;
 pub(crate) mod colleagues;
 pub(crate) mod commands;
 pub(crate) mod greetings;
@@ -15,6 +16,7 @@ pub(crate) mod mail;
 pub(crate) mod report;
 pub(crate) mod retiring;
 pub(crate) mod rooms;
+pub(crate) mod unlisted;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -8,7 +8,7 @@ use distchat_crdt::{
     team::{Action, EarlierRoom, Role, TeamId, TeamRoom},
 };
 
-use super::{TeamRecord, commands, has_admin_rights};
+use super::{TeamRecord, commands, has_admin_rights, unlisted};
 use crate::{
     account::{
         Account, Step,
@@ -112,6 +112,11 @@ pub(crate) fn check_new(
 
 /// Returns the full name of a room, if the user may bring that room into a team.
 fn check_source(account: &Account, team: TeamId, from: &RoomName) -> Result<SecretName, PrivateError> {
+    if let Some(entry) = account.rooms.find(from)
+        && account.is_unlisted(entry.topic())
+    {
+        return Err(TeamError::PrivateSource(entry.alias.name()).into());
+    }
     let can_be_source =
         |entry: &&RoomEntry| entry.partner.is_none() && entry.departure().is_none() && entry.team != Some(team);
     let Some(entry) = account.rooms.find(from).filter(can_be_source) else {
@@ -130,12 +135,17 @@ fn check_source(account: &Account, team: TeamId, from: &RoomName) -> Result<Secr
 
 /// Gives a room of a team an alias, whether or not a roster names it.
 pub(in crate::account) fn add(account: &mut Account, id: TeamId, room: &SecretName) {
-    if account.rooms.get(room.topic).is_none() {
-        let record = account.teams.get_or_add(id);
+    if account.rooms.get(room.topic).is_some() {
+        return;
+    }
+    let entry = RoomEntry { team: Some(id), ..RoomEntry::new(room.clone(), Membership::Joined, None) };
+    let record = account.teams.get_or_add(id);
+    let is_listed = record.team().rooms.iter().any(|listed| listed.topic == room.topic);
+    if room.is_unlisted && !is_listed {
+        unlisted::insert(account, id, entry);
+    } else {
         let alias = format!("{}/{}", record.alias, room.expose().label());
-        account
-            .rooms
-            .add(&alias, RoomEntry { team: Some(id), ..RoomEntry::new(room.clone(), Membership::Joined, None) });
+        account.rooms.add(&alias, entry);
     }
 }
 
@@ -166,7 +176,7 @@ pub(in crate::account) fn follow(step: &mut Step<'_>) {
 }
 
 /// The current rooms of a team use its relay, as long as the user is a member.
-fn follow_relays(Account { me, rooms, teams, .. }: &mut Account) {
+pub(super) fn follow_relays(Account { me, rooms, teams, .. }: &mut Account) {
     for entry in rooms.iter_mut() {
         let Some(id) = entry.name.expose().team_id() else { continue };
         entry.via.relay = match teams.get(id) {
@@ -190,10 +200,12 @@ fn accept_teammates(Account { me, rooms, teams, .. }: &mut Account) {
 }
 
 /// Names a team that was known only by its id, and its rooms after it.
-fn name_team(Account { teams, rooms, .. }: &mut Account, id: TeamId, label: &str) {
-    let alias = &teams.add(id, label).alias;
+fn name_team(account: &mut Account, id: TeamId, label: &str) {
+    let alias = account.teams.add(id, label).alias.clone();
+    unlisted::correct_aliases(account, id);
+    let rooms = &mut account.rooms;
     let digits = id.short();
-    if *alias == digits {
+    if alias == digits {
         return;
     }
     let is_unnamed = |entry: &&RoomEntry| entry.team == Some(id) && entry.alias.team() == Some(&digits);

@@ -31,7 +31,7 @@ pub(crate) enum Field {
     Device(DeviceId),
     /// When the user took a device off the list, in milliseconds since 1970.
     Unlisted(DeviceId),
-    /// The full name of a private room that the user has.
+    /// The full name of a private or unlisted room that the user has.
     Room(Topic),
     /// The full name of its successor.
     Replaced(Topic),
@@ -60,6 +60,7 @@ pub(crate) enum Field {
     /// Whether the user has declined the invitation with this key.
     Declined(Topic, Key),
     /// Whether the user has dismissed a move of this room. The second value is no topic, but the hash that names the successor.
+    /// For an unlisted room, it is the id of an invitation that is spent.
     Dismissed(Topic, Topic),
     /// The name that a device prefers when it learns of a team.
     Team(distchat_crdt::team::TeamId),

@@ -82,6 +82,9 @@ pub struct Invitation {
     /// Whether it is to a team, which the label names.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_team: bool,
+    /// For a team's private room or group message: why the node has not accepted it by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
 }
 
 /// A successor that another member has made of a private room. All of this is as that member says.

@@ -4,7 +4,7 @@ use distchat_crdt::{RoomName, private::MAX_LABEL};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, MAX_TITLE_CHARS};
+use super::{GROUP_LABEL, MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, MAX_TITLE_CHARS, MAX_UNLISTED};
 
 /// Why a member does not let somebody in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]
@@ -132,18 +132,50 @@ pub enum TeamError {
         "that room has hidden messages, and only an admin of {0} can keep them hidden: ask its owner for that role"
     )]
     HiddenInSource(String),
+    /// A team's private room cannot be moved or archived, and has no printed invitation or relay of its own.
+    #[error(
+        "{0} is a private room of a team, and uses that team's relay: `invite {0} NAME` adds a colleague, `leave` leaves it, and `team room --private` makes a new room for other people"
+    )]
+    PrivateRoom(RoomName),
+    /// The history of a team's private room or group message cannot be brought along.
+    #[error("{0} is private, and a whole team would read it: create the room without `--from`")]
+    PrivateSource(RoomName),
+    /// The members of a group message are fixed.
+    #[error("the people in a group message cannot change: begin a new one, with `/msg` and all their names")]
+    FixedGroup,
+    /// A group message needs two other people.
+    #[error("a group message is for you and at least two others: name more people, or send a direct message")]
+    SmallGroup,
+    /// No team has the user and everybody who is to be in a group message.
+    #[error("a group message is for members of one team, and none of yours has all these people: see `team members`")]
+    NoCommonTeam,
+    /// The name is that of group messages.
+    #[error("the name {GROUP_LABEL} is reserved for group messages: choose another")]
+    ReservedLabel,
+    /// The user is in as many private rooms and group messages of teams as they can.
+    #[error("you can be in {MAX_UNLISTED} private rooms and group messages of teams: leave or `forget` one first")]
+    TooManyPrivateRooms,
+    /// With one more private room, the user's rooms might be too many for a relay.
+    #[error(
+        "you are in as many rooms as a relay can serve, and one with disappearing messages counts as seven: leave or `forget` a private room first"
+    )]
+    TooManyForRelay,
+    /// Whoever has added the user to a private room has left this team since, or was removed.
+    #[error("its sender is no longer in the team {0}")]
+    FormerSender(String),
 }
 
 impl TeamError {
     /// A short name for programs.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Name | Self::Taken(_) | Self::Title | Self::TitleTaken(_) => "bad-label",
+            Self::Name | Self::ReservedLabel | Self::Taken(_) | Self::Title | Self::TitleTaken(_) => "bad-label",
             Self::Unknown(_) => "no-such-team",
             Self::UnknownRoom(_) => "no-such-room",
-            Self::NotTeamRoom(_) | Self::Source(_) => "bad-room",
-            Self::TeamRoom(_) => "team-room",
-            Self::Outside(_) => "not-a-member",
+            Self::NotTeamRoom(_) | Self::Source(_) | Self::PrivateSource(_) => "bad-room",
+            Self::TeamRoom(_) | Self::PrivateRoom(_) | Self::FixedGroup => "team-room",
+            Self::SmallGroup | Self::NoCommonTeam => "bad-group",
+            Self::Outside(_) | Self::FormerSender(_) => "not-a-member",
             Self::Behind(_) | Self::Unheard => "team-behind",
             Self::NoMember(_) => "unknown-person",
             Self::IsMember(_) | Self::Unused(_) => "already-member",
@@ -153,7 +185,12 @@ impl TeamError {
             Self::Invitation => "bad-invitation",
             Self::Waiting(_) => "team-waiting",
             Self::Refused(_) => "invitation-refused",
-            Self::TooManyTeams | Self::TooManyMembers | Self::TooManyRooms | Self::TooManyChanges => "team-limit",
+            Self::TooManyTeams
+            | Self::TooManyMembers
+            | Self::TooManyRooms
+            | Self::TooManyChanges
+            | Self::TooManyPrivateRooms
+            | Self::TooManyForRelay => "team-limit",
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The data of teams. None of it contains a secret.
 
+pub(crate) mod added;
 mod error;
 pub(crate) mod greeting;
 pub(crate) mod titles;
@@ -17,6 +18,10 @@ use super::person::Person;
 pub(crate) const MAX_TEAMS: usize = 16;
 pub(crate) const MAX_MEMBERS: usize = 300;
 pub(crate) const MAX_ROOMS: usize = 128;
+/// In how many unlisted rooms a profile can be, in all its teams together.
+pub(crate) const MAX_UNLISTED: usize = 200;
+/// The label of the unlisted rooms that are group messages.
+pub(crate) const GROUP_LABEL: &str = "dm-group";
 const MAX_TITLE_CHARS: usize = 64;
 
 /// A team, as far as this node knows.

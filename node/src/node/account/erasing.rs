@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use distchat_crdt::{AuthorId, RoomName};
+use distchat_crdt::{AuthorId, RoomId, RoomName};
 
 use crate::{
     account::{
@@ -24,6 +24,7 @@ use crate::{
     node::{
         account_file::{AccountError, AccountFile},
         error::NodeError,
+        observer::Observer,
         opening::{Opener, Periods, Turns},
         registry::OpenRooms,
         state::UserState,
@@ -35,6 +36,7 @@ use crate::{
 
 pub(in crate::node) struct Eraser {
     account: Arc<AccountFile>,
+    observer: Arc<Observer>,
     opener: Arc<Opener>,
     rooms: OpenRooms,
     turns: Turns,
@@ -50,6 +52,7 @@ impl Eraser {
     pub(super) fn new(wiring: &Wiring, opener: &Arc<Opener>, periods: &Arc<Periods>) -> Self {
         Self {
             account: wiring.account.clone(),
+            observer: wiring.observer.clone(),
             opener: opener.clone(),
             rooms: wiring.rooms.clone(),
             turns: wiring.turns.clone(),
@@ -87,6 +90,12 @@ impl Eraser {
 
     async fn erase_in_turn(&self, room: &RoomName, author: Option<AuthorId>) -> Result<u64, RoomError> {
         let full_name = self.account.read().rooms.full_name(room);
+        let topic = RoomId::of(&full_name).topic();
+        if author.is_none() && self.account.read().is_unlisted(topic) {
+            // Leaving spends the room's invitations, which would bring it back. A full disk must not prevent the erasure.
+            let observed = Box::pin(self.observer.messages()).await.unwrap_or_default();
+            self.account.note(AccountInput::Leave(topic, observed.into())).await.ok();
+        }
         let intent = AccountInput::Erase(full_name.clone(), author);
         let mut deleted_first = 0;
         let is_saved = self.account.note(intent.clone()).await.is_ok();

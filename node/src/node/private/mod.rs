@@ -46,7 +46,7 @@ impl Private {
         let conversations = Arc::new(Conversations::new(wiring, driver));
         let reception = Arc::new(Reception::new(wiring, &conversations));
         let courier = Arc::new(Courier::new(wiring, driver, &conversations, homes, sends_envelopes));
-        let relays = Arc::new(Relays::new(wiring, &courier));
+        let relays = Arc::new(Relays::new(wiring, &courier, &driver.upkeep));
         Self { conversations, relays, reception, courier }
     }
 

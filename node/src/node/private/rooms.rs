@@ -194,12 +194,19 @@ impl Node {
 
     /// Sends an author the invitation to a private room, in their conversation.
     ///
+    /// For a [team's private room](crate::Teams::create_private_room), this adds a member of that team. They get the room
+    /// with its history for good, without accepting.
+    ///
     /// # Errors
     /// If the room is not private, or the author is blocked: then nothing has changed. If the history cannot take the invitation,
     /// the node sends it once it can, also after a restart.
     pub async fn invite(&self, room: &RoomName, author: AuthorId) -> Result<(), PrivateError> {
         self.await_devices().await;
-        let topic = self.inner.account.read().rooms.private(room)?.topic();
+        let account = self.inner.account.read();
+        let topic = match account.rooms.find(room) {
+            Some(entry) if account.is_unlisted(entry.topic()) => entry.topic(),
+            _ => account.rooms.private(room)?.topic(),
+        };
         self.inner.shared.check_unretired(room)?;
         self.inner.shared.check_unfrozen(room, topic)?;
         let observed = self.inner.observer.all().await?;

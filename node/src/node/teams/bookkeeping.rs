@@ -113,19 +113,20 @@ impl Bookkeeper {
             if !is_due {
                 continue;
             }
-            let Some(message) = self.harmless_retirement(team.id(), author).await? else { continue };
+            let Some(message) = self.harmless_retirement(team, author).await? else { continue };
             let tips = self.tips.read(team, &[author], message.time()).await?;
             self.account.note(AccountInput::Team(team.id(), TeamInput::Retired(message, tips))).await?;
         }
         Ok(())
     }
 
-    /// Finds a valid retirement that was posted in a public room, or in one of this team. Any other must stay out of
-    /// the roster: a message contains its room's id, which gives access to the room.
-    async fn harmless_retirement(&self, team: TeamId, author: AuthorId) -> Result<Option<Message>, RoomError> {
+    /// Finds a valid retirement that was posted in a public room, or in one that the roster lists. Any other must stay
+    /// out of the roster: a message contains its room's id, which gives access to the room.
+    async fn harmless_retirement(&self, team: &TeamRecord, author: AuthorId) -> Result<Option<Message>, RoomError> {
         let mut harmless_rooms = Vec::new();
         for (name, _) in self.store.rooms().await? {
-            if name.is_public() || name.team_id() == Some(team) {
+            let is_listed = team.team().rooms.iter().any(|room| room.name == name);
+            if name.is_public() || is_listed {
                 harmless_rooms.push(RoomId::of(&name));
             }
         }

@@ -1,6 +1,11 @@
 //! What users do with teams.
 
-use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+    sync::Arc,
+    time::Duration,
+};
 
 use distchat_crdt::{
     AuthorId, Key, RoomName, Timestamp,
@@ -8,7 +13,10 @@ use distchat_crdt::{
     relay::RelayAddress,
     team::{Invitation, Role, TeamId},
 };
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    sync::Mutex,
+    time::{Instant, sleep, timeout},
+};
 
 use super::{
     TeamDriver,
@@ -36,7 +44,7 @@ use crate::{
         kinds::TITLE,
         private::{Person, PrivateError},
         secret::Secret,
-        team::{OutdatedTeam, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
+        team::{GROUP_LABEL, OutdatedTeam, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
     },
     node::{
         Node,
@@ -55,12 +63,14 @@ use crate::{
     util::time::now_ms,
 };
 
+/// How many people a group message has at least, with the user.
+const MIN_GROUP: usize = 3;
 /// How long a newcomer waits for a member.
 const JOIN_WAIT: Duration = Duration::from_secs(15);
 /// How often [`Teams::outdated`] looks whether a member has confirmed the roster. No event reports that.
 const WITNESS_POLL: Duration = Duration::from_millis(40);
 
-/// The teams of a node's user. Each member has all rooms of a team, and a removal holds in all of them.
+/// The teams of a node's user. Each member has all rooms of a team but the private ones, and a removal holds in every room.
 ///
 /// A team's rooms are open like private ones, as `TEAM/ROOM`. [`Node::accept`] joins a team, and [`crate::Update::Team`] reports
 /// changes. A change is on this node's disk when its call returns: [`Team::is_in_sync`] tells when others have it.
@@ -82,6 +92,8 @@ const WITNESS_POLL: Duration = Duration::from_millis(40);
 /// ```
 #[derive(Clone)]
 pub struct Teams {
+    /// Held while a group message is looked for and created, so that two calls give the same one.
+    grouping: Arc<Mutex<()>>,
     links: Arc<Links>,
     tips: Arc<TipReader>,
     reach: Reach,
@@ -116,6 +128,7 @@ impl Teams {
         periods: &Arc<Periods>,
     ) -> Self {
         Self {
+            grouping: Arc::default(),
             links: teams.links.clone(),
             tips: teams.tips.clone(),
             reach: Reach::new(wiring),
@@ -268,6 +281,85 @@ impl Teams {
         }
         self.check_source(from).await?;
         let entry = self.command(&record, TeamCommand::Room { label, lifetime, from: from.cloned() }).await?;
+        self.open(entry).await
+    }
+
+    /// Creates a private room of a team, for the user and the members `with`. [`Node::invite`] adds more.
+    ///
+    /// `room` is `TEAM/LABEL`, and a label may repeat. The room's [name](Room::name) has digits after it: `acme/deal-3fa9c1`.
+    ///
+    /// # Errors
+    /// If the user or one of the others is no member, somebody is blocked, the label is not valid, or the user is in too
+    /// many rooms. Others can be added only by a node with conversations.
+    pub async fn create_private_room(
+        &self,
+        room: &RoomName,
+        lifetime: Option<Lifetime>,
+        with: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        let team = room.team().ok_or_else(|| TeamError::NotTeamRoom(room.clone()))?;
+        let record = self.record(team)?;
+        if room.label() == GROUP_LABEL {
+            return Err(TeamError::ReservedLabel.into());
+        }
+        if lifetime.is_some() {
+            self.periods.check_limit()?;
+        }
+        Box::pin(self.create_unlisted(&record, room.label(), lifetime, with)).await
+    }
+
+    /// Opens the oldest group message of the user with exactly these people. If there is none, creates one in a team
+    /// that has them all, and prefers a team with a relay.
+    ///
+    /// # Errors
+    /// If there are fewer than two others, or no team has them all. Otherwise as for [`Teams::create_private_room`].
+    pub async fn group(&self, with: &[AuthorId]) -> Result<Room, PrivateError> {
+        let me = self.account.me();
+        let mut everybody: BTreeSet<AuthorId> = with.iter().copied().collect();
+        everybody.insert(me);
+        if everybody.len() < MIN_GROUP {
+            return Err(TeamError::SmallGroup.into());
+        }
+
+        let _turn = self.grouping.lock().await;
+        let account = self.account.read();
+        let mut common: Vec<&TeamRecord> = account.teams.iter().collect();
+        common.retain(|record| record.role(me).is_some());
+        common.retain(|record| everybody.iter().all(|author| record.team().members.contains_key(author)));
+        common.sort_by_key(|record| record.mail.relay.is_none());
+        for record in &common {
+            let team = Box::pin(self.get(&record.alias)).await?;
+            if let Some(room) = self.find_group(team, &everybody) {
+                return Box::pin(self.driver.join(&room)).await;
+            }
+        }
+        let record = common.first().ok_or(TeamError::NoCommonTeam)?;
+        Box::pin(self.create_unlisted(record, GROUP_LABEL, None, with)).await
+    }
+
+    fn find_group(&self, team: Team, everybody: &BTreeSet<AuthorId>) -> Option<RoomName> {
+        for group in team.private_rooms.into_iter().filter(|room| room.is_group) {
+            let members: BTreeSet<AuthorId> = group.members.iter().map(|person| person.author).collect();
+            // A former member reads along again if they return to the team. A retired key never returns.
+            let may_get_reader = group.former.iter().any(|person| !self.retirements.has(&person.author));
+            if members == *everybody && !may_get_reader {
+                return Some(group.room);
+            }
+        }
+        None
+    }
+
+    async fn create_unlisted(
+        &self,
+        record: &TeamRecord,
+        label: &str,
+        lifetime: Option<Lifetime>,
+        with: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        let label = RoomName::parse(label).map_err(|_| PrivateError::Label)?;
+        let observed = self.observer.all().await?;
+        let command = TeamCommand::Unlisted { label, lifetime, with: with.to_vec(), observed };
+        let entry = self.command(record, command).await?;
         self.open(entry).await
     }
 

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, ops::RangeInclusive};
 use distchat_crdt::{
     AuthorId, Message, RoomName, Timestamp,
     kind::{self, NICK},
+    private::Invitation,
 };
 use rusqlite::params;
 
@@ -23,6 +24,8 @@ use crate::{
 /// How many of a room's newest invitations, moves or vias are read. The user's own have this limit to themselves, so
 /// that others cannot push them out.
 const MAX_NEWEST: usize = 64;
+/// Among how many invitations those to unlisted rooms are looked for. One colleague may have added the user to all of them.
+const MAX_INVITATIONS: usize = 400;
 /// How many envelopes of a room are sent to the relay again: the first ones after the move.
 const MAX_RENEWED: usize = 2048;
 
@@ -34,6 +37,19 @@ fn of_kind(reader: &RoomReader<'_>, kind: u32, selection: &str, at_most: usize) 
     );
     let all: Vec<_> = collect(reader.conn, &query, [reader.room.0, at_most as i64], |row| Ok(reader.message(row, 2)))?;
     Ok(all.into_iter().flatten().collect())
+}
+
+/// Returns [`MAX_NEWEST`] messages of a kind. Invitations to unlisted rooms come in addition.
+fn newest(reader: &RoomReader<'_>, kind: u32, selection: &str) -> Result<Vec<Message>, StoreError> {
+    if kind != kind::INVITATION {
+        return of_kind(reader, kind, selection, MAX_NEWEST);
+    }
+    let all = of_kind(reader, kind, selection, MAX_INVITATIONS)?;
+    let (unlisted, mut found): (Vec<Message>, Vec<Message>) =
+        all.into_iter().partition(|message| Invitation::read_unlisted(message.body()).is_some());
+    found.truncate(MAX_NEWEST);
+    found.extend(unlisted);
+    Ok(found)
 }
 
 /// When an author has first and last written their name in a room.
@@ -59,7 +75,7 @@ impl Store {
                 for (room, _) in rooms(conn, &format!("{condition} AND EXISTS ({has_any})"))? {
                     let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
                     for own_or_others in ["AND own ORDER BY time DESC", "AND NOT own ORDER BY time DESC"] {
-                        found.extend(of_kind(&reader, kind, own_or_others, MAX_NEWEST)?);
+                        found.extend(newest(&reader, kind, own_or_others)?);
                     }
                 }
             }

@@ -31,7 +31,7 @@ use crate::{
         Network,
         relay::{LinkStatus, Links, peer_id},
     },
-    node::{account_file::AccountFile, services::Services, wiring::Wiring},
+    node::{account::Upkeep, account_file::AccountFile, services::Services, wiring::Wiring},
 };
 
 /// How long a caller waits for DNS, which gives each of up to three name servers 5 s.
@@ -45,18 +45,20 @@ pub(in crate::node) struct Relays {
     rounds: Arc<MailRounds>,
     rosters: Arc<RosterMail>,
     courier: Arc<Courier>,
+    upkeep: Arc<Upkeep>,
     account: Arc<AccountFile>,
     network: Network,
     services: Services,
 }
 
 impl Relays {
-    pub(super) fn new(wiring: &Wiring, courier: &Arc<Courier>) -> Self {
+    pub(super) fn new(wiring: &Wiring, courier: &Arc<Courier>, upkeep: &Arc<Upkeep>) -> Self {
         let rosters = Arc::new(RosterMail::new(wiring));
         Self {
             rounds: Arc::new(MailRounds::new(wiring, &rosters)),
             rosters,
             courier: courier.clone(),
+            upkeep: upkeep.clone(),
             account: wiring.account.clone(),
             network: wiring.shared.network.clone(),
             services: wiring.services.clone(),
@@ -161,6 +163,7 @@ impl Relays {
                     relays.flush().await;
                 }
                 relays.courier.run_once().await;
+                Box::pin(relays.fetch_new_rooms(&links)).await;
             });
             // A round holds a lock, so it gets its own task: the caller might stop polling. A timeout is no error, since
             // the statuses say how far the exchange came.
@@ -169,6 +172,30 @@ impl Relays {
             }
         }
         self.statuses().await
+    }
+
+    /// Enters the unlisted rooms to which the mail has added the user, and fetches their mail, too.
+    async fn fetch_new_rooms(&self, links: &Links) {
+        if self.account.read().teams.is_empty() {
+            return;
+        }
+        if let Err(error) = self.upkeep.refresh().await {
+            tracing::debug!(%error, "invitations are accepted later");
+        }
+        let account = self.account.read();
+        let mut unlisted = self.rounds.relayed();
+        unlisted.retain(|room| account.is_unlisted(room.slot.access.lineage.topic));
+        if unlisted.is_empty() {
+            return;
+        }
+        self.rounds.want_links();
+        for room in unlisted {
+            let tag = Tag::of(&room.slot.id);
+            let lacks_tag =
+                move |link: &LinkStatus| link.state == RelayState::Connected && !link.mail.contains_key(&tag);
+            wait_while_any(links, from_ref(&room.address), lacks_tag).await;
+        }
+        self.flush().await;
     }
 
     /// Runs rounds until no mail is left.
@@ -242,7 +269,7 @@ fn are_in_conflict(one: &RelayAddress, other: &RelayAddress) -> bool {
     if one.key() == other.key() { one.token() != other.token() } else { one.place() == other.place() }
 }
 
-async fn wait_while_any(links: &Links, addresses: &[RelayAddress], is_pending: fn(&LinkStatus) -> bool) {
+async fn wait_while_any(links: &Links, addresses: &[RelayAddress], is_pending: impl Fn(&LinkStatus) -> bool) {
     let mut changes = links.changes();
     while addresses.iter().any(|address| is_pending(&links.status(address))) {
         let Ok(()) = changes.changed().await else { break };

@@ -1,0 +1,202 @@
+//! Creating [unlisted] rooms, adding colleagues to them, and being added.
+//!
+//! The invariant: an invitation lets the user in once. It is *spent* when they enter or leave its room, so that only a
+//! new one brings a left room back. The user's devices share which are spent.
+
+use distchat_crdt::{AuthorId, RoomName, Topic, private::Lifetime, team::TeamId};
+
+use super::{TeamRecord, rooms, unlisted};
+use crate::{
+    account::{
+        Account, Step,
+        contacts::{self, ContactInput},
+        intents::IntentKind,
+        invitations, members,
+        names::SecretName,
+        observed::{Invite, Observed, ObservedMessage},
+        rooms::{Membership, RoomEntry},
+    },
+    model::{error::RoomError, private::PrivateError, team::TeamError},
+};
+
+pub(super) fn create(
+    step: &mut Step<'_>,
+    team: TeamId,
+    label: &RoomName,
+    lifetime: Option<Lifetime>,
+    with: &[AuthorId],
+    observed: &Observed,
+) -> Result<(), PrivateError> {
+    let me = step.account.me;
+    if !label.is_public() {
+        return Err(PrivateError::Label);
+    }
+    let name = team.unlisted_room(label, lifetime, &step.random()).ok_or(PrivateError::Label)?;
+    let room = SecretName::from(name);
+    team_of(&step.account, &room)?.check_member(me)?;
+
+    let mut others = Vec::new();
+    for &author in with {
+        if author != me && !others.contains(&author) {
+            open_conversation(step, &room, author, observed)?;
+            others.push(author);
+        }
+    }
+    enter(step, &room, observed)?;
+    let mut everybody = vec![me];
+    everybody.extend(&others);
+    intend_adding(step, room, everybody, others);
+    Ok(())
+}
+
+/// Adds a colleague to a room. Somebody who was added before is invited again, since they may have left.
+pub(in crate::account) fn add(
+    step: &mut Step<'_>,
+    room: Topic,
+    to: AuthorId,
+    observed: &Observed,
+) -> Result<(), PrivateError> {
+    let entry = step.account.rooms.get(room).cloned().ok_or(PrivateError::NoInvitation)?;
+    if step.account.is_group(room) {
+        return Err(TeamError::FixedGroup.into());
+    }
+    if !entry.is_joined() {
+        return Err(RoomError::Left(entry.alias.name()).into());
+    }
+    team_of(&step.account, &entry.name)?.check_member(step.account.me)?;
+    open_conversation(step, &entry.name, to, observed)?;
+    intend_adding(step, entry.name, vec![to], vec![to]);
+    Ok(())
+}
+
+/// Intends an *added* that names `added`, and invitations for `to`. This is no new kind of intent, because release 0.6
+/// would take an account with one for damaged.
+pub(in crate::account) fn intend_adding(
+    step: &mut Step<'_>,
+    room: SecretName,
+    added: Vec<AuthorId>,
+    to: Vec<AuthorId>,
+) {
+    step.intend(IntentKind::Invite { room, replaces: None, invited: added, to });
+}
+
+fn team_of<'a>(account: &'a Account, room: &SecretName) -> Result<&'a TeamRecord, TeamError> {
+    let id = room.expose().team_id().ok_or_else(|| TeamError::NotTeamRoom(account.rooms.shown(room.expose())))?;
+    account.teams.get(id).ok_or_else(|| TeamError::Unknown(id.short()))
+}
+
+/// Opens the conversation that carries an invitation, if its other author may be added.
+fn open_conversation(
+    step: &mut Step<'_>,
+    room: &SecretName,
+    with: AuthorId,
+    observed: &Observed,
+) -> Result<(), PrivateError> {
+    if observed.is_retired(with) {
+        return Err(PrivateError::Retired(with));
+    }
+    if team_of(&step.account, room)?.team().role(with).is_none() {
+        let name = observed.people.person(with).nick.unwrap_or_else(|| with.short());
+        return Err(TeamError::NoMember(name).into());
+    }
+    // As if they had written first, they are a contact only for as long as they are a colleague.
+    contacts::handle(step, ContactInput::Request(with, observed.people.clone()))
+}
+
+/// Whether an author may get a room's secret now.
+pub(in crate::account) fn may_be_added(
+    account: &Account,
+    observed: &Observed,
+    room: &RoomEntry,
+    author: AuthorId,
+) -> bool {
+    let is_colleague = account.teams.shared_with(account.me, author).any(|record| Some(record.id()) == room.team);
+    is_colleague && members::may_be_invited(account, observed, author)
+}
+
+/// What becomes of an invitation to an unlisted room.
+pub(in crate::account) enum Verdict {
+    Accept,
+    /// It waits for the user, for this reason.
+    Wait(TeamError),
+    /// It is spent, or the roster here does not have both its sender and the user. A later roster may.
+    Ignore,
+}
+
+pub(in crate::account) fn judge(
+    account: &Account,
+    observed: &Observed,
+    invitation: &ObservedMessage<Invite>,
+) -> Verdict {
+    let room = &invitation.content.room;
+    let sender = invitation.author;
+    let is_news = account
+        .rooms
+        .get(room.topic)
+        .is_none_or(|entry| entry.membership == Membership::Left && !entry.dismissed.contains(&invitation.key.id.0));
+    if !is_news || sender == account.me || observed.is_retired(sender) {
+        return Verdict::Ignore;
+    }
+    let Ok(record) = team_of(account, room) else { return Verdict::Ignore };
+    let is_wanted = invitations::conversation_of(&account.rooms, invitation).is_some();
+    if !is_wanted || record.check_member(account.me).is_err() {
+        return Verdict::Ignore;
+    }
+    if record.team().former.contains_key(&sender) {
+        return Verdict::Wait(TeamError::FormerSender(record.alias.clone()));
+    }
+    if record.team().role(sender).is_none() {
+        return Verdict::Ignore;
+    }
+    match unlisted::check_space(account, record, room) {
+        Ok(()) => Verdict::Accept,
+        Err(error) => Verdict::Wait(error),
+    }
+}
+
+/// Enters the rooms to which colleagues have added the user, the oldest first.
+pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -> Result<(), TeamError> {
+    let has_conversations = step.context.keys.is_some();
+    if !has_conversations {
+        return Ok(());
+    }
+    let mut all: Vec<_> =
+        observed.invitations.iter().filter(|invitation| invitation.content.room.is_unlisted).collect();
+    all.sort_by_key(|invitation| invitation.key);
+    for invitation in all {
+        if matches!(judge(&step.account, observed, invitation), Verdict::Accept) {
+            enter(step, &invitation.content.room, observed)?;
+        }
+    }
+    Ok(())
+}
+
+/// Joins an unlisted room, which may be new, left or forgotten.
+pub(in crate::account) fn enter(step: &mut Step<'_>, room: &SecretName, observed: &Observed) -> Result<(), TeamError> {
+    let account = &mut step.account;
+    let record = team_of(account, room)?;
+    let team = record.id();
+    let is_joined = account.rooms.get(room.topic).is_some_and(RoomEntry::is_joined);
+    if !is_joined {
+        unlisted::check_space(account, record, room)?;
+    }
+    rooms::add(account, team, room);
+    account.rooms.set_joined(room.topic, true);
+    account.teams.get_or_add(team).forgotten.remove(&room.topic);
+    rooms::follow_relays(account);
+    spend_invitations(step, room.topic, observed);
+    step.room = Some(room.topic);
+    Ok(())
+}
+
+/// Notes the invitations that have come for a room so far, if it is an unlisted one.
+pub(in crate::account) fn spend_invitations(step: &mut Step<'_>, room: Topic, observed: &Observed) {
+    let me = step.account.me;
+    let Some(entry) = step.account.rooms.get_mut(room).filter(|entry| entry.name.is_unlisted) else { return };
+    for invitation in &observed.invitations {
+        let id = invitation.key.id.0;
+        if invitation.content.room.topic == room && invitation.author != me && !entry.dismissed.contains(&id) {
+            entry.dismissed.push(id);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! *Unlisted* rooms: the rooms of a team that its roster does not name. Users call them private rooms and group messages.
+//!
+//! The invariant: their aliases end in digits of their topics, so that none means a listed room on another device.
+
+use distchat_crdt::{Topic, relay::RelayAddress, team::TeamId};
+
+use super::TeamRecord;
+use crate::{
+    account::{
+        Account,
+        names::{Alias, SecretName},
+        rooms::RoomEntry,
+    },
+    model::team::{GROUP_LABEL, MAX_UNLISTED, TeamError},
+};
+
+/// How many digits of the topic an alias has. It gets more only if it would be another room's.
+const MIN_DIGITS: usize = 6;
+const MAX_DIGITS: usize = 32;
+/// Up to how many of a relay's 1,024 tags the user gets unlisted rooms. The rest is for rosters, and for the listed rooms
+/// that colleagues create later.
+const MAX_USED_TAGS: usize = 896;
+/// A room that forgets has an anchor and six periods.
+const TAGS_OF_FORGETTING: usize = 7;
+
+impl Account {
+    /// Whether a room is unlisted. One that somebody has put into a roster after all is not: every member reads it.
+    pub(crate) fn is_unlisted(&self, room: Topic) -> bool {
+        let Some(entry) = self.rooms.get(room) else { return false };
+        if !entry.name.is_unlisted || entry.departure().is_some() {
+            return false;
+        }
+        self.teams.state(entry.team).is_none_or(|team| team.rooms.iter().all(|listed| listed.topic != room))
+    }
+
+    /// Whether a room is a group message: an unlisted room with fixed members.
+    pub(crate) fn is_group(&self, room: Topic) -> bool {
+        self.is_unlisted(room) && self.rooms.get(room).is_some_and(|entry| entry.name.expose().label() == GROUP_LABEL)
+    }
+
+    /// A team's unlisted rooms, also those that the user has left, but not those that they have forgotten.
+    pub(crate) fn unlisted_rooms(&self, team: TeamId) -> impl Iterator<Item = &RoomEntry> {
+        let record = self.teams.get(team);
+        self.rooms.iter().filter(move |entry| {
+            let was_erased = record.is_some_and(|record| record.forgotten.contains(&entry.topic()));
+            let is_forgotten = was_erased && !entry.is_joined();
+            entry.team == Some(team) && !is_forgotten && self.is_unlisted(entry.topic())
+        })
+    }
+}
+
+/// Puts an unlisted room into the account, under a new alias.
+pub(super) fn insert(account: &mut Account, team: TeamId, entry: RoomEntry) {
+    let team_alias = &account.teams.get_or_add(team).alias;
+    let mut aliases =
+        (MIN_DIGITS..=MAX_DIGITS).filter_map(|digits| Alias::parse(&alias_text(team_alias, &entry.name, digits)));
+    let free = aliases.find(|alias| account.rooms.find(alias).is_none());
+    let alias = free.unwrap_or_else(|| entry.alias.clone());
+    account.rooms.insert(RoomEntry { alias, ..entry });
+}
+
+fn alias_text(team_alias: &str, room: &SecretName, digits: usize) -> String {
+    let suffix: String = room.topic.to_string().chars().take(digits).collect();
+    format!("{team_alias}/{}-{suffix}", room.expose().label())
+}
+
+/// Renames the rooms that have come before their team's name was known, or that release 0.6 has imported.
+pub(super) fn correct_aliases(account: &mut Account, team: TeamId) {
+    let Some(record) = account.teams.get(team) else { return };
+    let mut misnamed = Vec::new();
+    for entry in account.rooms.iter().filter(|entry| entry.team == Some(team) && account.is_unlisted(entry.topic())) {
+        let shortest = alias_text(&record.alias, &entry.name, MIN_DIGITS);
+        if !entry.alias.as_str().starts_with(&shortest) {
+            misnamed.push(entry.clone());
+        }
+    }
+    for entry in misnamed {
+        insert(account, team, entry);
+    }
+}
+
+/// Fails if the user is in too many rooms to be in this unlisted one, too.
+pub(super) fn check_space(account: &Account, record: &TeamRecord, room: &SecretName) -> Result<(), TeamError> {
+    let relay = record.mail.relay.as_ref().map(RelayAddress::key);
+    let mut unlisted = 0;
+    let mut tags = tags_of(room);
+    for entry in account.rooms.iter() {
+        let team = entry.team.and_then(|team| account.teams.get(team));
+        let is_of_former_team = team.is_some_and(|team| team.role(account.me).is_none());
+        if !entry.is_joined() || entry.departure().is_some() || is_of_former_team {
+            continue;
+        }
+        if entry.name.is_unlisted {
+            unlisted += 1;
+        }
+        // The team's own rooms count without a relay, too, because it may get one.
+        let shares_relay = relay.is_some() && entry.via.relay.as_ref().map(RelayAddress::key) == relay;
+        if shares_relay || entry.team == Some(record.id()) {
+            tags += tags_of(&entry.name);
+        }
+    }
+    if unlisted >= MAX_UNLISTED {
+        return Err(TeamError::TooManyPrivateRooms);
+    }
+    if tags > MAX_USED_TAGS {
+        return Err(TeamError::TooManyForRelay);
+    }
+    Ok(())
+}
+
+fn tags_of(room: &SecretName) -> usize {
+    if room.expose().lifetime().is_some() { TAGS_OF_FORGETTING } else { 1 }
+}
