@@ -345,6 +345,9 @@ fn invitation_json(invitation: &Invitation) -> Value {
     if *is_team {
         object["team"] = true.into();
     }
+    if let Some(obstacle) = &invitation.obstacle {
+        object["obstacle"] = json!(obstacle);
+    }
     with_lifetime(object, *lifetime)
 }
 
@@ -528,5 +531,8 @@ fn invited(invitation: &Invitation, wording: Wording) -> String {
             format!("{from} invites you to the private room {}{keeps}", invitation.label)
         }
     };
-    what + &via
+    match &invitation.obstacle {
+        Some(obstacle) => format!("{what} (not accepted automatically, because {obstacle})"),
+        None => what + &via,
+    }
 }

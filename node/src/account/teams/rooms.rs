@@ -161,9 +161,10 @@ pub(in crate::account) fn follow(step: &mut Step<'_>) {
             bring_along(step, id, room);
         }
         // A room is void if its creator was being removed. Members may have written there, so it is created again.
+        // An unlisted one is not, or a removed member could have it opened to the whole team.
         for entry in &team.void {
             if let Action::Room(name, _) = entry.action()
-                && step.account.rooms.find(name).is_some()
+                && step.account.rooms.find(name).is_some_and(|known| !known.name.is_unlisted)
                 && team.rooms.iter().all(|room| room.name != *name)
             {
                 // This fails if the user is out of the team, or the roster is incomplete. Another member then does it.
