@@ -104,7 +104,7 @@ pub enum Report {
     /// What notifies the user in a room.
     Notify { room: RoomName, level: NotifyLevel },
     /// The open rooms.
-    Rooms { rooms: Vec<RoomInfo>, current: Option<RoomName> },
+    Rooms { rooms: Vec<RoomInfo>, current: Option<RoomName>, private_titles: BTreeMap<RoomName, String> },
     /// The current room is now this one, which was open before.
     Switched(RoomInfo),
     /// How many messages of a room are known to exist but are not here.
@@ -159,12 +159,22 @@ pub struct Row {
     pub peers: usize,
     /// The word for its [`state`], or `closed`.
     pub state: &'static str,
+    /// What people call it, if it is a team's private room or a group message.
+    #[serde(skip)]
+    pub private_title: Option<String>,
 }
 
 impl From<&RoomInfo> for Row {
     fn from(info: &RoomInfo) -> Self {
         let RoomInfo { messages, peers, .. } = *info;
-        Self { room: Some(info.name.clone()), topic: None, messages, peers, state: state(&info.state) }
+        Self {
+            room: Some(info.name.clone()),
+            topic: None,
+            messages,
+            peers,
+            state: state(&info.state),
+            private_title: None,
+        }
     }
 }
 

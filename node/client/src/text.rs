@@ -235,10 +235,11 @@ impl TextView {
                 lines.extend(members.into_iter().map(|member| OutputLine::Data(self::member(member))));
             }
             Report::Rooms { rooms, .. } if rooms.is_empty() => lines.push(notice("no room is open")),
-            Report::Rooms { rooms, current } => {
+            Report::Rooms { rooms, current, private_titles } => {
                 for info in rooms {
                     let mark = if current.as_ref() == Some(&info.name) { '>' } else { ' ' };
-                    lines.push(OutputLine::Data(format!("{mark} {}", row(&info.into(), self.wording))));
+                    let listed = Row { private_title: private_titles.get(&info.name).cloned(), ..Row::from(info) };
+                    lines.push(OutputLine::Data(format!("{mark} {}", row(&listed, self.wording))));
                 }
             }
             Report::Switched(info) => {

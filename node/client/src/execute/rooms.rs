@@ -15,13 +15,15 @@ use crate::question::switch;
 use crate::report::{Report, Row};
 use crate::rpc::{Client, Problem, Room};
 use crate::team::lookup::{self, Purpose};
-use crate::team::private::PrivateRoom;
+use crate::team::private::{PrivateRoom, private_titles};
 use crate::team::rooms::TeamRooms;
 use crate::team::{groups, sync, titles};
 
 pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> {
     let node = run.node();
-    if let Some(people) = groups::listed_in(&node, &typed).await {
+    if typed.is_conversation()
+        && let Some(people) = groups::listed_in(&node, &typed).await
+    {
         return Box::pin(unlisted::open_group(run, people)).await;
     }
     let name = resolve(run, typed).await?;
@@ -168,7 +170,8 @@ async fn warn_of_hooks(run: &mut Run, name: &RoomName) {
 pub(super) async fn list_open(run: &mut Run) -> Result<(), Problem> {
     let rooms = run.node().rooms();
     let current = run.context.current.clone();
-    run.tell(Report::Rooms { rooms, current }).await;
+    let titles = private_titles(&run.node()).await;
+    run.tell(Report::Rooms { rooms, current, private_titles: titles }).await;
     if run.policy().is_person_in_chat() {
         closed::list(run).await?;
     }
@@ -184,7 +187,7 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
         caught_up?;
     }
     let open: BTreeMap<RoomName, Row> = node.rooms().iter().map(|info| (info.name.clone(), info.into())).collect();
-    let not_open = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed" };
+    let not_open = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed", private_title: None };
     let mut rows = Vec::new();
     for stored in node.stored_rooms().await? {
         rows.push(match open.get(&stored.name) {
@@ -199,6 +202,10 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
             Some(row) => row.peers = seen.peers,
             None => rows.push(Row { room: seen.name, topic: Some(seen.topic), peers: seen.peers, ..not_open.clone() }),
         }
+    }
+    let mut titles = private_titles(&node).await;
+    for row in &mut rows {
+        row.private_title = row.room.as_ref().and_then(|room| titles.remove(room));
     }
     run.tell(Report::Catalogue { rooms: rows }).await;
     Ok(())

@@ -119,7 +119,11 @@ fn answers_have_the_documented_fields() {
                  "address": "/ip4/127.0.0.1/tcp/2", "rooms": ["general"], "clock_offset_ms": null, "route": "direct"}]}),
     );
     check(
-        Report::Rooms { rooms: vec![distchat_samples::room_info("general", RoomState::Failed)], current: None },
+        Report::Rooms {
+            rooms: vec![distchat_samples::room_info("general", RoomState::Failed)],
+            current: None,
+            private_titles: Default::default(),
+        },
         json!({"event": "rooms", "rooms": [{"room": "general", "messages": 9, "peers": 2, "state": "failed"}]}),
     );
     let counters = render(&Report::Counters(Counters::default()));

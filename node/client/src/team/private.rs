@@ -1,9 +1,10 @@
 //! What commands need to know about a team's private rooms and group messages.
 
+use std::collections::BTreeMap;
+
 use distchat_node::{AuthorId, Person, PrivateTeamRoom, RoomName, Team};
 
 use super::report::name;
-use super::titles::Titles;
 use crate::private::{invitees, people};
 use crate::rpc::{Client, Problem};
 
@@ -29,17 +30,29 @@ impl PrivateRoom {
 
     /// Returns what people call the room. Not yet escaped.
     pub(crate) fn shown(&self) -> String {
-        let room = &self.details.room;
-        match self.team.titles.get(room) {
-            Some(people) if self.details.is_group => format!("the group message with {people}"),
-            _ => Titles::new(&self.team.titles).shown(room).to_owned(),
-        }
+        shown(&self.team, &self.details)
     }
 
     /// Returns the members other than the user.
     pub(crate) fn others(&self, user: AuthorId) -> Vec<Person> {
         self.details.members.iter().filter(|member| member.author != user).cloned().collect()
     }
+}
+
+fn shown(team: &Team, private: &PrivateTeamRoom) -> String {
+    let title = team.titles.get(&private.room).unwrap_or(&private.label);
+    if private.is_group { format!("the group message with {title}") } else { format!("{}/{title}", team.name) }
+}
+
+/// Returns what people call each private room of the user's teams. A node before 0.6 knows of no teams.
+pub(crate) async fn private_titles(node: &Client) -> BTreeMap<RoomName, String> {
+    let mut titles = BTreeMap::new();
+    for team in node.teams().await.unwrap_or_default() {
+        for private in &team.private_rooms {
+            titles.insert(private.room.clone(), shown(&team, private));
+        }
+    }
+    titles
 }
 
 /// Whether a name has the form of a private room's. An open room may be named like that, too: only the node knows.

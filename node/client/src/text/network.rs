@@ -13,6 +13,7 @@ use crate::report::Row;
 pub(super) fn room(row: &Row) -> String {
     let Some(name) = &row.room else { return format!("a room that you are not in: {} online", row.peers) };
     let readers = match name.team() {
+        Some(_) if row.private_title.is_some() => "private",
         Some(_) => "team",
         None if name.is_conversation() => "direct messages",
         None if name.is_public() => "public",
@@ -20,6 +21,7 @@ pub(super) fn room(row: &Row) -> String {
     };
     let trouble = if ["open", "closed"].contains(&row.state) { String::new() } else { format!(", {}", row.state) };
     let others = if row.peers == 0 { "nobody else".to_owned() } else { count(row.peers as u64, "other") };
+    let name = row.private_title.clone().unwrap_or_else(|| name.to_string());
     format!("{name}: {}, {others} online, {readers}{trouble}", count(row.messages, "message"))
 }
 

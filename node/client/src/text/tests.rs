@@ -181,7 +181,7 @@ fn answers_go_to_stdout() {
         distchat_samples::room_info("rust", RoomState::Failed),
     ];
     assert_eq!(
-        shown(&mut view, Report::Rooms { rooms, current: Some(room_name("rust")) }),
+        shown(&mut view, Report::Rooms { rooms, current: Some(room_name("rust")), private_titles: Default::default() }),
         ["  general: 9 messages, 2 peers, open", "> rust: 9 messages, 2 peers, failed"]
     );
     assert!(shown(&mut view, Report::Help).iter().any(|line| line.contains("/history [N]")));
@@ -199,7 +199,7 @@ fn people_see_who_can_read_a_room_and_one_line_of_addresses() {
     let rooms = [(Some("p/x"), "open"), (Some("acme/dev"), "closed"), (Some("x"), "paused"), (None, "closed")].map(
         |(name, state)| {
             let room = name.map(|name| RoomName::parse_local(name).unwrap());
-            Row { room, topic: None, messages: 1, peers: 2, state }
+            Row { room, topic: None, messages: 1, peers: 2, state, private_title: None }
         },
     );
     assert_eq!(
