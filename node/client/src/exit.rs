@@ -70,7 +70,7 @@ impl From<Problem> for Failure {
             "link-not-found" | "no-link" | "no-such-device" => NOTHING,
             "bad-relay" | "too-many-relays" | "moved-on" => USAGE,
             "no-such-team" | "bad-room" | "team-room" | "not-a-member" | "already-member" | "not-allowed" => USAGE,
-            "invitation-refused" | "team-limit" => USAGE,
+            "invitation-refused" | "team-limit" | "bad-group" => USAGE,
             "team-waiting" | "team-behind" | "unconfirmed" | "no-holder" => UNCONFIRMED,
             "bad-cursor" | "token-reused" | "bad-hook" => USAGE,
             "no-proposal" | "no-such-hook" => NOTHING,

@@ -91,7 +91,7 @@ pub(super) async fn add(run: &mut Run, target: PrivateRoom, who: Option<Invitees
     refuse_group(run, &target)?;
     let Some(who) = who else {
         let why = format!("{shown} has no invitation to pass on: give `invite` the names of the colleagues to add");
-        return Err(Problem::new("bad-room", why));
+        return Err(Problem::new("team-room", why));
     };
     catch_up_team(run, team).await?;
     let found = match who {
@@ -118,7 +118,7 @@ fn refuse_group(run: &Run, target: &PrivateRoom) -> Result<(), Problem> {
     }
     let command = if run.policy().is_shell() { "distchat send @WHO,@WHO" } else { "/msg WHO,WHO" };
     let why = format!("the people in a group message stay the same: `{command}` begins one with other people");
-    Err(Problem::new("bad-room", why))
+    Err(Problem::new("team-room", why))
 }
 
 /// A node that has just started does not know yet who has joined the team, or was removed.

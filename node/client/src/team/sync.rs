@@ -107,13 +107,6 @@ async fn fetch_messages(node: &Client, teams: &[Team], patience: Duration) -> Re
     Ok(())
 }
 
-/// Whether this is a private room in which no other member is online.
-fn is_deserted(team: &Team, room: &RoomName) -> bool {
-    let Some(private) = team.private_rooms.iter().find(|private| private.room == *room) else { return false };
-    let mut online = team.members.iter().filter(|member| member.online && !member.own);
-    !online.any(|member| private.members.iter().any(|person| person.author == member.person.author))
-}
-
 /// Waits until the team's rooms are in sync, and returns whether they are.
 ///
 /// It gives up if no other member is online, or nothing has arrived for the time `patience`.
@@ -125,7 +118,6 @@ pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool
         let mut rooms = node.rooms();
         rooms.retain(|room| room.name.team() == Some(&team.name));
         rooms.retain(|room| room.sync != SyncState::Alone || !is_deserted(&team, &room.name));
-        rooms.retain(|room| room.peers > 0 || !is_deserted(&team, &room.name));
         let messages: u64 = rooms.iter().map(|room| room.messages).sum();
         if messages != last_count {
             last_count = messages;
