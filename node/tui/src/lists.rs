@@ -8,7 +8,8 @@ use distchat_client::files::transfers::LISTED;
 use distchat_client::question::addressee;
 use distchat_client::rpc::{Client, MEMBERS, Problem};
 use distchat_client::search::{self, Results};
-use distchat_node::{AuthorId, Line, Page, RoomError, RoomName, Standing};
+use distchat_client::team::report;
+use distchat_node::{AuthorId, Line, Page, PrivateTeamRoom, RoomError, RoomName, Standing, Team};
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ListSource {
@@ -74,7 +75,11 @@ pub(super) async fn fetch(
         ListSource::Invitees(name) => {
             let mut left_out: Vec<AuthorId> = match name.team() {
                 Some(team) => {
-                    node.team(team.to_owned()).await?.members.iter().map(|member| member.person.author).collect()
+                    let team = node.team(team.to_owned()).await?;
+                    if let Some(private) = team.private_rooms.iter().find(|private| private.room == *name) {
+                        return Ok(ListContent::People(colleagues_outside(&team, private)));
+                    }
+                    team.members.iter().map(|member| member.person.author).collect()
                 }
                 None => room(name)?.members(MEMBERS).await?.iter().map(|member| member.author).collect(),
             };
@@ -85,11 +90,18 @@ pub(super) async fn fetch(
         }
         ListSource::Rooms if node.capabilities().teams => {
             let teams = node.teams().await?;
-            let rooms = teams.iter().flat_map(|team| &team.rooms);
+            let private_rooms = teams.iter().flat_map(|team| &team.private_rooms).filter(|private| !private.is_left);
+            let rooms = teams.iter().flat_map(|team| &team.rooms).chain(private_rooms.map(|private| &private.room));
             ListContent::TeamRooms(rooms.map(|room| (room.clone(), node.room_info(room).is_some())).collect())
         }
         ListSource::Inbox | ListSource::Rooms | ListSource::People | ListSource::Person(_) => ListContent::Unfetched,
     })
+}
+
+fn colleagues_outside(team: &Team, room: &PrivateTeamRoom) -> BTreeMap<AuthorId, String> {
+    let people = team.members.iter().map(|member| &member.person);
+    let outside = people.filter(|person| room.members.iter().all(|member| member.author != person.author));
+    outside.map(|person| (person.author, report::name(person))).collect()
 }
 
 /// How many loads of one thing begin between two ticks. Without a limit, an arriving history would cause load after load.

@@ -18,7 +18,8 @@ export class Problem extends Error {
    * @param {string} message
    */
   constructor(code, message) {
-    super(withTitles(message));
+    // This code's message may list the names to type.
+    super(code === "bad-room" ? message : withTitles(message));
     this.code = code;
   }
 }

@@ -129,4 +129,4 @@ export type TeamEvent = { time_ms: number; text: string };
 export type TeamInvitation = { id: string; by: string; to: string | null; expires_ms: number };
 export type TeamMember = { author: string; nick: string; role: string; online: boolean; unaware: boolean };
 export type Thread = { key: string; root: Line | null; replies: Line[]; earlier: number; truncated: boolean };
-export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null; relay: string | null; team?: boolean };
+export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null; relay: string | null; team?: boolean; obstacle?: string | null };

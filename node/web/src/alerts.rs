@@ -75,6 +75,9 @@ pub(super) struct Waiting {
     /// Whether it is to a team.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     team: bool,
+    /// Why a team's private room or group message was not accepted without a question.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    obstacle: Option<String>,
 }
 
 operations! {
@@ -109,6 +112,7 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
             namesake: None,
             relay: invitation.relay.as_deref().map(escaped),
             team: invitation.is_team,
+            obstacle: invitation.obstacle.as_deref().map(escaped),
         });
     }
     for contact in private::requests(node).await? {
@@ -122,6 +126,7 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
             namesake,
             relay: None,
             team: false,
+            obstacle: None,
         });
     }
     Ok(waiting)

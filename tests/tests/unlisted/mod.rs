@@ -2,6 +2,8 @@
 //! Dan is a colleague whom nobody adds, and Eve is removed from the team.
 
 mod copies;
+mod page;
+mod screen;
 mod via;
 
 use distchat_crdt::{RoomId, RoomName};

@@ -85,7 +85,7 @@ pub fn check_join(line: &str, command: &Command, open: &[RoomName], teams: &Team
     let question = Question::new("public room", namesake_warning(room, &alias)).holding(line);
     Some(
         question
-            .answer(format!("go to {}", teams.titles.with_name(&alias)), Command::Join(alias))
+            .answer(format!("go to {}", teams.with_name(&alias)), Command::Join(alias))
             .answer("open the public room", command.clone()),
     )
 }

@@ -160,7 +160,7 @@ impl App {
     }
 
     fn notify_of_now(&mut self, name: &RoomName, line: Arc<Line>) {
-        let place = visible(self.node.teams.titles.shown(name)).into_owned();
+        let place = visible(self.node.teams.shown(name)).into_owned();
         let title = match self.rooms.named_mut(name) {
             Some(room) => format!("{} in {place}", room.names.called(&line)),
             // A room that was left stays off the list in spite of a mention.

@@ -18,6 +18,7 @@ use super::items::indexing_note;
 use super::popup::Popup;
 use super::{App, COMMAND_PREFIX, Effect, IoRequest};
 use crate::lists::{ListContent, ListSource};
+use crate::notices::Severity;
 use crate::room::Fetched;
 use crate::transcript::{Load, Loaded};
 
@@ -316,9 +317,13 @@ impl App {
                 continue;
             }
             let is_error = matches!(report, Report::Error { .. });
+            let may_list_names_to_type = matches!(report, Report::Error { code, .. } if code == "bad-room");
             for line in self.text.render(report) {
                 match line {
                     OutputLine::Data(text) => data.push(text),
+                    OutputLine::Notice(text) if may_list_names_to_type => {
+                        self.notices.add(self.now, text.trim_start_matches("* "), Severity::Error);
+                    }
                     OutputLine::Notice(text) if is_error => self.error_notice(text.trim_start_matches("* ")),
                     OutputLine::Notice(text) => self.notice(text.trim_start_matches("* ")),
                 }

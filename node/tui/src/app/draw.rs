@@ -199,7 +199,7 @@ fn divide_screen(screen: Rect, input_rows: usize, app: &App) -> Panes {
 fn rooms_width(app: &App, rows: usize, screen_width: u16) -> u16 {
     let name_width = |room: &RoomView| {
         let mark = if room.is_silenced { SILENCED_MARK_WIDTH } else { 0 };
-        columns(&visible(app.node.teams.titles.shown(&room.name))) + mark
+        columns(&visible(app.node.teams.shown(&room.name))) + columns(room_labels::lock(app, &room.name)) + mark
     };
     let shown = app.rooms.iter().skip(first_room(app, rows)).take(rows);
     let widest = shown.map(name_width).max().unwrap_or(0);
@@ -253,6 +253,7 @@ fn draw_input(buffer: &mut Buffer, area: Rect, text: &WrappedInput, rows: usize,
 fn draw_warnings(buffer: &mut Buffer, remaining: &mut Rect, app: &App) {
     let alerts = app.alerts.rows(app.rooms.current_name());
     for text in [status::nearby(app), status::future(app)].into_iter().flatten().chain(alerts) {
+        let text = visible(&app.node.teams.with_titles(&text)).into_owned();
         let row = cut_bottom(remaining, 1);
         buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
     }
@@ -356,7 +357,7 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
     }
     buffer.set_style(area, app.theme.bar);
     let Some(room) = app.room() else { return };
-    let name = visible(&app.node.teams.titles.with_name(&room.name)).into_owned();
+    let name = visible(&app.node.teams.with_name(&room.name)).into_owned();
     let topic = room.topic.as_ref().map(|topic| visible(topic.text.lines().next().unwrap_or_default()).into_owned());
     let mut line = Line::from(vec![Span::styled(format!(" {name}"), Style::new().add_modifier(Modifier::BOLD))]);
     if let Some(topic) = topic.filter(|topic| !topic.is_empty()) {
@@ -396,12 +397,14 @@ fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
         let is_current = app.rooms.is_current(&room.name);
         let marks = status::marks(room);
         let number = if index < NUMBERED_ROOMS { format!("{} ", index + 1) } else { "  ".to_owned() };
-        let name_width = usize::from(area.width).saturating_sub(number.len() + columns(&marks));
+        let lock = room_labels::lock(app, &room.name);
+        let name_width = usize::from(area.width).saturating_sub(number.len() + columns(lock) + columns(&marks));
         let name = room_labels::of_room(app, &room.name, name_width);
         let name_style = if is_current { app.theme.strong } else { room_name_style(room, &app.theme) };
         let line = Line::from(vec![
             Span::styled(number, app.theme.dim),
             Span::styled(name, name_style),
+            Span::raw(lock),
             Span::styled(marks, unread_count_style(room, &app.theme)),
         ]);
         buffer.set_line(area.x, y, &line, area.width);

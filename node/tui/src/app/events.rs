@@ -16,6 +16,10 @@ use crate::transcript::notes::{Note, Notes};
 impl App {
     pub(crate) fn update(&mut self, update: Update) {
         self.inbox.note_update(&update);
+        // Somebody may have been added to a private room.
+        if matches!(update, Update::Team { .. }) {
+            self.rooms.mark_names_stale();
+        }
         let report = match update {
             Update::Notification { room, line } => return self.notify_unless_seen(&room, line),
             Update::Transfer { room, .. } => return self.files_changed(&room),

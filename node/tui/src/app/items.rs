@@ -58,7 +58,11 @@ impl App {
             }
             (ListSource::Lines(room, page), ListContent::Lines(lines)) => self.line_items(room, page, lines),
             (ListSource::Files(room), ListContent::Files(report)) => {
-                (format!("files of {}", self.node.teams.titles.shown(room)), self.file_items(report))
+                (format!("files of {}", self.node.teams.shown(room)), self.file_items(report))
+            }
+            (ListSource::Invitees(room), _) if self.node.teams.is_unlisted(room) => {
+                let shown = self.node.teams.shown(room);
+                (format!("add to {shown}"), super::people::colleagues(shown, content, filter))
             }
             (ListSource::Invitees(room), _) => (
                 format!("invite to {}", room.team().unwrap_or(room.as_str())),
@@ -98,7 +102,7 @@ impl App {
             "{} {} {} ",
             self.clock.date(millis),
             self.clock.time(millis),
-            visible(self.node.teams.titles.shown(room))
+            visible(self.node.teams.shown(room))
         );
         let head = vec![
             (place, self.theme.dim),
@@ -112,7 +116,7 @@ impl App {
 
     fn line_items(&self, room: &RoomName, page: &Page, lines: &[Line]) -> (String, Vec<Item>) {
         let shown = lines.iter().filter(|line| !line.muted && (line.own || !line.future));
-        let place = self.node.teams.titles.shown(room);
+        let place = self.node.teams.shown(room);
         // `/history` shows whole messages, and other lists only the start of each.
         if let Page::Newest(_) = page {
             let items: Vec<_> =
@@ -131,12 +135,12 @@ impl App {
 
     /// The best match comes first, then what is unread, and last the teams' rooms and conversations that are not listed.
     fn room_items(&self, content: &ListContent, filter: &str) -> Vec<Item> {
-        let titles = &self.node.teams.titles;
+        let teams = &self.node.teams;
         let typed = fold(filter.trim_start_matches(['#', '@']));
         let mut rooms: Vec<_> =
-            self.rooms.iter().filter(|room| matches_filter(&titles.with_name(&room.name), filter)).collect();
+            self.rooms.iter().filter(|room| matches_filter(&teams.with_name(&room.name), filter)).collect();
         rooms.sort_by_cached_key(|room| {
-            let shown = titles.shown(&room.name);
+            let shown = teams.shown(&room.name);
             let title_or_label = fold(shown.split_once('/').map_or(shown, |(_, after_slash)| after_slash));
             // A room with a title is still found by its name, with or without the part before the slash.
             let is_name = fold(room.name.label()) == typed || fold(room.name.as_str()) == typed;
@@ -147,15 +151,16 @@ impl App {
 
         let mut items = Vec::new();
         for room in rooms {
-            let text = format!("{}{}", visible(&titles.with_name(&room.name)), status::marks(room));
+            let lock = super::room_labels::lock(self, &room.name);
+            let text = format!("{}{lock}{}", visible(&teams.with_name(&room.name)), status::marks(room));
             items.push(Item::plain(text, Choice::Switch(room.name.clone())));
         }
         if let ListContent::TeamRooms(team_rooms) = content {
             for (name, is_run_by_node) in team_rooms {
                 let is_listed = self.rooms.contains(name);
-                if !is_listed && matches_filter(&titles.with_name(name), filter) {
+                if !is_listed && matches_filter(&teams.with_name(name), filter) {
                     let label = if *is_run_by_node { "closed" } else { "left, no mentions arrive" };
-                    let text = format!("{} ({label})", visible(&titles.with_name(name)));
+                    let text = format!("{} ({label})", visible(&teams.with_name(name)));
                     items.push(Item::plain(text, Choice::Run(Command::Join(name.clone()))));
                 }
             }

@@ -264,7 +264,7 @@ impl App {
                 nicks.push(nick);
             }
         }
-        Vocabulary { rooms: self.rooms.iter().map(|room| room.name.as_str()).collect(), nicks }
+        Vocabulary { rooms: self.rooms.names().filter_map(|room| self.node.teams.typed(room)).collect(), nicks }
     }
 
     /// Handles a key while a popup is open. Returns whether the popup took it.

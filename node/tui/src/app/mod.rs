@@ -309,12 +309,12 @@ impl App {
 
     /// Shows a notice.
     pub(super) fn notice(&mut self, text: &str) {
-        self.notices.add(self.now, text, Severity::Info);
+        self.notices.add(self.now, &self.node.teams.with_titles(text), Severity::Info);
     }
 
     /// Shows a notice in the style of an error, and for longer.
     pub(super) fn error_notice(&mut self, text: &str) {
-        self.notices.add(self.now, text, Severity::Error);
+        self.notices.add(self.now, &self.node.teams.with_titles(text), Severity::Error);
     }
 
     /// Hides the notices and the hints for the start.

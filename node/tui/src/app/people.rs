@@ -39,6 +39,23 @@ pub(super) fn invitees(room: &RoomName, content: &ListContent, filter: &str) -> 
     items
 }
 
+/// Lists the colleagues who can be added to the team's private room with this title.
+pub(super) fn colleagues(title: &str, content: &ListContent, filter: &str) -> Vec<Item> {
+    let ListContent::People(people) = content else { return Vec::new() };
+    let mut matches: Vec<_> = people.iter().filter(|(_, nick)| matches_filter(nick, filter)).collect();
+    matches.sort_by_cached_key(|(_, nick)| nick.to_lowercase());
+    let mut items = Vec::new();
+    for (author, nick) in matches {
+        // A namesake may be in the room already, and so be missing from this list.
+        let name = with_digits(*author, nick);
+        let text = format!("{name} gets all messages of {title}, for good, and cannot be taken out of it again.");
+        let add = PrivateAction::Invite(Some(Invitees::Listed(vec![author.to_string()])));
+        let question = Question::new("add", text).answer(format!("add {name}"), Command::Private(add));
+        items.push(Item::plain(name, Choice::Ask(question)));
+    }
+    items
+}
+
 impl App {
     /// Opens the menu on a person. Without one, or for the user, lists the room's people.
     pub(super) fn open_person(&mut self, author: Option<AuthorId>) {
@@ -65,8 +82,9 @@ impl App {
             Item::plain(text, Choice::Open(ListSource::Person(member.author)))
         });
         let mut items: Vec<Item> = others.collect();
-        if room.name.is_private() && filter.is_empty() {
-            items.push(Item::plain("invite somebody", Choice::Open(ListSource::Invitees(room.name.clone()))));
+        if room.name.is_private() && !self.node.teams.is_group(&room.name) && filter.is_empty() {
+            let label = if self.node.teams.is_unlisted(&room.name) { "add a colleague" } else { "invite somebody" };
+            items.push(Item::plain(label, Choice::Open(ListSource::Invitees(room.name.clone()))));
         }
         items
     }
@@ -95,6 +113,10 @@ impl App {
             mute,
             block,
         ];
+        if self.node.teams.is_private(room) {
+            let leave_out = PrivateAction::Remove { who: vec![key()], confirmed: false };
+            items.push(run("new room without them", Command::Private(leave_out)));
+        }
         if let Some(team) = room.team() {
             let remove = team::TeamAction::Remove { team: team.to_owned(), who: vec![key()], fetch: false, yes: false };
             items.push(run(&format!("remove from {team}"), Command::Team(remove.into())));

@@ -1,6 +1,7 @@
 //! Popups over the chat: help, lists, search results, and questions.
 
 use distchat_client::escape::visible;
+use distchat_client::team::rooms::TeamRooms;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -61,7 +62,7 @@ impl Popup {
     }
 
     /// Returns the title and the rows, of at most `width` columns.
-    fn rows(&self, width: usize) -> (String, Vec<PopupRow>) {
+    fn rows(&self, width: usize, teams: &TeamRooms) -> (String, Vec<PopupRow>) {
         let wrapped = |line: &str| {
             let pieces = [(line.to_owned(), Style::new())];
             let (rows, _) = wrap(Vec::new(), vec![Span::raw("  ")], &pieces, width, MAX_ROWS_PER_LINE);
@@ -85,10 +86,12 @@ impl Popup {
             }
             Self::Question(OpenQuestion { question, at, .. }) => {
                 let text = question.text.lines().chain([""]);
-                let mut rows: Vec<PopupRow> = text.flat_map(|line| wrapped(&visible(line))).collect();
+                let mut rows: Vec<PopupRow> =
+                    text.flat_map(|line| wrapped(&visible(&teams.with_titles(line)))).collect();
                 let labels = ["cancel"].into_iter().chain(question.answers.iter().map(|answer| &*answer.label));
                 for (row, label) in labels.enumerate() {
-                    let label = format!("{} {}", if row == *at { "›" } else { " " }, visible(label));
+                    let label =
+                        format!("{} {}", if row == *at { "›" } else { " " }, visible(&teams.with_titles(label)));
                     rows.extend(wrapped(&label).map(|(line, _)| (line, Some(row))));
                 }
                 rows.extend(wrapped("\nDown and Up choose, Enter confirms, Esc cancels."));
@@ -116,7 +119,7 @@ impl Popup {
 
     /// Draws the popup in the middle of the screen.
     pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
-        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(BORDER_COLUMNS));
+        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(BORDER_COLUMNS), &app.node.teams);
         let window = centred_window(area, &title, &rows);
         let width = window.width;
         let max_rows = usize::from(window.height).saturating_sub(BORDER_ROWS);

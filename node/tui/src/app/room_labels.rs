@@ -12,9 +12,14 @@ const SEPARATORS: [char; 4] = ['-', '_', '.', ' '];
 
 /// Returns a listed room's title, or else its name, in at most `width` columns.
 pub(super) fn of_room(app: &App, room: &RoomName, width: usize) -> String {
-    let titles = &app.node.teams.titles;
-    let listed = app.rooms.names().map(|listed| titles.shown(listed));
-    label(titles.shown(room), listed, width)
+    let teams = &app.node.teams;
+    let listed = app.rooms.names().map(|listed| teams.shown(listed));
+    label(teams.shown(room), listed, width)
+}
+
+/// Returns what follows the name of a team's private room.
+pub(super) fn lock(app: &App, room: &RoomName) -> &'static str {
+    if app.node.teams.is_private(room) { " 🔒" } else { "" }
 }
 
 /// Whether the part of a name before its slash is a team. The others mark a private room or a conversation.

@@ -199,7 +199,7 @@ impl App {
         // and one request carries both, in order.
         room.reading_pause = Some(ReadingPause::MarkedUnread);
         let room = room.name.clone();
-        self.notice(&format!("{} is marked as unread", self.node.teams.titles.shown(&room)));
+        self.notice(&format!("{} is marked as unread", self.node.teams.shown(&room)));
         self.request(IoRequest::MarkUnread { position, mark: StateChange::Unread { room, from } });
     }
 

@@ -66,13 +66,17 @@ pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
     let theme = &app.theme;
     let plain = Style::new();
     let contact = app.node.contacts.iter().find(|contact| contact.room == room.name);
+    if app.node.teams.is_group(&room.name) {
+        return Audience { word: "group", description: "group message".to_owned(), style: theme.good };
+    }
+    let is_for_team = room.name.team().is_some() && !app.node.teams.is_private(&room.name);
     match (room.name.to_ref(), contact) {
         (RoomRef::Public(_), _) => {
             Audience { word: "public", description: "open to this network".to_owned(), style: plain }
         }
         (RoomRef::Private(_) | RoomRef::Secret, _) => match app.node.state.lifetime(&room.name) {
             // A team's room may have brought older messages along, which stay.
-            Some(lifetime) if room.name.team().is_some() => Audience {
+            Some(lifetime) if is_for_team => Audience {
                 word: "disappearing",
                 description: format!("team, new messages disappear after {lifetime}"),
                 style: theme.good,
@@ -82,9 +86,7 @@ pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
                 description: format!("private, disappears after {lifetime}"),
                 style: theme.good,
             },
-            None if room.name.team().is_some() => {
-                Audience { word: "team", description: "team".to_owned(), style: theme.good }
-            }
+            None if is_for_team => Audience { word: "team", description: "team".to_owned(), style: theme.good },
             None => Audience { word: "private", description: "private".to_owned(), style: theme.good },
         },
         (RoomRef::Direct(_), None) => {

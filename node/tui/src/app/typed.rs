@@ -47,7 +47,9 @@ impl App {
             Err(complaint) => return self.error_notice(&secret::hide(&complaint.message)),
         };
         let invites_without_names = matches!(command, Command::Private(PrivateAction::Invite(None)));
-        if invites_without_names && let Some(room) = self.rooms.current_name().filter(|room| room.is_private()).cloned()
+        if invites_without_names
+            && let Some(room) = self.rooms.current_name().filter(|room| room.is_private()).cloned()
+            && !self.node.teams.is_group(&room)
         {
             return self.open_list(ListSource::Invitees(room), ListContent::Unfetched);
         }
@@ -244,6 +246,7 @@ impl App {
             }
             Command::Team(action) if matches!(**action, TeamAction::Room { .. }) => true,
             Command::NewRoomHere
+            | Command::OpenGroup(_)
             | Command::Private(
                 PrivateAction::Create(..)
                 | PrivateAction::Accept(_)

@@ -1,6 +1,6 @@
 // The people of the current room.
 
-import { ask } from "../dialogs.js";
+import { ask, confirm } from "../dialogs.js";
 import { attempt, button, byId, h, toast, update } from "../dom.js";
 import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
 import { awaitsTitle, isGroup, privateRooms, roomLabel, shortKey } from "../words.js";
@@ -53,11 +53,11 @@ export function showMembers(chat, members) {
     const way = `choose “Join or create a room”, and enter ${typed}`;
     toast(`The messages of ${roomLabel(room)} stay on this computer. To return, ${way}.`);
   };
+  const effect = "You get no new messages there until a member adds you again. The earlier ones stay on this computer.";
+  const askToLeave = () => confirm(`Leave ${roomLabel(room)}?`, effect, "Leave the room", leave);
+  const isPrivateRoom = isPrivate && !isGroup(room);
   const tools = [
-    isPrivate &&
-      !isGroup(room) &&
-      isInTeam &&
-      button("Add people", async () => (await import("./add.js")).showAdd(chat)),
+    isPrivateRoom && isInTeam && button("Add people", async () => (await import("./add.js")).showAdd(chat)),
     isForWholeTeam && isInTeam && button("Invite somebody", () => openTeam(team, "Invite")),
     isForWholeTeam && button("Members and rooms", () => openTeam(team)),
     kind === "private" &&
@@ -80,7 +80,7 @@ export function showMembers(chat, members) {
           "Choose people": (name) => command({ do: "move", name }),
         }),
       ),
-    button(leaveLabel(room), () => attempt(leave)),
+    button(leaveLabel(room), isPrivateRoom ? askToLeave : leave),
   ];
   const online = members.filter((member) => member.online);
   const away = members.filter((member) => !member.online);

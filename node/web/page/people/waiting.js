@@ -24,7 +24,7 @@ function askToRebind(name, author, command) {
 }
 
 /** @type {(chat: Chat, waiting: Waiting) => HTMLElement} */
-export function renderWaiting(chat, { room, author, label, moved, id, namesake, relay, team }) {
+export function renderWaiting(chat, { room, author, label, moved, id, namesake, relay, team, obstacle }) {
   const { command, joinTeam } = chat;
   const accept = () => {
     if (id) return team ? joinTeam(id) : command({ do: "accept", invitation: id });
@@ -44,6 +44,7 @@ export function renderWaiting(chat, { room, author, label, moved, id, namesake, 
     "div",
     { class: "card" },
     moved ? h("p", {}, h("bdi", {}, `${moved}.`)) : h("p", {}, ...who, ...what),
+    obstacle && h("p", {}, `It was not accepted automatically, because ${obstacle}.`),
     relay !== null && h("p", {}, `It uses the relay ${relay}, which sees your IP address.`),
     namesake !== null &&
       h(

@@ -1,0 +1,51 @@
+//! Private rooms and group messages in the full-screen chat.
+
+use distchat_tests::{Key, Machine};
+
+use super::{create_room, post, team_on, wait_line};
+use crate::{
+    slips::answer,
+    team::GENERAL,
+    tui::{click, enter, sit, stop, wait_room, wait_texts, wait_typed},
+};
+
+/// Wide enough for a question in one row.
+const WIDE: (u16, u16) = (200, 30);
+
+#[test]
+#[ignore = "slow"]
+fn chat_shows_private_rooms_and_group_messages_by_their_titles() {
+    let machine = Machine::loopback();
+    let _chats = team_on(&machine, ["ann", "bob", "cyd"]);
+    let mut bob = sit(machine.chat("bob").room(GENERAL), WIDE);
+
+    let ann = machine.chat("ann");
+    let deal = create_room(&ann, "acme/deal", &["bob"]);
+    post(&ann, &deal, "the price is nine");
+    bob.wait_text("acme/deal 🔒");
+    bob.type_text("/join acme/d");
+    bob.key(Key::Tab);
+    wait_typed(&bob, "/join acme/deal");
+    bob.key(Key::Enter);
+    wait_room(&bob, "acme/deal");
+    let screen = bob.wait_text("the price is nine");
+    assert!(screen.row(0).trim_end().ends_with("private"), "{:#?}", screen.rows());
+
+    // The list has colleagues, and no invitation to the team.
+    enter(&bob, "/invite");
+    let screen = wait_texts(&bob, &["add to acme/deal", "cyd·"]);
+    assert!(!screen.contains("invitation to copy"), "{:#?}", screen.rows());
+    click(&bob, "cyd·");
+    bob.wait_text("for good");
+    answer(&bob, "add cyd");
+    wait_line(&machine.chat("cyd"), &deal, "the price is nine");
+
+    enter(&bob, "/msg ann,cyd lunch at noon?");
+    bob.wait("the group message", |screen| screen.row(0).contains("dm/ann, cyd") && screen.contains("lunch at noon?"));
+
+    let ever_shown = String::from_utf8_lossy(&bob.raw()).into_owned();
+    let (_, digits) = deal.rsplit_once('-').unwrap();
+    assert!(!ever_shown.contains(&format!("-{digits}")));
+    assert!(!ever_shown.contains("dm-group"));
+    stop(&mut bob);
+}
