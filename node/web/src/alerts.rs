@@ -5,7 +5,7 @@ use distchat_client::private::{self, via};
 use distchat_client::question::alert;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_client::{clock, report};
-use distchat_node::{AuthorId, Key, Page, RoomName};
+use distchat_node::{AuthorId, Invitation, Key, Page, RoomName};
 use serde::Serialize;
 
 use super::Web;
@@ -98,15 +98,21 @@ operations! {
     }
 }
 
+/// Returns what an invitation is to. Not yet escaped.
+pub(super) fn destination(invitation: &Invitation) -> &str {
+    let is_group = invitation.obstacle.is_some() && invitation.label == "dm-group";
+    if is_group { "a group message" } else { invitation.label.as_str() }
+}
+
 pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
     let mut waiting = Vec::new();
     let moves = node.moves().await.unwrap_or_default();
     for invitation in node.invitations().await? {
         let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
         waiting.push(Waiting {
-            room: invitation.via,
+            room: invitation.via.clone(),
             author: invitation.from.author,
-            label: Some(escaped(&invitation.label)),
+            label: Some(escaped(destination(&invitation))),
             moved: moved.map(|moved| escaped(&moved_on(moved))),
             id: Some(invitation.key.id.to_string()),
             namesake: None,

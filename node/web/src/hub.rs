@@ -18,7 +18,7 @@ use serde_json::json;
 use tokio::sync::broadcast;
 
 use super::access::Audience;
-use super::alerts::Alert;
+use super::alerts::{Alert, destination};
 use super::lines::{HexKey, Line, escaped};
 use super::sidebar::About;
 use super::socket::{RoomKind, State};
@@ -341,7 +341,7 @@ fn attention_push(update: &Update) -> Option<Push> {
             Push::Notification { room: room.clone(), line: Line::new(line, Audience::Owner).into() }
         }
         Update::Invited(invitation) => {
-            let text = escaped(&format!("{} invites you to {}", person(&invitation.from), invitation.label));
+            let text = escaped(&format!("{} invites you to {}", person(&invitation.from), destination(invitation)));
             Push::Invited { key: HexKey(invitation.key), author: invitation.from.author, text }
         }
         _ => return None,
