@@ -65,6 +65,7 @@ pub(crate) const KINDS: &[(u32, KindRole)] = &[
     (CUT, KindRole::Mail),
     (TITLE, KindRole::Title),
     (HIDE, KindRole::Hide),
+    (ADDED, KindRole::Added),
 ];
 
 /// What the messages of a kind are for.
@@ -88,6 +89,8 @@ pub(crate) enum KindRole {
     Topic,
     /// The name that people see for a team's room.
     Title,
+    /// Names new members of an unlisted room.
+    Added,
     /// An envelope, an invitation, or news of a move or a relay. Its arrival wakes the node's courier.
     Mail,
     /// Something for the author's other devices.

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::{AuthorId, Key, RoomName, private::Lifetime};
 use serde::{Deserialize, Serialize};
 
-use super::{devices::ledger::Agreed, event::RoomInfo, inbox::NotifyLevel, line::Line, serial::is_default};
+use super::{
+    devices::ledger::Agreed, event::RoomInfo, inbox::NotifyLevel, line::Line, serial::is_default, team::is_direct,
+};
 
 /// The user's name, joined rooms, reading positions and mutes. Only the name is for others; the user's devices share the rest.
 ///
@@ -205,11 +207,11 @@ impl Unread {
 }
 
 impl ProfileState {
-    /// The key up to which the user has read a room, or `None` if they have never seen it. A conversation that they have
-    /// never seen gives [`Key::MIN`], so that all of it is unread.
+    /// The key up to which the user has read a room, or `None` if they have never seen it. A conversation or group message
+    /// that they have never seen gives [`Key::MIN`], so that all of it is unread.
     pub fn read(&self, room: &RoomName) -> Option<Key> {
         let position = self.rooms.get(room).and_then(RoomMarks::position);
-        if position.is_none() && room.is_conversation() { Some(Key::MIN) } else { position }
+        if position.is_none() && is_direct(room) { Some(Key::MIN) } else { position }
     }
 
     /// The key up to which a room's items in the inbox are read, either in the room or in the inbox.

@@ -233,8 +233,8 @@ impl Search<'_> {
         }
         let account = self.shared.account();
         let Some(team) = account.teams.state(entry.team) else { return true };
-        let topic = period.unwrap_or(entry.topic());
-        team.vouches_for(topic, hit.message.author, hit.message.key.time, hit.message.seq)
+        let tenure = account.tenure(entry.topic(), period.unwrap_or(entry.topic()));
+        tenure.covers(team, hit.message.author, hit.message.key.time, hit.message.seq)
     }
 
     /// Whether a hit is in a conversation, and by neither of its two authors.

@@ -11,11 +11,14 @@ use distchat_crdt::{
 
 use super::{
     RoomContext,
-    lines::cuts::{Ancestries, Cuts},
+    lines::{
+        cuts::{Ancestries, Cuts},
+        unlisted,
+    },
 };
 use crate::{
     account::{cut::Cut, rooms::Earlier},
-    model::{error::RoomError, inbox::NewsStart, secret::Secret},
+    model::{error::RoomError, inbox::NewsStart, secret::Secret, team::is_direct},
     store::{PeriodId, RoomNo, Store, StoreError},
 };
 
@@ -208,8 +211,8 @@ impl super::Room {
 
     /// Returns when this device joined the room, an earlier one, or its team. Older lines are not news to the user.
     pub(crate) async fn joined_ms(&self) -> Result<u64, StoreError> {
-        // All of a conversation is addressed to the user, however late this device has opened it.
-        if self.name().is_conversation() {
+        // All of a conversation or group message is addressed to the user, however late this device has opened it.
+        if is_direct(self.name()) {
             return Ok(SINCE_EVER_MS);
         }
         let lineage = &self.slot.access.lineage;
@@ -217,11 +220,18 @@ impl super::Room {
         let of_team = account.rooms.iter().filter(|room| room.team.is_some() && room.team == lineage.team);
         let mut names: Vec<RoomName> = lineage.rooms().map(|(name, _)| name.clone()).collect();
         names.extend(of_team.map(|room| room.name.expose().clone()));
-        self.shared.store.added_ms(names).await
+        let stored_ms = self.shared.store.added_ms(names).await?;
+        let admission = Box::pin(unlisted::admission(&self.slot, &self.shared)).await?;
+        Ok(admission.map_or(stored_ms, |(_, added_ms)| added_ms.max(stored_ms)))
     }
 
-    /// Returns when the user joined, on any device, and who invited them to the room's team.
+    /// Returns when the user joined, on any device, and who invited them to the room's team or added them to the room.
     pub(crate) async fn news_start(&self) -> Result<NewsStart, StoreError> {
+        if !is_direct(self.name())
+            && let Some((by, added_ms)) = Box::pin(unlisted::admission(&self.slot, &self.shared)).await?
+        {
+            return Ok(NewsStart { joined_ms: added_ms, invited: Some((by, added_ms)) });
+        }
         let device_joined_ms = self.joined_ms().await?;
         let account = self.shared.account();
         let team = account.teams.state(self.slot.access.lineage.team);

@@ -112,7 +112,8 @@ impl Room {
     }
 
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then
-    /// those who are here, then those who wrote most. A team's room has the team's members instead.
+    /// those who are here, then those who wrote most. A team's room has the team's members instead, and a
+    /// private one those of them who are in it.
     ///
     /// # Errors
     /// As for [`Room::fingerprint`].
@@ -124,7 +125,8 @@ impl Room {
         } else {
             of_slot
         };
-        lines::team::RosterView::of(&self.slot, &self.shared).add_roster_members(&mut all, at_most);
+        let membership = lines::team::RosterView::of_people(&self.slot, &self.shared).await?;
+        membership.add_roster_members(&mut all, at_most);
         Ok(all)
     }
 

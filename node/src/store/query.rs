@@ -14,6 +14,7 @@ use super::{
     error::StoreError,
     keys,
     layout::{AUTHOR, MAX_CHECKED_BYTES, body_start},
+    mail::CONVERSATIONS,
     rows::{RoomReader, at, collect, read_key, read_tip},
 };
 use crate::model::{
@@ -21,6 +22,7 @@ use crate::model::{
     kinds::{self, KINDS},
     limits::{EMOJI_BYTES, NICK_BYTES, text_start},
     line::Page,
+    team::added::is_update_hint,
 };
 
 /// How many unwanted rows to step over before looking up the next key instead. Measured: a step costs 0.6 us, a lookup
@@ -446,9 +448,13 @@ fn pinned(
     Ok(keys)
 }
 
-/// Reads a line from a row (time, id, bytes, arrived, late). Returns `None` if the bytes do not match the key.
+/// Reads a line from a row (time, id, bytes, arrived, late). Returns `None` if the bytes do not match the key,
+/// and for the hint that is only for release 0.6.
 pub(super) fn line(reader: &RoomReader<'_>, row: &Row<'_>) -> Result<Option<StoredMessage>, StoreError> {
     let Some(message) = reader.message(row, 2) else { return Ok(None) };
+    if is_update_hint(&message) && is_conversation(reader)? {
+        return Ok(None);
+    }
     Ok(Some(StoredMessage {
         key: message.key(),
         author: message.author(),
@@ -458,6 +464,11 @@ pub(super) fn line(reader: &RoomReader<'_>, row: &Row<'_>) -> Result<Option<Stor
         late: row.get_ref(4)?.as_i64() == Ok(1),
         body: message.body().to_vec(),
     }))
+}
+
+fn is_conversation(reader: &RoomReader<'_>) -> Result<bool, StoreError> {
+    let query = format!("SELECT 1 FROM room WHERE no = ? AND {CONVERSATIONS}");
+    Ok(reader.conn.prepare_cached(&query)?.exists([reader.room.0])?)
 }
 
 fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic>, StoreError> {

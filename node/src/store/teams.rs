@@ -1,11 +1,15 @@
-//! What the history does for teams: it keeps a copy of each roster, finds tips and titles, and ignores what non-members add to lines.
+//! What the history does for teams: it keeps a copy of each roster, finds tips, titles and the members of unlisted rooms,
+//! and ignores what non-members add to lines.
 //!
 //! If the account's file is lost, or older than the history, the copy still has every entry that the history has seen.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use distchat_crdt::{
-    AuthorId, Key, Timestamp, Topic,
+    AuthorId, Key, RoomName, Timestamp, Topic,
     team::{Entry, Roster, TeamId},
 };
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
@@ -17,9 +21,41 @@ use super::{
     rows::{RoomReader, collect},
 };
 use crate::model::{
-    kinds::TITLE,
-    team::titles::{self, MAX_TITLE_BYTES},
+    kinds::{ADDED, TITLE},
+    team::{
+        added,
+        tenure::Tenure,
+        titles::{self, MAX_TITLE_BYTES},
+    },
 };
+
+/// How many of a room's *added* messages are read: the oldest.
+const MAX_ADDITIONS: usize = 2048;
+
+/// What the history says about an unlisted room. Of a room that forgets, the anchor has all this.
+#[derive(Default)]
+pub(crate) struct UnlistedFacts {
+    /// Empty if no member has set one.
+    pub(crate) title: String,
+    /// The oldest first. The first one is the creator's.
+    pub(crate) additions: Vec<Addition>,
+    /// Who was added, or has written there.
+    pub(crate) people: BTreeSet<AuthorId>,
+}
+
+impl UnlistedFacts {
+    pub(crate) fn first_addition_of(&self, author: AuthorId) -> Option<&Addition> {
+        self.additions.iter().find(|addition| addition.added.contains(&author))
+    }
+}
+
+/// An *added* that somebody has written while they were in the team.
+pub(crate) struct Addition {
+    pub(crate) key: Key,
+    pub(crate) by: AuthorId,
+    /// Only those whom the roster knows.
+    pub(crate) added: BTreeSet<AuthorId>,
+}
 
 /// Whether an author's message with this time and sequence number has an effect.
 pub(crate) type Filter = Arc<dyn Fn(AuthorId, Timestamp, u64) -> bool + Send + Sync>;
@@ -91,10 +127,40 @@ impl Store {
                 let number = find_room.query_row([room.name.as_str()], |row| row.get(0)).optional()?;
                 let Some(number) = number else { continue };
                 let reader = RoomReader { conn, room: RoomNo(number), suspects: &suspects, filter: None };
-                let title = last_title(&reader, &roster, room.topic, horizon)?;
+                let title = last_title(&reader, &roster, Tenure::UpToTips(room.topic), horizon)?;
                 if !title.is_empty() {
                     found.insert(room.topic, title);
                 }
+            }
+            Ok(found)
+        })
+        .await
+    }
+
+    /// Returns the facts of each of these unlisted rooms, in the same order. The rooms need not be open.
+    pub(crate) async fn unlisted_facts(
+        &self,
+        full_names: Vec<RoomName>,
+        roster: Roster,
+        horizon: Timestamp,
+    ) -> Result<Vec<UnlistedFacts>, StoreError> {
+        let suspects = self.shared.suspects.clone();
+        self.on_reader(move |conn| {
+            let mut find_room = conn.prepare_cached("SELECT no FROM room WHERE name = ?")?;
+            let mut found = Vec::new();
+            for name in &full_names {
+                let number: Option<i64> = find_room.query_row([name.as_str()], |row| row.get(0)).optional()?;
+                let Some(number) = number else {
+                    found.push(UnlistedFacts::default());
+                    continue;
+                };
+                let reader = RoomReader { conn, room: RoomNo(number), suspects: &suspects, filter: None };
+                let title = last_title(&reader, &roster, Tenure::UpToDate, horizon)?;
+                let additions = additions(&reader, &roster)?;
+                let authors = "SELECT author FROM author WHERE room = ?";
+                let mut people: BTreeSet<AuthorId> = collect(conn, authors, [number], |row| row.get(0).map(AuthorId))?;
+                people.extend(additions.iter().flat_map(|addition| &addition.added));
+                found.push(UnlistedFacts { title, additions, people });
             }
             Ok(found)
         })
@@ -135,7 +201,12 @@ impl Store {
 }
 
 /// Returns the last valid title that somebody has set while they were a member. It is empty if the room has none.
-fn last_title(reader: &RoomReader<'_>, roster: &Roster, room: Topic, horizon: Timestamp) -> Result<String, StoreError> {
+fn last_title(
+    reader: &RoomReader<'_>,
+    roster: &Roster,
+    tenure: Tenure,
+    horizon: Timestamp,
+) -> Result<String, StoreError> {
     // The index sorts by body, not by time, so all of the room's titles are read to find the last.
     let query = format!(
         "SELECT time, id, bytes FROM message INDEXED BY message_kind WHERE {IN_KIND_INDEX} AND kind = {TITLE}
@@ -147,7 +218,7 @@ fn last_title(reader: &RoomReader<'_>, roster: &Roster, room: Topic, horizon: Ti
     let mut last = String::new();
     while let Some(row) = rows.next()? {
         let Some(message) = reader.message(row, 2) else { continue };
-        let is_by_member = roster.team().vouches_for(room, message.author(), message.time(), message.seq());
+        let is_by_member = tenure.covers(roster.team(), message.author(), message.time(), message.seq());
         if is_by_member
             && message.key() > last_key
             && let Some(title) = titles::decode(message.body())
@@ -157,4 +228,24 @@ fn last_title(reader: &RoomReader<'_>, roster: &Roster, room: Topic, horizon: Ti
         }
     }
     Ok(last)
+}
+
+fn additions(reader: &RoomReader<'_>, roster: &Roster) -> Result<Vec<Addition>, StoreError> {
+    let query = format!(
+        "SELECT time, id, bytes FROM message INDEXED BY message_kind WHERE {IN_KIND_INDEX} AND kind = {ADDED}
+        AND room = ? ORDER BY time, id LIMIT {MAX_ADDITIONS}"
+    );
+    let team = roster.team();
+    let mut statement = reader.conn.prepare_cached(&query)?;
+    let mut rows = statement.query([reader.room.0])?;
+    let mut found = Vec::new();
+    while let Some(row) = rows.next()? {
+        let Some(message) = reader.message(row, 2) else { continue };
+        let Some(named) = added::read(message.body()) else { continue };
+        if Tenure::UpToDate.covers(team, message.author(), message.time(), message.seq()) {
+            let added = named.into_iter().filter(|author| team.nicks.contains_key(author)).collect();
+            found.push(Addition { key: message.key(), by: message.author(), added });
+        }
+    }
+    Ok(found)
 }

@@ -11,11 +11,10 @@ use crate::{
         names::{Alias, SecretName},
         rooms::RoomEntry,
     },
-    model::team::{GROUP_LABEL, MAX_UNLISTED, TeamError},
+    model::team::{GROUP_LABEL, MAX_UNLISTED, MIN_ALIAS_DIGITS, TeamError, tenure::Tenure},
 };
 
-/// How many digits of the topic an alias has. It gets more only if it would be another room's.
-const MIN_DIGITS: usize = 6;
+/// How many digits of the topic an alias has at most.
 const MAX_DIGITS: usize = 32;
 /// Up to how many of a relay's 1,024 tags the user gets unlisted rooms. The rest is for rosters, and for the listed rooms
 /// that colleagues create later.
@@ -38,6 +37,11 @@ impl Account {
         self.is_unlisted(room) && self.rooms.get(room).is_some_and(|entry| entry.name.expose().label() == GROUP_LABEL)
     }
 
+    /// Which messages of former members count in `part`, which is `room` itself or one of its periods.
+    pub(crate) fn tenure(&self, room: Topic, part: Topic) -> Tenure {
+        if self.is_unlisted(room) { Tenure::UpToDate } else { Tenure::UpToTips(part) }
+    }
+
     /// A team's unlisted rooms, also those that the user has left, but not those that they have forgotten.
     pub(crate) fn unlisted_rooms(&self, team: TeamId) -> impl Iterator<Item = &RoomEntry> {
         let record = self.teams.get(team);
@@ -53,7 +57,7 @@ impl Account {
 pub(super) fn insert(account: &mut Account, team: TeamId, entry: RoomEntry) {
     let team_alias = &account.teams.get_or_add(team).alias;
     let mut aliases =
-        (MIN_DIGITS..=MAX_DIGITS).filter_map(|digits| Alias::parse(&alias_text(team_alias, &entry.name, digits)));
+        (MIN_ALIAS_DIGITS..=MAX_DIGITS).filter_map(|digits| Alias::parse(&alias_text(team_alias, &entry.name, digits)));
     let free = aliases.find(|alias| account.rooms.find(alias).is_none());
     let alias = free.unwrap_or_else(|| entry.alias.clone());
     account.rooms.insert(RoomEntry { alias, ..entry });
@@ -69,7 +73,7 @@ pub(super) fn correct_aliases(account: &mut Account, team: TeamId) {
     let Some(record) = account.teams.get(team) else { return };
     let mut misnamed = Vec::new();
     for entry in account.rooms.iter().filter(|entry| entry.team == Some(team) && account.is_unlisted(entry.topic())) {
-        let shortest = alias_text(&record.alias, &entry.name, MIN_DIGITS);
+        let shortest = alias_text(&record.alias, &entry.name, MIN_ALIAS_DIGITS);
         if !entry.alias.as_str().starts_with(&shortest) {
             misnamed.push(entry.clone());
         }

@@ -12,7 +12,7 @@ use super::{line::Line, text::address::addressed};
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Concern {
-    /// It is a direct message.
+    /// It is a direct message, or in a group message.
     Direct,
     /// It addresses the user by name.
     Mention,
@@ -83,7 +83,7 @@ pub struct Thread {
 pub(crate) struct NewsStart {
     /// When the user joined, or 0 if that is not known.
     pub(crate) joined_ms: u64,
-    /// Who has invited the user to the team, and when by their own clock.
+    /// Who has invited the user to the team or added them to the room, and when by their own clock.
     pub(crate) invited: Option<(AuthorId, u64)>,
 }
 

@@ -1,9 +1,14 @@
 //! The messages by which somebody is added to an unlisted room.
 
-use distchat_crdt::AuthorId;
+use distchat_crdt::{AuthorId, Message, kind};
 
 /// The text that follows the invitation to an unlisted room, because release 0.6 drops that invitation.
 pub(crate) const UPDATE_HINT: &str = "I have added you to a private room of our team. To see it, update the program.";
+
+/// Whether a message is the [`UPDATE_HINT`]. In a conversation, that is no line.
+pub(crate) fn is_update_hint(message: &Message) -> bool {
+    message.kind() == kind::TEXT && message.body() == UPDATE_HINT.as_bytes()
+}
 
 /// Encodes an *added*.
 pub(crate) fn body(authors: &[AuthorId]) -> Vec<u8> {

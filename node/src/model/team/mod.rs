@@ -3,6 +3,7 @@
 pub(crate) mod added;
 mod error;
 pub(crate) mod greeting;
+pub(crate) mod tenure;
 pub(crate) mod titles;
 
 use std::{collections::BTreeMap, fmt};
@@ -22,7 +23,18 @@ pub(crate) const MAX_ROOMS: usize = 128;
 pub(crate) const MAX_UNLISTED: usize = 200;
 /// The label of the unlisted rooms that are group messages.
 pub(crate) const GROUP_LABEL: &str = "dm-group";
+/// How many digits of its topic the alias of an unlisted room has. It gets more only if it would be another room's.
+pub(crate) const MIN_ALIAS_DIGITS: usize = 6;
 const MAX_TITLE_CHARS: usize = 64;
+
+/// Whether an alias is that of a conversation or a group message, where every line is addressed to the user.
+pub(crate) fn is_direct(room: &RoomName) -> bool {
+    if room.team().is_none() {
+        return room.is_conversation();
+    }
+    let Some((label, digits)) = room.label().rsplit_once('-') else { return false };
+    label == GROUP_LABEL && digits.len() >= MIN_ALIAS_DIGITS && digits.chars().all(|c| c.is_ascii_hexdigit())
+}
 
 /// A team, as far as this node knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -205,6 +217,15 @@ pub enum TeamEventKind {
     Archived(RoomName, bool),
     /// They have set the relay at this host and port, or none.
     Relay(Option<String>),
+    /// They have added people to a private room. Those in it get this as an update; the team's log lacks it.
+    Added {
+        /// The room's alias.
+        room: RoomName,
+        /// Its raw title, or else its label.
+        title: String,
+        /// Whom.
+        people: Vec<Person>,
+    },
 }
 
 impl fmt::Display for TeamEvent {
@@ -231,6 +252,10 @@ impl fmt::Display for TeamEvent {
             Kind::Archived(room, false) => format!("unarchived {room}"),
             Kind::Relay(Some(place)) => format!("set the relay to {place}"),
             Kind::Relay(None) => "turned the relay off".to_owned(),
+            Kind::Added { title, people, .. } => {
+                let names: Vec<String> = people.iter().map(name).collect();
+                format!("added {} to the private room {title}", names.join(", "))
+            }
         };
         write!(f, "{} {deed}", name(&self.by))
     }

@@ -21,6 +21,12 @@ pub(crate) fn tidy(text: &str) -> Option<String> {
     if is_visible && fits && !has_control { Some(title) } else { None }
 }
 
+/// The letters by which a name is compared. `Design Team` and `design-team` have the same.
+pub(crate) fn letters(name: &str) -> impl Iterator<Item = char> {
+    let visible = name.chars().filter(|c| !is_ignorable(*c));
+    visible.map(|c| if c == '-' { ' ' } else { c }).flat_map(char::to_lowercase)
+}
+
 /// Reads the body of a title's message. An empty title takes the earlier ones back. `None` means that the body is malformed.
 pub(crate) fn decode(body: &[u8]) -> Option<String> {
     if body.is_empty() {

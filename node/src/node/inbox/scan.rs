@@ -25,6 +25,7 @@ use crate::{
         kinds::KindRole,
         line::Line,
         state::{StateChange, preceding},
+        team::is_direct,
         text::{
             address::{addressed, first_name},
             bot::BotName,
@@ -128,7 +129,7 @@ struct InboxCandidate {
 /// Returns the test for candidates. It must pass every line that concerns the user, and may pass others.
 fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<InboxCandidate> + use<> {
     let nick = room.info().nick.unwrap_or_default();
-    let in_conversation = room.name().is_conversation();
+    let in_conversation = is_direct(room.name());
     let names = Names::of([(user, &*nick)]);
     let first_name = first_name(&nick).map(str::to_owned);
     let lowercase_start = first_name.as_ref().unwrap_or(&nick).to_lowercase();

@@ -21,9 +21,10 @@ use tokio::{
 use super::{
     TeamDriver,
     links::Links,
-    reach::{self, Reach},
+    reach::{Audience, Reach},
     tips::TipReader,
     titles::TitleReader,
+    unlisted,
 };
 use crate::{
     account::{
@@ -175,7 +176,10 @@ impl Teams {
         let mut online = self.account.clearances().authors_inside(record.id());
         online.extend(self.links.members_in_sync(record));
         let report = Report { account, record, people, now_ms: now_ms() };
-        Ok(Team { titles: names.titles(), twins, ..report.team(&online, is_in_sync) })
+        let unlisted = Box::pin(unlisted::read(&self.shared.store, &report)).await?;
+        let titles = names.titles_with(&unlisted);
+        let private_rooms = unlisted.into_iter().map(|room| room.described).collect();
+        Ok(Team { private_rooms, titles, twins, ..report.team(&online, is_in_sync) })
     }
 
     /// Whether there are none. This is cheap.
@@ -208,6 +212,7 @@ impl Teams {
 
     /// Of the members whom the user's lines with these keys name or answer, returns those who are online, but do not
     /// receive the room. If there seem to be any, this takes up to 5 s, in which they may yet open it.
+    /// In a private room, it also returns the colleagues who are called with an `@`, but are not in the room.
     ///
     /// # Errors
     /// If the room is not open, the history cannot be read or the node has shut down.
@@ -216,21 +221,30 @@ impl Teams {
         let account = self.account.read();
         let record = room.slot().access.team().and_then(|team| account.teams.get(team));
         let Some(record) = record else { return Ok(Vec::new()) };
-        let others = record.team().members.keys().copied().filter(|member| *member != account.me).collect();
+        let mut inside: BTreeSet<AuthorId> = record.team().members.keys().copied().collect();
+        let mut outside = BTreeSet::new();
+        if account.is_unlisted(room.slot().access.lineage.topic) {
+            let members = Box::pin(room.members(usize::MAX)).await?;
+            let in_room: BTreeSet<AuthorId> = members.iter().map(|member| member.author).collect();
+            outside = &inside - &in_room;
+            inside = in_room;
+        }
+        let others = inside.iter().copied().filter(|member| *member != account.me).collect();
         let absent = self.reach.absent(record.id(), &room, others).await?;
-        if absent.is_empty() {
+        if absent.is_empty() && outside.is_empty() {
             return Ok(Vec::new());
         }
 
         let people = self.observer.people(None).await?;
         let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
-        let mut absent: Vec<Person> = absent.into_iter().map(|author| report.person(author)).collect();
-        let members: Vec<Person> = record.team().members.keys().map(|author| report.person(*author)).collect();
-        let names = reach::names_of(&members);
-        let addressees = Box::pin(reach::addressees(&room, keys, &absent, &names)).await?;
-        let unreached = self.reach.still_absent(record.id(), &room, addressees).await?;
-        absent.retain(|person| unreached.contains(&person.author));
-        Ok(absent)
+        let persons = |authors: &BTreeSet<AuthorId>| -> Vec<Person> {
+            authors.iter().map(|author| report.person(*author)).collect()
+        };
+        let audience = Audience::new(persons(&absent), &persons(&inside), &persons(&outside));
+        let addressees = Box::pin(audience.addressees(&room, keys)).await?;
+        let mut unreached = self.reach.still_absent(record.id(), &room, &addressees - &outside).await?;
+        unreached.extend(addressees.intersection(&outside));
+        Ok(persons(&unreached))
     }
 
     /// Founds a team, whose owner the user is. Returns its room `general`, which shows the history of `from`: see [`Teams::create_room`].

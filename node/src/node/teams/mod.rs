@@ -11,6 +11,7 @@ mod news;
 mod reach;
 mod tips;
 mod titles;
+mod unlisted;
 
 use std::sync::Arc;
 

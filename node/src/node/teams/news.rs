@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use distchat_crdt::{AuthorId, team::Role};
+use distchat_crdt::{AuthorId, RoomName, team::Role};
 use tokio::{sync::Notify, time::sleep};
 
 use super::{bookkeeping::Bookkeeper, titles::TitleReader};
@@ -28,6 +28,11 @@ const RETRY: Duration = Duration::from_secs(5);
 fn admins(record: &TeamRecord) -> Vec<AuthorId> {
     let members = record.team().members.iter();
     members.filter(|(_, member)| member.role >= Role::Admin).map(|(author, _)| *author).collect()
+}
+
+/// The aliases of a team's unlisted rooms, and whether the user is in each.
+fn unlisted_rooms(account: &Account, record: &TeamRecord) -> Vec<(RoomName, bool)> {
+    account.unlisted_rooms(record.id()).map(|entry| (entry.alias.name(), entry.is_joined())).collect()
 }
 
 pub(super) struct News {
@@ -85,8 +90,9 @@ impl News {
                     result = result.and(told);
                 }
                 let inside_before = online.insert(team.id(), inside.clone()).unwrap_or_default();
+                let has_other_rooms = unlisted_rooms(&reported, team) != unlisted_rooms(&account, team);
                 // An update without an event makes front ends read the team again.
-                if inside_before != inside || before != Some(team) {
+                if inside_before != inside || before != Some(team) || has_other_rooms {
                     self.events.emit(Update::Team { team: team.alias.clone(), event: None });
                 }
                 let retired = Box::pin(self.bookkeeper.copy_retirements(team)).await;

@@ -1,4 +1,4 @@
-//! Finds the members who miss a mention, because they are online but do not receive its room.
+//! Finds the members who miss a mention, because they are online but do not receive its room, or are not in it.
 
 use std::{collections::BTreeSet, ops::RangeInclusive, time::Duration};
 
@@ -82,30 +82,60 @@ impl Reach {
     }
 }
 
-pub(super) fn names_of(members: &[Person]) -> Names {
+fn names_of(members: &[Person]) -> Names {
     Names::of(members.iter().map(|member| (member.author, member.nick.as_deref().unwrap_or_default())))
 }
 
-/// Returns those of the people whom the user has named or answered in this stretch of a room. `names` has all members.
-pub(super) async fn addressees(
-    room: &Room,
-    keys: RangeInclusive<Key>,
-    people: &[Person],
-    names: &Names,
-) -> Result<BTreeSet<AuthorId>, RoomError> {
-    let mut found = BTreeSet::new();
-    let mut position = preceding(*keys.start());
-    while position < *keys.end() {
-        let lines = room.lines_since_move(Page::After(position, PAGE)).await?;
-        for line in &lines {
-            if line.own && keys.contains(&line.key) {
-                found.extend(people.iter().filter(|person| is_for(line, person, names)).map(|person| person.author));
+/// The colleagues whom a line in a room may fail to reach.
+pub(super) struct Audience {
+    absent: Vec<Person>,
+    /// Everybody in the room, with the absent.
+    inside: Names,
+    outside: Names,
+}
+
+impl Audience {
+    pub(super) fn new(absent: Vec<Person>, inside: &[Person], outside: &[Person]) -> Self {
+        Self { absent, inside: names_of(inside), outside: names_of(outside) }
+    }
+
+    /// Returns those who are absent or outside, and whom the user has addressed in this stretch of the room.
+    pub(super) async fn addressees(
+        &self,
+        room: &Room,
+        keys: RangeInclusive<Key>,
+    ) -> Result<BTreeSet<AuthorId>, RoomError> {
+        let mut found = BTreeSet::new();
+        let mut position = preceding(*keys.start());
+        while position < *keys.end() {
+            let lines = room.lines_since_move(Page::After(position, PAGE)).await?;
+            for line in &lines {
+                if line.own && keys.contains(&line.key) {
+                    found.extend(self.addressees_of(line));
+                }
+            }
+            let Some(last) = lines.last() else { break };
+            position = last.key;
+        }
+        Ok(found)
+    }
+
+    fn addressees_of(&self, line: &Line) -> Vec<AuthorId> {
+        let absent = self.absent.iter().filter(|person| is_for(line, person, &self.inside));
+        let mut found: Vec<AuthorId> = absent.map(|person| person.author).collect();
+        // Only an `@` counts here: people talk about colleagues who are not in the room.
+        for mention in self.outside.mentions(line.text()) {
+            let with_surname = format!("{} ", mention.text);
+            let means_insider = line
+                .mentions
+                .iter()
+                .any(|inside| inside.text == mention.text || inside.text.starts_with(&with_surname));
+            if !means_insider {
+                found.extend(mention.authors);
             }
         }
-        let Some(last) = lines.last() else { break };
-        position = last.key;
+        found
     }
-    Ok(found)
 }
 
 fn is_for(line: &Line, person: &Person, names: &Names) -> bool {

@@ -10,6 +10,7 @@ use std::{
 
 use distchat_crdt::{RoomName, Timestamp, Topic, clock::FUTURE_LIMIT_MS};
 
+use super::unlisted::{self, UnlistedRoom};
 use crate::{
     account::teams::{TeamRecord, report::Report},
     model::{
@@ -17,9 +18,8 @@ use crate::{
         private::{Person, PrivateError},
         team::{
             TeamError,
-            titles::{self, TwinRooms},
+            titles::{self, TwinRooms, letters},
         },
-        text::is_ignorable,
     },
     node::{account_file::AccountFile, observer::Observer, wiring::Wiring},
     store::Store,
@@ -75,7 +75,14 @@ impl TitleReader {
         }
         for record in account.teams.iter() {
             let names = self.read(record).await?;
-            all.extend(names.titles());
+            let mut unlisted = Vec::new();
+            let has_unlisted = account.unlisted_rooms(record.id()).next().is_some();
+            if has_unlisted {
+                let observed = self.observer.recent().await?;
+                let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
+                unlisted = unlisted::read(&self.store, &report).await?;
+            }
+            all.extend(names.titles_with(&unlisted));
         }
         Ok(all)
     }
@@ -98,12 +105,19 @@ impl TitleReader {
     ) -> Result<Vec<u8>, PrivateError> {
         let names = self.read(record).await?;
         let room = names.rooms.iter().find(|room| room.alias == *alias);
-        let room = room.ok_or_else(|| TeamError::UnknownRoom(alias.clone()))?;
+        let account = self.account.read();
+        let is_unlisted = account.rooms.find(alias).is_some_and(|entry| account.is_unlisted(entry.topic()));
+        if room.is_none() && !is_unlisted {
+            return Err(TeamError::UnknownRoom(alias.clone()).into());
+        }
         let Some(typed) = title else { return Ok(Vec::new()) };
         // The team's name is shown before the title anyway.
         let prefix = format!("{}/", record.alias);
         let title = titles::tidy(typed.strip_prefix(&prefix).unwrap_or(typed)).ok_or(TeamError::Title)?;
-        if let Some(other) = names.namesake(room, &title) {
+        // An unlisted room may take any title, because it gives way in a clash.
+        if let Some(room) = room
+            && let Some(other) = names.namesake(room, &title)
+        {
             return Err(TeamError::TitleTaken(other.alias.clone()).into());
         }
         Ok(title.into_bytes())
@@ -145,14 +159,22 @@ impl NamedRoom {
     }
 }
 
-/// All names of one team's rooms.
+/// All names of one team's listed rooms.
 pub(super) struct RoomNames {
     rooms: Vec<NamedRoom>,
 }
 
 impl RoomNames {
     /// See [`crate::Team::titles`].
-    pub(super) fn titles(&self) -> BTreeMap<RoomName, String> {
+    pub(super) fn titles_with(&self, unlisted: &[UnlistedRoom]) -> BTreeMap<RoomName, String> {
+        let mut all = self.titles();
+        let mut taken: Vec<String> = all.values().cloned().collect();
+        taken.extend(self.rooms.iter().map(|room| room.alias.label().to_owned()));
+        all.extend(unlisted::titles(unlisted, &taken));
+        all
+    }
+
+    fn titles(&self) -> BTreeMap<RoomName, String> {
         let mut by_alias = BTreeMap::new();
         for room in &self.rooms {
             let Some(mut title) = room.title_or_default() else { continue };
@@ -192,10 +214,6 @@ impl RoomNames {
 
 /// Whether two names differ at most as `Design Team` and `design-team` do.
 fn reads_alike(one: &str, other: &str) -> bool {
-    fn letters(name: &str) -> impl Iterator<Item = char> {
-        let visible = name.chars().filter(|c| !is_ignorable(*c));
-        visible.map(|c| if c == '-' { ' ' } else { c }).flat_map(char::to_lowercase)
-    }
     letters(one).eq(letters(other))
 }
 

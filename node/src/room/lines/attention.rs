@@ -14,6 +14,7 @@ use crate::{
     model::{
         inbox::{Recipient, names::Names},
         line::Line,
+        team::is_direct,
         text::address::{addressed, first_name},
     },
     store::{StoreError, threads::Forest},
@@ -48,7 +49,7 @@ pub(super) async fn fold(
     let level = shared.state.read().state.notify_level(&slot.name);
     // A bare first name counts only if it stands for the user among the room's names.
     let first_name = used_first_name.filter(|name| names.reaches(name, author));
-    let user = Recipient { author, nick: &nick, first_name, in_conversation: slot.name.is_conversation(), level };
+    let user = Recipient { author, nick: &nick, first_name, in_conversation: is_direct(&slot.name), level };
     let first_own_lines = forest.first_lines(author);
     for line in lines {
         line.mentions = names.mentions(line.text());
@@ -99,7 +100,7 @@ async fn names(
     }
     nicks.insert(shared.signer.author(), own_nick.to_owned());
 
-    let membership = RosterView::of(slot, shared);
+    let membership = RosterView::of_people(slot, shared).await?;
     nicks.retain(|author, _| membership.has(*author) && !shared.retirements.has(author));
     Ok(Names::of(nicks.iter().map(|(author, nick)| (*author, &**nick))))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, Message, RoomName, kind};
 
-use super::{Detail, reader::LineReader, team::RosterView, view::View};
+use super::{Detail, reader::LineReader, team::RosterView, unlisted, view::View};
 use crate::{
     model::{
         event::{Event, Reaction, RoomTopic},
@@ -12,6 +12,7 @@ use crate::{
         limits::{EMOJI_BYTES, text_start},
         line::{Body, Change, Line, Page},
         post::{Record, Revision},
+        team::added::is_update_hint,
         text::bot::BotName,
         update::Update,
     },
@@ -109,9 +110,14 @@ impl Feed {
             report.roots = Box::pin(self.changes(reader, newest_grown)).await?;
         }
 
+        let team_updates = Box::pin(unlisted::updates(slot, shared, &self.view, &messages)).await?;
+
         // Nothing below can fail or panic, so the commit is reported whole.
         report.wake_services(reader, &messages);
         report.tell_whole_room(reader, &messages);
+        for update in team_updates {
+            shared.events.emit(update);
+        }
         report.emit(reader);
         announce_title(reader, &messages);
         Ok(())
@@ -128,6 +134,9 @@ impl Feed {
         let readers_exist = shared.events.has_readers();
         let mut new = NewMessages::default();
         for message in messages {
+            if slot.access.partner().is_some() && is_update_hint(message) {
+                continue;
+            }
             let is_plain_text = message.kind() == kind::TEXT && !self.may_be_target(message.key());
             if is_plain_text && !readers_exist {
                 // No front end is listening, and the node's services ignore plain texts. So the line is not built.
@@ -319,10 +328,10 @@ async fn add_replies(
     Ok(())
 }
 
-/// A message about a line expires with that line. Names, titles, mail and retirements do not expire.
+/// A message about a line expires with that line. Names, titles, additions, mail and retirements do not expire.
 fn has_expired(message: &Message, expired_through: Key) -> bool {
     let role = KindRole::of(message.kind());
-    if matches!(role, KindRole::Name | KindRole::Title | KindRole::Mail | KindRole::Retirement) {
+    if matches!(role, KindRole::Name | KindRole::Title | KindRole::Added | KindRole::Mail | KindRole::Retirement) {
         return false;
     }
     // A hide may be stored in the anchor and be about an earlier room's line, to which `expired_through` does not apply.

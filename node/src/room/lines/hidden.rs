@@ -23,6 +23,7 @@ use crate::{
         kinds::{Annotation, HIDDEN, HIDE},
         line::{Body, Line},
         private::Person,
+        team::tenure::Tenure,
     },
     room::{Room, RoomContext, Slot, retirements::Vouched},
     store::{PeriodId, RoomNo, Store, StoreError},
@@ -122,7 +123,7 @@ impl HiddenLines {
 struct Source {
     store: Store,
     number: RoomNo,
-    topic: Topic,
+    tenure: Tenure,
     period: Option<Period>,
 }
 
@@ -182,12 +183,12 @@ impl HideReader<'_> {
     async fn read(&self, source: &Source) -> Result<BTreeMap<Key, Hide>, StoreError> {
         let team_id = self.team_id;
         let Some(team) = self.account.teams.state(team_id) else { return Ok(BTreeMap::new()) };
-        let topic = source.topic;
+        let tenure = source.tenure;
         // `counts` runs on the store's thread, so it cannot borrow `team`, and looks it up again.
         let account = Arc::clone(self.account);
         let counts = move |hide: &Annotation<&[u8]>| {
             let Some(team) = account.teams.state(team_id) else { return false };
-            let was_member = team.vouches_for(topic, hide.author, hide.key.time, hide.seq);
+            let was_member = tenure.covers(team, hide.author, hide.key.time, hide.seq);
             was_member && may_hide(team, hide.author, hide.key.time)
         };
         let horizon = Clocks::default().read(self.shared.now()).horizon;
@@ -218,13 +219,14 @@ impl HideReader<'_> {
         };
         let mut sources = Vec::new();
         if let Some(number) = number {
-            sources.push(Source { store: self.shared.store.clone(), number, topic, period: None });
+            let tenure = self.account.tenure(topic, topic);
+            sources.push(Source { store: self.shared.store.clone(), number, tenure, period: None });
         }
         let Some(lifetime) = private::lifetime(full_name) else { return Ok(sources) };
         for period in lifetime.periods_at(now_ms()) {
             if let Some((store, number)) = self.shared.periods.get(full_name, period).await? {
-                let topic = PeriodId::of(full_name, period).topic;
-                sources.push(Source { store, number, topic, period: Some(period) });
+                let tenure = self.account.tenure(topic, PeriodId::of(full_name, period).topic);
+                sources.push(Source { store, number, tenure, period: Some(period) });
             }
         }
         Ok(sources)

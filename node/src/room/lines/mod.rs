@@ -12,6 +12,7 @@ pub(super) mod reader;
 pub(super) mod span;
 pub(super) mod team;
 mod threads;
+pub(super) mod unlisted;
 pub(super) mod view;
 
 use std::sync::Arc;

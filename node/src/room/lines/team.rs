@@ -1,6 +1,6 @@
 //! What the roster means for the messages of a team's room.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use distchat_crdt::{AuthorId, Key, Topic, team::TeamId};
 
@@ -8,7 +8,7 @@ use crate::{
     account::Account,
     model::{event::Member, line::Line},
     room::{RoomContext, Slot},
-    store::teams::Filter,
+    store::{StoreError, teams::Filter},
 };
 
 /// The roster of a room or period as of one moment. Outside a team, everybody counts as a member.
@@ -16,24 +16,43 @@ pub(in crate::room) struct RosterView {
     account: Arc<Account>,
     team: Option<TeamId>,
     room: Topic,
+    /// The room itself, or one of its periods or earlier rooms.
+    part: Topic,
+    /// Who is in an unlisted room, once [`Self::of_people`] has read that.
+    people: Option<BTreeSet<AuthorId>>,
 }
 
 impl RosterView {
     pub(in crate::room) fn of(slot: &Slot, shared: &RoomContext) -> Self {
-        Self { account: shared.account(), team: slot.access.team(), room: slot.id.topic() }
+        Self {
+            account: shared.account(),
+            team: slot.access.team(),
+            room: slot.access.lineage.topic,
+            part: slot.id.topic(),
+            people: None,
+        }
     }
 
-    pub(super) fn in_part(self, room: Topic) -> Self {
-        Self { room, ..self }
+    /// Like [`Self::of`], but in an unlisted room it [has](Self::has) only the members who are in that room.
+    pub(in crate::room) async fn of_people(slot: &Slot, shared: &RoomContext) -> Result<Self, StoreError> {
+        let facts = super::unlisted::facts(slot, shared).await?;
+        Ok(Self { people: facts.map(|facts| facts.people), ..Self::of(slot, shared) })
+    }
+
+    pub(super) fn in_part(self, part: Topic) -> Self {
+        Self { part, ..self }
     }
 
     pub(in crate::room) fn has(&self, author: AuthorId) -> bool {
-        self.account.teams.state(self.team).is_none_or(|team| team.members.contains_key(&author))
+        let is_in_room =
+            author == self.account.me || self.people.as_ref().is_none_or(|people| people.contains(&author));
+        is_in_room && self.account.teams.state(self.team).is_none_or(|team| team.members.contains_key(&author))
     }
 
     /// Whether the author is a member, or still was one when they wrote this message.
     pub(super) fn is_by_member(&self, author: AuthorId, key: Key, seq: u64) -> bool {
-        self.account.teams.state(self.team).is_none_or(|team| team.vouches_for(self.room, author, key.time, seq))
+        let Some(team) = self.account.teams.state(self.team) else { return true };
+        self.account.tenure(self.room, self.part).covers(team, author, key.time, seq)
     }
 
     /// Marks the lines of non-members, and those written after a removal. In an earlier room, the cut decides the latter.
@@ -79,9 +98,12 @@ impl RosterView {
 /// Returns [`RosterView::is_by_member`] for the store's threads, with the roster of the moment of each call.
 pub(crate) fn filter(slot: &Slot, shared: &RoomContext) -> Option<Filter> {
     let team = slot.access.team()?;
-    let room = slot.id.topic();
+    let room = slot.access.lineage.topic;
+    let part = slot.id.topic();
     let account = shared.account.clone();
     Some(Arc::new(move |author, time, seq| {
-        account.borrow().teams.state(Some(team)).is_none_or(|roster| roster.vouches_for(room, author, time, seq))
+        let account = account.borrow();
+        let Some(roster) = account.teams.state(Some(team)) else { return true };
+        account.tenure(room, part).covers(roster, author, time, seq)
     }))
 }

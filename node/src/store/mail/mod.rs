@@ -24,7 +24,7 @@ pub(crate) type MessageLocation = (RoomNo, Key);
 
 /// Conditions on the full name of a room, in which a secret follows a `~`.
 const ROOMS_WITH_SECRET: &str = "name GLOB '*~*'";
-const CONVERSATIONS: &str = "name GLOB 'dm~*'";
+pub(super) const CONVERSATIONS: &str = "name GLOB 'dm~*'";
 /// How many envelopes are read at once, if they are short.
 const MAX_ENVELOPES_PER_READ: usize = 4096;
 

@@ -220,7 +220,8 @@ impl RemoteMailbox {
         let content = team.keys.iter().rev().find_map(|key| key.of_room(room).open(item))?;
         let mut messages = Message::decode_all(&content).ok()?;
         let are_authors_known = messages.iter().all(|message| team.nicks.contains_key(&message.author()));
-        messages.retain(|message| team.vouches_for(room.topic(), message.author(), message.time(), message.seq()));
+        let tenure = self.client.account.read().tenure(self.slot.access.lineage.topic, room.topic());
+        messages.retain(|message| tenure.covers(team, message.author(), message.time(), message.seq()));
         are_authors_known.then_some(messages)
     }
 
