@@ -267,7 +267,7 @@ impl ProfileState {
     /// Whether an open room stays out of the user's list. A [closed](Self::is_closed) room always does. So do these rooms,
     /// which the node opens by itself, until the user joins them:
     ///
-    /// - a conversation that is empty, or has nothing new since it was left
+    /// - a conversation that is empty, or has nothing new since it was left; being added to a team's private room is not news there
     /// - the own room
     /// - a room that was replaced long ago
     pub fn is_hidden(&self, room: &RoomInfo) -> bool {
@@ -277,10 +277,13 @@ impl ProfileState {
         if self.joined.contains(&room.name) {
             return false;
         }
-        let messages_when_left = self.rooms.get(&room.name).map_or(0, |marks| marks.left_at);
-        let has_nothing_new = room.messages == messages_when_left;
+        let has_nothing_new = room.messages == 0 || room.messages == self.messages_when_left(&room.name);
         let is_hidden_conversation = room.name.is_conversation() && (has_nothing_new || self.is_notes(&room.name));
         is_hidden_conversation || self.past.contains(&room.name)
+    }
+
+    pub(crate) fn messages_when_left(&self, conversation: &RoomName) -> u64 {
+        self.rooms.get(conversation).map_or(0, |marks| marks.left_at)
     }
 
     /// Applies a change to this copy, and returns whether that made a difference.

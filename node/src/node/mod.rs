@@ -422,6 +422,10 @@ impl Overlay for NodeParts {
         }
     }
 
+    fn keep_hidden(&self, conversation: &Slot, messages: u64) {
+        self.state.keep_hidden(&conversation.name, messages);
+    }
+
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>> {
         self.rooms.successors(room)
     }

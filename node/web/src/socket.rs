@@ -218,6 +218,7 @@ fn state(web: &Web, user: &User) -> State {
 }
 
 fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {
+    let is_silent = is_silent_conversation(web, &info);
     let RoomInfo { name, peers, sync, state, nick, .. } = info;
     let notify =
         if user.guest().is_none() { web.hub.profile_state().notify_level(&name) } else { NotifyLevel::default() };
@@ -226,8 +227,15 @@ fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {
         None => nick.as_deref().map(escaped),
     };
     let lifetime = web.hub.profile_state().lifetime(&name).map(|lifetime| lifetime.to_string());
-    let closed = web.hub.profile_state().is_closed(&name);
+    let closed = is_silent || web.hub.profile_state().is_closed(&name);
     Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify, closed }
+}
+
+/// Whether a conversation has messages, but none for which it should be listed: it has only carried a team's private room.
+fn is_silent_conversation(web: &Web, info: &RoomInfo) -> bool {
+    let state = web.hub.profile_state();
+    let is_with_other = info.name.is_conversation() && !state.is_notes(&info.name);
+    is_with_other && info.messages > 0 && state.is_hidden(info)
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

@@ -5,6 +5,7 @@ mod inbox;
 mod lines;
 mod presence;
 mod relay;
+mod unlisted;
 
 use std::{
     path::Path,

@@ -118,6 +118,18 @@ impl UserState {
         Ok(())
     }
 
+    /// Keeps a conversation off the list while it has this many messages, unless the user has joined it.
+    pub(super) fn keep_hidden(&self, room: &RoomName, messages: u64) {
+        self.saved.edit(|stored| {
+            if stored.state.joined.contains(room) {
+                return false;
+            }
+            let change = StateChange::Left { room: room.clone(), messages };
+            // If the state is full, the conversation is listed.
+            apply_and_report(stored, change, &self.events).unwrap_or(false)
+        });
+    }
+
     fn note_advance(&self, room: &RoomName, passed: RangeInclusive<Key>) {
         let mut advances = self.advances();
         advances.truncate(MAX_REMEMBERED_ADVANCES - 1);

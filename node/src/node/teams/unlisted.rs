@@ -9,7 +9,7 @@ use distchat_crdt::{AuthorId, RoomName, Timestamp, clock::FUTURE_LIMIT_MS};
 use crate::{
     account::{rooms::RoomEntry, teams::report::Report},
     model::{
-        person::Person,
+        private::Person,
         team::{PrivateTeamRoom, titles::letters},
     },
     store::{Store, StoreError, teams::UnlistedFacts},

@@ -43,6 +43,9 @@ pub(crate) trait Overlay: Send + Sync {
     /// Returns the open rooms that show lines of this one, as an earlier room.
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>>;
 
+    /// Keeps a conversation off the user's list for as long as it has this many messages.
+    fn keep_hidden(&self, conversation: &Slot, messages: u64);
+
     /// Saves an input in the account, such as the revocations that an import names. Open rooms are not
     /// updated, so the input must not be one that changes them.
     fn note(&self, input: crate::account::AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;

@@ -6,7 +6,7 @@ use super::view::View;
 use crate::{
     model::{
         kinds::ADDED,
-        person::Person,
+        private::Person,
         team::{TeamEvent, TeamEventKind},
         update::Update,
     },

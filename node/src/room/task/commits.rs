@@ -37,6 +37,7 @@ impl RoomTask {
         let is_own = is_posted_here && commit.messages.first().is_some_and(|first| first.author() == own);
         let arrived_ms = self.shared.now().wall_ms;
         self.activity.note_commit();
+        self.stay_hidden_if_silent(&commit.messages);
         let commit = Arc::new(commit);
         self.pause.add_size(&commit.messages, own);
 

@@ -3,14 +3,15 @@
 use std::sync::atomic::Ordering;
 
 use distchat_crdt::{
-    AuthorId,
+    AuthorId, Message, kind,
+    private::Invitation,
     sync::{Input, Refusal, Request, Response},
 };
 use libp2p::PeerId;
 
 use super::{RoomTask, peer_of, peers::peer_id};
 use crate::{
-    model::private::Standing,
+    model::{private::Standing, team::added::is_update_hint},
     room::{GreetPartner, RoomFailure},
 };
 
@@ -78,6 +79,26 @@ impl RoomTask {
         None
     }
 
+    /// Keeps a conversation between colleagues off the user's list if its new messages show nothing there. This comes before
+    /// the room's status counts them.
+    pub(super) fn stay_hidden_if_silent(&self, new: &[Message]) {
+        let Some(partner) = self.slot.access.partner() else { return };
+        if self.slot.access.is_own_room() || new.is_empty() || !new.iter().all(is_silent) {
+            return;
+        }
+        let account = self.shared.account();
+        let is_colleague = account.teams.shared_with(account.me, partner).next().is_some();
+        let held = self.replica.room().index().len();
+        let held_before = held.saturating_sub(new.len() as u64);
+        let was_hidden = held_before <= self.shared.state.read().state.messages_when_left(&self.slot.name);
+        if is_colleague
+            && was_hidden
+            && let Some(overlay) = self.shared.overlay()
+        {
+            overlay.keep_hidden(&self.slot, held);
+        }
+    }
+
     /// See [`crate::Room::delivered`].
     pub(super) fn is_delivered(&self) -> bool {
         if !self.slot.access.is_own_room() {
@@ -120,5 +141,14 @@ impl RoomTask {
                 self.shared.network.request(self.slot.handle(), peer, UNTRACKED_REQUEST_ID, offer);
             }
         }
+    }
+}
+
+/// Whether a message is one of those that are sent to add somebody to an unlisted room.
+fn is_silent(message: &Message) -> bool {
+    match message.kind() {
+        kind::NICK => true,
+        kind::INVITATION => Invitation::read_unlisted(message.body()).is_some(),
+        _ => is_update_hint(message),
     }
 }

@@ -11,7 +11,7 @@ pub(super) mod state;
 pub(super) mod teams;
 mod verbs;
 
-use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, StateChange, Update};
+use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, StateChange, TeamEventKind, Update};
 use futures::stream::{self, BoxStream, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -136,6 +136,12 @@ impl Watcher {
                 Update::State(StateChange::Left { room, messages: 0 })
             }
             Update::State(StateChange::Closed { .. }) if !self.closed => return None,
+            // Release 0.6 cannot decode this event.
+            Update::Team { event: Some(event), .. }
+                if !self.closed && matches!(event.kind, TeamEventKind::Added { .. }) =>
+            {
+                return None;
+            }
             update => update,
         };
         Some(FromNode::Update { update })
