@@ -1,9 +1,11 @@
 //! A team's private rooms and group messages, with the real program. Ann owns `acme`, and Bob is in the room with her.
 //! Dan is a colleague whom nobody adds, and Eve is removed from the team.
 
+mod commands;
 mod copies;
 mod page;
 mod screen;
+mod secrecy;
 mod via;
 
 use distchat_crdt::{RoomId, RoomName};
@@ -11,7 +13,7 @@ use distchat_tests::{Chat, Launch, Machine};
 use serde_json::Value;
 
 use crate::{
-    common::{eventually, run},
+    common::{ask_until, eventually, run},
     team::create_team,
     years::{attempt, is_on_disk},
 };
@@ -62,6 +64,32 @@ pub(crate) fn wait_line(launch: &Launch, room: &str, text: &str) -> Value {
     found.unwrap()
 }
 
+/// Waits until a chat lists a private room, and `wanted` accepts what it says about that room.
+fn wait_described(chat: &Chat, room: &str, wanted: impl Fn(&Value) -> bool) {
+    ask_until(chat, "/team", "teams", |list| {
+        let Some(rooms) = list["teams"][0]["private_rooms"].as_array() else { return false };
+        rooms.iter().any(|described| described["room"] == room && wanted(described))
+    });
+}
+
+/// Waits until a chat lists exactly these members of a private room.
+fn wait_members(chat: &Chat, room: &str, expected: &[&Chat]) {
+    wait_described(chat, room, |described| {
+        let members = described["members"].as_array().unwrap();
+        let is_listed = |author: String| members.iter().any(|member| member["author"] == author);
+        members.len() == expected.len() && expected.iter().map(|member| member.author()).all(is_listed)
+    });
+}
+
+/// Checks that a direct message arrives, so that what the reader lacks is not merely waiting for a connection.
+#[track_caller]
+fn assert_reachable(writer: &Launch, reader: &Chat) {
+    let text = format!("are you there? {}", rand::random::<u64>());
+    post(writer, &format!("dm/{}", reader.author()), &text);
+    reader.wait_text(&text);
+    assert!(is_on_disk(reader.launch(), &text));
+}
+
 /// Reads a private room's full name, which has its secret, from a member's history.
 #[track_caller]
 fn full_name(member: &Launch, room: &str) -> RoomName {
@@ -75,7 +103,7 @@ fn full_name(member: &Launch, room: &str) -> RoomName {
 }
 
 #[track_caller]
-pub(crate) fn secret_of(member: &Launch, room: &str) -> String {
+fn secret_of(member: &Launch, room: &str) -> String {
     let name = full_name(member, room);
     let (_, secret) = name.as_str().rsplit_once('~').unwrap();
     secret.to_owned()

@@ -1,0 +1,81 @@
+//! A team's private rooms beside release 0.6, which has teams but no such rooms.
+
+use distchat_tests::{Launch, Machine};
+
+use super::{has_command, other, succeeds};
+use crate::{
+    common::run,
+    devices::link,
+    private::texts,
+    team::{GENERAL, create_team},
+    unlisted::{create_room, wait_line},
+    via::{assert_has, first_of_kind},
+    years::{attempt, is_on_disk},
+};
+
+const UPDATE_HINT: &str = "I have added you to a private room of our team. To see it, update the program.";
+
+fn has_only_open_team_rooms(launch: &Launch) -> bool {
+    has_command(launch, "team") && !succeeds(launch.clone().plain(), &["team", "room", "--help"]).contains("--private")
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn released_member_and_device_have_the_room_after_updating() {
+    let machine = Machine::loopback();
+    let [bob, laptop] = ["bob", "laptop"].map(|name| other(machine.chat(name)));
+    if !has_only_open_team_rooms(&bob) {
+        return;
+    }
+    let ann = machine.chat("ann").start();
+    let mut bob = bob.start();
+    let mut eve = other(machine.chat("eve")).start();
+    create_team(&[&ann, &bob, &eve], "");
+    link(ann.launch(), &laptop);
+    let mut laptop = laptop.start();
+
+    let room = create_room(ann.launch(), "acme/deal", &["bob", "eve"]);
+    for member in [&bob, &eve] {
+        wait_line(member.launch(), "dm/ann", UPDATE_HINT);
+    }
+    ann.ask("/team remove acme eve --yes", "team_removed");
+    run(ann.launch(), &["send", &room, "swordfish"]);
+    // This note follows the decision that tells the laptop of the room.
+    run(ann.launch(), &["send", "dm/me", "a note"]);
+    wait_line(laptop.launch(), "dm/me", "a note");
+    for (released, text) in [(&mut bob, "from bob"), (&mut laptop, "from the laptop")] {
+        released.restart();
+        run(released.launch(), &["send", GENERAL, text]);
+        ann.wait_text(text);
+        assert!(!is_on_disk(released.launch(), "swordfish"));
+    }
+
+    // This build's commands, with the released node behind the socket. They must not create an open room instead.
+    let updated = machine.chat("bob");
+    for command in [&["team", "room", "acme/own", "--private"][..], &["send", "@ann,@eve", "hello"]] {
+        let refused = attempt(&updated, command);
+        assert_ne!(refused.code, Some(0), "{refused:?}");
+        assert_has(&refused.stderr.concat(), "older release");
+    }
+    let list = first_of_kind(&run(&updated, &["team"]), "teams");
+    assert_eq!(list["teams"][0]["rooms"], serde_json::json!([GENERAL]));
+
+    for (chat, name) in [(&mut bob, "bob"), (&mut laptop, "laptop"), (&mut eve, "eve")] {
+        chat.stop();
+        chat.restart_as(|_| machine.chat(name));
+    }
+    for (member, text) in [(&bob, "bob has updated"), (&laptop, "the laptop has updated")] {
+        wait_line(member.launch(), &room, "swordfish");
+        run(member.launch(), &["send", &room, text]);
+        wait_line(ann.launch(), &room, text);
+    }
+    run(ann.launch(), &["send", "dm/bob", "welcome"]);
+    bob.wait_text("welcome");
+    assert_eq!(texts(bob.launch(), "dm/ann"), ["welcome"]);
+
+    // Eve still has her invitation.
+    run(ann.launch(), &["send", &format!("dm/{}", eve.author()), "farewell"]);
+    eve.wait_text("farewell");
+    assert!(is_on_disk(bob.launch(), "swordfish"));
+    assert!(!is_on_disk(eve.launch(), "swordfish"));
+}

@@ -1,0 +1,171 @@
+//! Adding people, leaving, group messages, short names, and what is refused.
+
+use distchat_tests::{Key, PATIENCE, Terminal};
+
+use super::*;
+use crate::{
+    common::objects,
+    private::texts,
+    via::{assert_has, run_plain},
+};
+
+#[track_caller]
+fn assert_refused(launch: &Launch, command: &[&str], why: &str) {
+    assert_has(&run_plain(launch, command, "", 2), why);
+}
+
+fn leave(chat: &Chat, room: &str) {
+    chat.send(&format!("/leave {room}"));
+    wait_described(chat, room, |described| described["left"] == true);
+}
+
+/// Starts a command as a person does in a shell.
+fn type_command(launch: &Launch, command: &[&str]) -> Terminal {
+    Terminal::start_typed(launch.clone().plain().options(command), (300, 40))
+}
+
+#[test]
+#[ignore = "slow"]
+fn adding_survives_a_kill_and_leaving_lasts_until_one_is_added_again() {
+    let [mut ann, mut bob, cyd] = team_on(&Machine::loopback(), ["ann", "bob", "cyd"]);
+    let room = create_room(ann.launch(), "acme/deal", &["cyd"]);
+    post(ann.launch(), &room, "before he came");
+    wait_members(&cyd, &room, &[&ann, &cyd]);
+    bob.stop();
+    ann.send(&format!("/join {room}"));
+    ann.ask("/invite bob", "invitation_sent");
+    ann.kill9();
+    ann.restart();
+    bob.restart();
+    wait_line(bob.launch(), &room, "before he came");
+    cyd.wait_for("the news", PATIENCE, |event| event["change"]["message"] == "ann added bob to the private room deal");
+    wait_members(&bob, &room, &[&ann, &bob, &cyd]);
+
+    // The first invitation is still in his history, and must not let him in again.
+    leave(&bob, &room);
+    bob.restart();
+    post(ann.launch(), &room, "while he was out");
+    assert_reachable(ann.launch(), &bob);
+    assert_withheld(cyd.launch(), bob.launch(), "while he was out");
+    wait_described(&bob, &room, |described| described["left"] == true);
+    // Their conversation shows only the last message, and not the text for release 0.6.
+    assert_eq!(texts(bob.launch(), "dm/ann").len(), 1);
+
+    run(cyd.launch(), &["invite", &room, "bob"]);
+    wait_described(&bob, &room, |described| described["left"] == false);
+    wait_line(bob.launch(), &room, "while he was out");
+}
+
+#[test]
+#[ignore = "slow"]
+fn group_message_is_used_again_and_keeps_its_members() {
+    let [ann, bob, cyd, dan] = team_on(&Machine::loopback(), ["ann", "bob", "cyd", "dan"]);
+    let group = room_in(&run(ann.launch(), &["send", "@bob,@cyd", "lunch for three?"]));
+    for member in [&bob, &cyd] {
+        wait_members(member, &group, &[&ann, &bob, &cyd]);
+    }
+    assert_eq!(bob.ask("/team", "teams")["teams"][0]["titles"][&group], "ann, cyd");
+    bob.send("/msg cyd,ann at noon");
+    post(cyd.launch(), "@ann,@bob", "at one");
+    for text in ["at noon", "at one"] {
+        wait_line(ann.launch(), &group, text);
+    }
+
+    assert_refused(bob.launch(), &["invite", &group, "dan"], "stay the same");
+    assert_refused(bob.launch(), &["remove", &group, "cyd", "--yes"], "stay the same");
+    assert_refused(bob.launch(), &["send", "@ann,@bob", "only two"], "at least two others");
+    let larger = room_in(&run(ann.launch(), &["send", "@bob,@cyd,@dan", "lunch for four?"]));
+    assert_ne!(larger, group);
+    wait_line(dan.launch(), &larger, "lunch for four?");
+    assert_never_learned(ann.launch(), dan.launch(), &group, "lunch for three?");
+
+    ann.send("/msg bob cyd is late");
+    wait_line(bob.launch(), "dm/ann", "cyd is late");
+    assert_reachable(ann.launch(), &cyd);
+    assert_withheld(bob.launch(), cyd.launch(), "is late");
+}
+
+#[test]
+#[ignore = "slow"]
+fn new_room_without_a_member_begins_empty_and_the_old_one_stays() {
+    let [ann, bob, cyd] = team_on(&Machine::loopback(), ["ann", "bob", "cyd"]);
+    let old = room_in(&run(ann.launch(), &["team", "room", "acme/deal", "--private", "--keep", "30d"]));
+    run(ann.launch(), &["invite", &old, "bob", "cyd"]);
+    post(ann.launch(), &old, "for all three");
+
+    let removal = attempt(ann.launch(), &["remove", &old, "cyd", "--yes"]);
+    assert_has(&removal.stderr.concat(), "cyd can still read");
+    let new = room_in(&objects(&removal));
+    assert_ne!(new, old);
+    post(ann.launch(), &new, "for the two of us");
+    wait_line(bob.launch(), &new, "for the two of us");
+    assert_eq!(texts(bob.launch(), &new), ["for the two of us"]);
+    wait_members(&bob, &new, &[&ann, &bob]);
+    let name = full_name(ann.launch(), &new);
+    assert_eq!(name.label(), "deal");
+    assert_eq!(name.lifetime(), Some("30d".parse().unwrap()));
+    assert_refused(ann.launch(), &["history", "acme/deal"], "give the whole name");
+
+    post(ann.launch(), &old, "still for three");
+    wait_line(cyd.launch(), &old, "still for three");
+    assert_never_learned(ann.launch(), cyd.launch(), &new, "for the two of us");
+}
+
+#[test]
+#[ignore = "slow"]
+fn neither_a_refused_command_nor_a_short_name_gives_the_room_away() {
+    let [ann, bob, dan] = team_on(&Machine::loopback(), ["ann", "bob", "dan"]);
+    let ann = ann.launch();
+    let room = create_room(ann, "acme/deal", &[]);
+    run(ann, &["invite", "acme/deal", "bob"]);
+    assert_refused(ann, &["send", "acme/deal", "from a script"], &room);
+    assert_eq!(type_command(ann, &["send", "acme/deal", "from a person"]).wait_exit(), Some(0));
+    wait_line(bob.launch(), "acme/deal", "from a person");
+
+    assert_refused(ann, &["invite", &room], "names of the colleagues");
+    assert_refused(ann, &["move", &room, "other", "--yes"], "cannot be moved");
+    assert_refused(ann, &["via", &room, "off"], "team via");
+    assert_refused(ann, &["team", "archive", &room], "cannot be archived");
+    assert_refused(ann, &["team", "room", "acme/all", "--from", &room, "--yes"], "its history stays there");
+    assert_refused(ann, &["team", "create", "other", "--from", &room, "--yes"], "its history stays there");
+    assert_refused(ann, &["team", "room", "acme/deal", "--private"], "already have");
+    assert_refused(ann, &["team", "room", "acme/dm-group", "--private"], "reserved");
+    assert_has(&run_plain(ann, &["invite", &room, "dan", "nobody"], "", 8), "nobody was added");
+
+    // Dan cannot know that the name is in use.
+    assert_eq!(dan.ask("/team room acme/deal", "joined")["room"], "acme/deal");
+    dan.say("an open deal");
+    wait_line(ann, "acme/deal", "an open deal");
+    let mut terminal = type_command(ann, &["send", "acme/deal", "by mistake"]);
+    terminal.wait_text("post for the whole team?");
+    terminal.type_text("n");
+    terminal.key(Key::Enter);
+    terminal.wait_exit();
+    assert_has(&run_plain(ann, &["send", "acme/deal", "with a warning"], "", 0), "the whole team can read");
+    wait_line(dan.launch(), "acme/deal", "with a warning");
+
+    assert_eq!(texts(ann, "acme/deal"), ["an open deal", "with a warning"]);
+    assert_eq!(texts(ann, &room), ["from a person"]);
+    assert_never_learned(ann, dan.launch(), &room, "from a person");
+}
+
+#[test]
+#[ignore = "slow"]
+fn room_beyond_the_limit_is_refused_and_an_invitation_waits_for_a_place() {
+    let [ann, bob] = team_on(&Machine::loopback(), ["ann", "bob"]);
+    let first = create_room(bob.launch(), "acme/first", &[]);
+    for number in 2..=200 {
+        bob.ask(&format!("/team room acme/own{number} --private"), "joined");
+    }
+    assert_refused(bob.launch(), &["team", "room", "acme/more", "--private"], "200 private rooms");
+
+    let room = create_room(ann.launch(), "acme/deal", &["bob"]);
+    post(ann.launch(), &room, "worth the wait");
+    ask_until(&bob, "/contacts", "contacts", |list| {
+        list["invitations"][0]["obstacle"].as_str().is_some_and(|why| why.contains("200 private rooms"))
+    });
+    assert_withheld(ann.launch(), bob.launch(), "worth the wait");
+
+    leave(&bob, &first);
+    wait_line(bob.launch(), &room, "worth the wait");
+}
