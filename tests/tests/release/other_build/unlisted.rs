@@ -62,7 +62,7 @@ fn released_member_and_device_have_the_room_after_updating() {
 
     for (chat, name) in [(&mut bob, "bob"), (&mut laptop, "laptop"), (&mut eve, "eve")] {
         chat.stop();
-        chat.restart_as(|_| machine.chat(name));
+        *chat = machine.chat(name).start();
     }
     for (member, text) in [(&bob, "bob has updated"), (&laptop, "the laptop has updated")] {
         wait_line(member.launch(), &room, "swordfish");
