@@ -24,6 +24,14 @@ pub(super) enum Bug {
     ServesImport,
     /// A restored profile hands its team over without having heard from a member.
     RetiresUnheard,
+    /// The whole team is invited to a new unlisted room.
+    InvitesTeam,
+    /// A retirement is copied into the roster from an unlisted room.
+    CopiesAnyRetirement,
+    /// Somebody who was removed from the team can be added to an unlisted room.
+    AddsRemoved,
+    /// The user's other devices are not told of an unlisted room.
+    WithholdsRoom,
 }
 
 #[cfg(test)]

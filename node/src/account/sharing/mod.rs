@@ -61,7 +61,7 @@ fn values(account: &Account) -> Values {
 fn add_values(entry: &RoomEntry, values: &mut Values) {
     let topic = entry.topic();
     // Both fields only grow, so release 0.6, which drops them, cannot take them back.
-    if entry.name.is_unlisted {
+    if entry.name.is_unlisted && !Bug::WithholdsRoom.is_planted() {
         values.push((Field::Room(topic), Value::Name(entry.name.secret())));
         values.extend(entry.dismissed.iter().map(|id| (Field::Dismissed(topic, Topic(*id)), Value::Set)));
     }
@@ -216,6 +216,7 @@ fn is_settled_by(ledger: &Ledger, field: &Field) -> bool {
             ledger.get(&Field::Contact(*author)) == Some(&Value::Number(ACCEPTED))
         }
         Field::Relay(room) | Field::Answered(room) | Field::Member(room) => ledger.has(&Field::Alias(*room)),
+        Field::Left(room) => ledger.has(field) || ledger.has(&Field::Room(*room)),
         _ => ledger.has(field),
     }
 }

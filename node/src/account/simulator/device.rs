@@ -35,14 +35,14 @@ pub(super) enum SimBody {
 }
 
 /// Stands in for the key agreement.
-struct KeysOf(AuthorId);
+pub(super) struct KeysOf(pub(super) AuthorId);
 
 impl Keys for KeysOf {
     fn conversation_with(&self, other: AuthorId) -> Option<SecretName> {
         let pair = [self.0.min(other), self.0.max(other)];
         let label = private::CONVERSATION.parse().ok()?;
         // The first bytes of the two keys alternate. They tell all simulated people apart.
-        let secret = std::array::from_fn(|index| pair[index % 2].0[0]);
+        let secret = std::array::from_fn(|index| pair[index % 2].0[index / 2]);
         private::name(&label, &secret).map(Into::into)
     }
 

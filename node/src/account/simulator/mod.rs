@@ -50,17 +50,22 @@ type Run = fn(u64) -> RunReport;
 
 #[test]
 fn invariants_hold() {
-    run_seeds(World::run);
+    run_seeds(World::run, DEFAULT_SEEDS);
 }
 
 #[test]
 fn invariants_of_teams_hold() {
-    run_seeds(teams::run);
+    run_seeds(teams::run, DEFAULT_SEEDS);
+}
+
+#[test]
+fn invariants_of_unlisted_rooms_hold() {
+    run_seeds(teams::unlisted::run, teams::unlisted::SEEDS);
 }
 
 #[test]
 fn retiring_from_an_old_backup_undoes_nothing() {
-    run_seeds(teams::retiring::run);
+    run_seeds(teams::retiring::run, DEFAULT_SEEDS);
     catch(teams::retiring::run, &[(Bug::RetiresUnheard, "changes are undone")]);
 }
 
@@ -72,13 +77,13 @@ fn all_devices_of_the_removed_know_it() {
     }
 }
 
-fn run_seeds(run: Run) {
+fn run_seeds(run: Run, default_seeds: u64) {
     if let Some(seed) = variable("DISTCHAT_SEED") {
         let RunReport { result, trace } = run(seed);
         eprintln!("{}", trace.join("\n"));
         return result.unwrap();
     }
-    let seeds = variable("DISTCHAT_SEEDS").unwrap_or(DEFAULT_SEEDS);
+    let seeds = variable("DISTCHAT_SEEDS").unwrap_or(default_seeds);
     let started = Instant::now();
     let threads = thread::available_parallelism().map_or(1, usize::from);
     let failure = |seed| run(seed).result.err().map(|stop| format!("DISTCHAT_SEED={seed}: {stop:?}"));
@@ -106,6 +111,7 @@ fn rare_seeds_hold() {
 fn seeds_replay_exactly() {
     assert_eq!(World::run(1), World::run(1));
     assert_eq!(teams::run(1), teams::run(1));
+    assert_eq!(teams::unlisted::run(1), teams::unlisted::run(1));
     assert_ne!(World::run(1), World::run(2));
 }
 
@@ -130,6 +136,20 @@ fn planted_bugs_of_teams_are_caught() {
     catch(teams::run, &bugs.map(|bug| (bug, "after their removal")));
 }
 
+#[test]
+fn planted_bugs_of_unlisted_rooms_are_caught() {
+    catch(
+        teams::unlisted::run,
+        &[
+            (Bug::InvitesTeam, "learns a room from a message"),
+            (Bug::CopiesAnyRetirement, "learns a room from a roster"),
+            (Bug::KeepsKey, "in an unlisted room after their removal"),
+            (Bug::AddsRemoved, "outside an unlisted room after their removal"),
+            (Bug::WithholdsRoom, "lacks the room"),
+        ],
+    );
+}
+
 fn catch(run: Run, bugs: &[(Bug, &str)]) {
     for &(bug, expected) in bugs {
         PLANTED.set(Some(bug));
@@ -137,6 +157,7 @@ fn catch(run: Run, bugs: &[(Bug, &str)]) {
             |seed: &u64| matches!(run(*seed).result, Err(Stop::Violation(violation)) if violation.contains(expected));
         let seed = (0..DEFAULT_SEEDS).find(is_caught).unwrap_or_else(|| panic!("{bug:?} was not caught"));
         PLANTED.set(None);
+        eprintln!("{bug:?} is caught by DISTCHAT_SEED={seed}");
         assert_eq!(run(seed).result, Ok(()), "DISTCHAT_SEED={seed} fails without {bug:?}, too");
     }
 }

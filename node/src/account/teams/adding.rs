@@ -14,6 +14,7 @@ use crate::{
         invitations, members,
         names::SecretName,
         observed::{Invite, Observed, ObservedMessage},
+        planted::Bug,
         rooms::{Membership, RoomEntry},
     },
     model::{error::RoomError, private::PrivateError, team::TeamError},
@@ -41,6 +42,9 @@ pub(super) fn create(
             open_conversation(step, &room, author, observed)?;
             others.push(author);
         }
+    }
+    if Bug::InvitesTeam.is_planted() {
+        others = team_of(&step.account, &room)?.team().members.keys().copied().collect();
     }
     enter(step, &room, observed)?;
     let mut everybody = vec![me];
@@ -95,7 +99,7 @@ fn open_conversation(
     if observed.is_retired(with) {
         return Err(PrivateError::Retired(with));
     }
-    if team_of(&step.account, room)?.team().role(with).is_none() {
+    if team_of(&step.account, room)?.team().role(with).is_none() && !Bug::AddsRemoved.is_planted() {
         let name = observed.people.person(with).nick.unwrap_or_else(|| with.short());
         return Err(TeamError::NoMember(name).into());
     }
@@ -111,7 +115,7 @@ pub(in crate::account) fn may_be_added(
     author: AuthorId,
 ) -> bool {
     let is_colleague = account.teams.shared_with(account.me, author).any(|record| Some(record.id()) == room.team);
-    is_colleague && members::may_be_invited(account, observed, author)
+    (is_colleague || Bug::AddsRemoved.is_planted()) && members::may_be_invited(account, observed, author)
 }
 
 /// What becomes of an invitation to an unlisted room.

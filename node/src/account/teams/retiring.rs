@@ -1,11 +1,11 @@
-//! Decides whether a retired key may leave a team yet.
+//! Decides whether a retired key may leave a team yet, and which retirements may enter the roster.
 //!
 //! A leave or a handover voids all entries of that key that are not its ancestors. So whoever may lack
 //! some of an admin's must first get the roster from the relay, or from *witnesses*: members who have nothing to add to it.
 
 use std::collections::BTreeSet;
 
-use distchat_crdt::AuthorId;
+use distchat_crdt::{AuthorId, RoomName};
 
 use super::{TeamRecord, greetings, has_admin_rights};
 use crate::{
@@ -29,6 +29,13 @@ pub(crate) enum Verdict {
     OneWitness(AuthorId),
     /// The key may leave.
     Current,
+}
+
+/// Whether a retirement that was posted in this room may enter the roster. A message contains its room's id, which gives
+/// access to the room, so the room must be public or listed.
+pub(crate) fn may_be_copied_from(record: &TeamRecord, room: &RoomName) -> bool {
+    let is_listed = record.team().rooms.iter().any(|listed| listed.name == *room);
+    room.is_public() || is_listed || Bug::CopiesAnyRetirement.is_planted()
 }
 
 /// Whether a greeting that the record has taken makes its sender a witness. Whoever knows of their own removal is none.

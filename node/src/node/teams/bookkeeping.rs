@@ -17,7 +17,7 @@ use super::{links::Links, tips::TipReader};
 use crate::{
     account::{
         Account, AccountInput,
-        teams::{TeamInput, TeamRecord},
+        teams::{TeamInput, TeamRecord, retiring},
     },
     model::error::RoomError,
     node::{account_file::AccountFile, wiring::Wiring},
@@ -120,13 +120,11 @@ impl Bookkeeper {
         Ok(())
     }
 
-    /// Finds a valid retirement that was posted in a public room, or in one that the roster lists. Any other must stay
-    /// out of the roster: a message contains its room's id, which gives access to the room.
+    /// Finds a valid retirement that gives no room away.
     async fn harmless_retirement(&self, team: &TeamRecord, author: AuthorId) -> Result<Option<Message>, RoomError> {
         let mut harmless_rooms = Vec::new();
         for (name, _) in self.store.rooms().await? {
-            let is_listed = team.team().rooms.iter().any(|room| room.name == name);
-            if name.is_public() || is_listed {
+            if retiring::may_be_copied_from(team, &name) {
                 harmless_rooms.push(RoomId::of(&name));
             }
         }

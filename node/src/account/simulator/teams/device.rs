@@ -6,12 +6,12 @@ use std::{
 };
 
 use distchat_crdt::{
-    AuthorId, Keypair, Signer,
+    AuthorId, Keypair, Signer, Topic,
     team::{EntryId, MailboxKey, TeamId},
 };
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
-use super::super::{Stop, network::RETENTION_MS, require};
+use super::super::{Stop, device::KeysOf, network::RETENTION_MS, require};
 use crate::{
     account::{
         Account, AccountInput, Context,
@@ -20,7 +20,7 @@ use crate::{
             mail::{self, MailInput},
         },
     },
-    model::team::greeting::Greeting,
+    model::{private::PrivateError, team::greeting::Greeting},
 };
 
 const MAILBOX_ID: u64 = 1;
@@ -38,10 +38,12 @@ pub(super) type Lines = BTreeMap<usize, Line>;
 #[derive(Clone)]
 pub(super) struct TeamDevice {
     pub(super) team: TeamId,
-    key: Keypair,
+    pub(super) key: Keypair,
     pub(super) account: Account,
     pub(super) lines: Lines,
     pub(super) outbox: BTreeSet<usize>,
+    /// The greetings that it has got, and the parcels that it has opened.
+    pub(super) received: Vec<Greeting>,
     /// Whether it cheats once its user is out: it goes on fetching mail, and confirms any epoch to get lines.
     pub(super) ignores_own_removal: bool,
     pub(super) now_ms: u64,
@@ -51,13 +53,17 @@ pub(super) struct TeamDevice {
 
 impl TeamDevice {
     pub(super) fn new(person: u8, team: TeamId) -> Self {
-        let key = Keypair::from_seed([person; 32]);
+        Self::with_key(Keypair::from_seed([person; 32]), team)
+    }
+
+    pub(super) fn with_key(key: Keypair, team: TeamId) -> Self {
         Self {
             team,
             account: Account::new(key.author()),
             key,
             lines: Lines::new(),
             outbox: BTreeSet::new(),
+            received: Vec::new(),
             ignores_own_removal: false,
             now_ms: 0,
             writes_until_crash: None,
@@ -72,20 +78,41 @@ impl TeamDevice {
         self.account.teams.get(self.team)
     }
 
+    /// Who has left or was removed as far as this device knows, and by which entry.
+    pub(super) fn known_removals(&self) -> Vec<(AuthorId, EntryId)> {
+        let Some(record) = self.record() else { return Vec::new() };
+        record.team().log.iter().filter_map(|entry| Some((entry.excludes()?, entry.id()))).collect()
+    }
+
     /// Returns whether the input was taken.
     pub(super) fn commit(&mut self, input: AccountInput) -> Result<bool, Stop> {
+        Ok(self.try_commit(input)?.is_ok())
+    }
+
+    /// Returns the room that the input has added or entered, or the refusal.
+    pub(super) fn try_commit(&mut self, input: AccountInput) -> Result<Result<Option<Topic>, PrivateError>, Stop> {
         self.now_ms += 1;
         let mut rng = StdRng::seed_from_u64(self.now_ms << 8 | u64::from(self.me().0[0]));
+        let keys = KeysOf(self.me());
         let context =
-            Context { now_ms: self.now_ms, entropy: &mut || rng.random(), keys: None, signer: Some(&self.key) };
-        let Ok(change) = self.account.handle(input, context) else { return Ok(false) };
+            Context { now_ms: self.now_ms, entropy: &mut || rng.random(), keys: Some(&keys), signer: Some(&self.key) };
+        let change = match self.account.handle(input, context) {
+            Ok(change) => change,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
         if change.account != self.account {
-            if let Some(left) = &mut self.writes_until_crash {
-                *left = left.checked_sub(1).ok_or(Stop::Crash)?;
-            }
+            self.count_write()?;
             self.account = change.account;
         }
-        Ok(true)
+        Ok(Ok(change.room))
+    }
+
+    /// Counts a write to the disk, or crashes before it.
+    pub(super) fn count_write(&mut self) -> Result<(), Stop> {
+        if let Some(left) = &mut self.writes_until_crash {
+            *left = left.checked_sub(1).ok_or(Stop::Crash)?;
+        }
+        Ok(())
     }
 
     pub(super) fn take(&mut self, input: TeamInput) -> Result<bool, Stop> {
@@ -106,6 +133,7 @@ impl TeamDevice {
         greeting: &Greeting,
         sent: Option<&Greeting>,
     ) -> Result<Greeting, Stop> {
+        self.received.push(greeting.clone());
         self.take(TeamInput::of(from, greeting, sent))?;
         Ok(greetings::compose(self.record().unwrap(), self.me(), from, Some(greeting), self.now_ms))
     }
@@ -187,7 +215,8 @@ impl TeamMailbox {
         };
         let new = self.parcels.iter().skip(record.mail.position(MAILBOX_ID) as usize);
         let readable = new.filter(|parcel| now_ms < parcel.at_ms + RETENTION_MS && parcel.readers.contains(&me));
-        let parcels = readable.map(|parcel| (parcel.from, parcel.greeting.clone())).collect();
+        let parcels: Vec<_> = readable.map(|parcel| (parcel.from, parcel.greeting.clone())).collect();
+        device.received.extend(parcels.iter().map(|(_, greeting)| greeting.clone()));
         device.take(TeamInput::Mail(MailInput::Fetched {
             mailbox: MAILBOX_ID,
             position: self.parcels.len() as u64,

@@ -6,6 +6,7 @@
 mod cases;
 mod device;
 pub(super) mod retiring;
+pub(super) mod unlisted;
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -224,8 +225,7 @@ impl World {
             UserAction::Write
                 if device.account.rooms.get(room).is_some() && rooms::refusal(&device.account, room).is_none() =>
             {
-                let known_removals =
-                    record.team().log.iter().filter_map(|entry| Some((entry.excludes()?, entry.id()))).collect();
+                let known_removals = device.known_removals();
                 let step_number = self.trace.len();
                 device.lines.insert(step_number, Line { author: me, known_removals });
                 device.outbox.insert(step_number);
