@@ -1,4 +1,4 @@
-//! Two people follow the guide on a virtual LAN, and type its commands into terminals as they stand there.
+//! Three people follow the guide on a virtual LAN, and type its commands into terminals as they stand there.
 
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 
@@ -18,7 +18,11 @@ fn block(page: &str, index: usize) -> String {
 
 /// Returns all commands with which a page begins, so that a new one cannot stay untested.
 fn commands<const N: usize>(page: &str) -> [String; N] {
-    let lines: Vec<String> = block(page, 0).lines().map(str::to_owned).collect();
+    commands_of_block(page, 0)
+}
+
+fn commands_of_block<const N: usize>(page: &str, index: usize) -> [String; N] {
+    let lines: Vec<String> = block(page, index).lines().map(str::to_owned).collect();
     lines.try_into().expect(page)
 }
 
@@ -105,8 +109,9 @@ fn first_commands_of_each_page_work() {
     if !skip::program_or_skip("curl", "curl") {
         return;
     }
-    let Some(lan) = skip::lan_or_skip(4) else { return };
-    let [ana, bo, laptop, server] = [(0, "ana"), (1, "bo"), (2, "ana"), (3, "admin")].map(|(host, user)| {
+    let Some(lan) = skip::lan_or_skip(5) else { return };
+    let users = [(0, "ana"), (1, "bo"), (2, "ana"), (3, "admin"), (4, "cy")];
+    let [ana, bo, laptop, server, cy] = users.map(|(host, user)| {
         lan.names(host, &format!("{} relay.example.org", lan.address(3)));
         Computer::new(lan.host(host), user)
     });
@@ -114,19 +119,22 @@ fn first_commands_of_each_page_work() {
     let [open, chat] = commands("chat.md");
     ana.run(&open);
     ana.opens_page();
-    let _chats = [(&ana, "ana"), (&bo, "bo")]
+    let _chats = [(&ana, "ana"), (&bo, "bo"), (&cy, "cy")]
         .map(|(computer, name)| answer(computer.start(&chat), &format!("you will appear as {name}"), "hi"));
     ana.gets("general", "<bo> hi");
+    ana.gets("general", "<cy> hi");
     bo.gets("general", "<ana> hi");
 
     let [create, room, invite, accept, send] = commands("teams.md");
     ana.run(&create);
     ana.run(&room);
-    let accepting = bo.start(&accept);
-    let invitation = copy(&ana.run(&invite), "acme~", 40);
-    succeeds(answer(accepting, "invitation", &invitation));
-    bo.run(&send);
-    ana.gets("acme/dev", "<bo> hello");
+    for (newcomer, name) in [(&bo, "bo"), (&cy, "cy")] {
+        let accepting = newcomer.start(&accept);
+        let invitation = copy(&ana.run(&invite), "acme~", 40);
+        succeeds(answer(accepting, "invitation", &invitation));
+        newcomer.run(&send);
+        ana.gets("acme/dev", &format!("<{name}> hello"));
+    }
 
     let [relay, via] = commands("relay.md");
     let relay = server.start(&relay);
@@ -147,11 +155,15 @@ fn first_commands_of_each_page_work() {
         bo.has("acme/general", "<bot>")
     });
 
-    let [direct, private, invite, accept] = commands("private.md");
-    for command in [direct, private, invite] {
+    for command in commands::<5>("private.md") {
         ana.run(&command);
     }
     bo.gets("dm/ana", "lunch at noon?");
+    cy.gets("@ana,@bo", "coffee at three?");
+    bo.gets("acme/deal", "our offer");
+    let [private, invite, accept] = commands_of_block("private.md", 1);
+    ana.run(&private);
+    ana.run(&invite);
     eventually("Bo is invited", || bo.run("distchat contacts").screen().contains("party"));
     bo.run(&accept).wait_text("p/party");
 
