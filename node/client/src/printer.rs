@@ -7,6 +7,7 @@ use super::report::{OutputLine, Report};
 use super::text::{TextView, Wording};
 use crate::stdio::diagnostics::Diagnostics;
 use crate::stdio::output::SessionOutput;
+use crate::team::rooms::TeamRooms;
 
 /// How reports are formatted.
 pub enum OutputFormat {
@@ -34,6 +35,21 @@ impl Printer {
     /// Writes data to `stdout`, and notices to `diagnostics`.
     pub fn to(stdout: SessionOutput, format: OutputFormat, diagnostics: Diagnostics) -> Self {
         Self { stdout, format, diagnostics }
+    }
+
+    /// See [`TextView::set_teams`].
+    pub fn set_teams(&mut self, teams: TeamRooms) {
+        if let OutputFormat::Text(view) = &mut self.format {
+            view.set_teams(teams);
+        }
+    }
+
+    /// Names private rooms as [`Printer::say`] does, in a text that is printed elsewhere.
+    pub fn with_titles(&self, text: &str) -> String {
+        match &self.format {
+            OutputFormat::Text(view) => view.with_titles(text),
+            OutputFormat::Json { .. } => text.to_owned(),
+        }
     }
 
     /// Tells the user something.

@@ -6,6 +6,7 @@ use std::ops::Range;
 use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError};
 
 use super::rpc::{Client, Problem, Room};
+use super::team::lookup;
 use super::units::Moment;
 
 /// How many messages are found at once.
@@ -140,15 +141,10 @@ async fn private_rooms_called(node: &Client, typed: &RoomName) -> Result<Vec<Roo
     if !node.capabilities().private_team_rooms {
         return Ok(rooms);
     }
-    let typed = typed.as_str().trim_start_matches('#');
+    let Ok(name) = RoomName::parse_local(typed.as_str().trim_start_matches('#')) else { return Ok(rooms) };
     for team in node.teams().await? {
-        let prefix = format!("{}/", team.name);
-        let name = typed.strip_prefix(&prefix).unwrap_or(typed);
-        for private in team.private_rooms {
-            let has_title = team.titles.get(&private.room).is_some_and(|title| title.to_lowercase() == name);
-            if has_title || private.label == name {
-                rooms.push(private.room);
-            }
+        if name.is_public() || name.team() == Some(team.name.as_str()) {
+            rooms.extend(lookup::fitting(&team, &name).into_iter().map(|private| private.room.clone()));
         }
     }
     Ok(rooms)

@@ -93,7 +93,7 @@ pub const COMMANDS: &[Slash] = &[
         }))
     }),
     slash("/msg WHO [TEXT]", "write to one person, to several (bo,cy), or to `me`", |arg| {
-        let (who, text) = arg.required("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
+        let (who, text) = split_addressee(arg.required("a name or a key")?);
         let to = RoomName::direct(who).map_err(|error| error.to_string())?;
         let text = text.trim_start().to_owned();
         if text.is_empty() {
@@ -322,6 +322,15 @@ fn option_words(text: &str) -> Vec<&str> {
 /// Whether a word is this option, with or without hyphens. Phones turn two hyphens into a dash.
 fn is_option(word: &str, name: &str) -> bool {
     word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case(name)
+}
+
+/// Divides the argument of `/msg` after its first word. A list that is too long for one name is read like `bo, cy,di`.
+fn split_addressee(argument: &str) -> (&str, &str) {
+    let (who, text) = argument.split_once(char::is_whitespace).unwrap_or((argument, ""));
+    match who.find(',') {
+        Some(comma) if RoomName::direct(who).is_err() => argument.split_at(comma + 1),
+        _ => (who, text),
+    }
 }
 
 /// Takes `--via ADDRESS` out of a text.

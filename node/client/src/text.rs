@@ -26,6 +26,7 @@ use super::rpc::VerifiedRoom;
 use super::slash::COMMANDS;
 use crate::escape::visible;
 use crate::policy::{CHAT_PREFIX, SHELL_PREFIX};
+use crate::team::rooms::TeamRooms;
 
 /// How many authors' nicks are remembered for the notices.
 const MAX_NICKS: usize = 4096;
@@ -51,6 +52,8 @@ pub struct TextView {
     missing: HashMap<RoomName, u64>,
     /// The earlier room in which the last line of a history was written.
     earlier: Option<RoomName>,
+    /// `None` for a script, which needs the local names of private rooms.
+    teams: Option<TeamRooms>,
 }
 
 impl TextView {
@@ -67,12 +70,36 @@ impl TextView {
             shown: RecentlyShown::default(),
             missing: HashMap::new(),
             earlier: None,
+            teams: None,
         }
     }
 
     /// Makes hints name the program's commands instead of the chat's.
     pub(crate) fn outside_chat(self) -> Self {
         Self { prefix: SHELL_PREFIX, ..self }
+    }
+
+    /// Lets the teams' private rooms go by their titles from now on, except in a pipe.
+    pub fn set_teams(&mut self, teams: TeamRooms) {
+        if self.wording == Wording::Plain {
+            self.teams = Some(teams);
+        }
+    }
+
+    /// See [`TeamRooms::with_titles`].
+    pub(crate) fn with_titles(&self, text: &str) -> String {
+        match &self.teams {
+            Some(teams) => teams.with_titles(text),
+            None => text.to_owned(),
+        }
+    }
+
+    /// Returns what the reader calls a room. Not yet escaped.
+    fn place<'a>(&'a self, room: &'a RoomName) -> &'a str {
+        match &self.teams {
+            Some(teams) if teams.is_unlisted(room) => teams.shown(room),
+            _ => room.as_str(),
+        }
     }
 
     /// Whether [`TextView::tick`] has something to do.
@@ -93,6 +120,29 @@ impl TextView {
 
     /// Formats a report.
     pub fn render(&mut self, report: &Report) -> Vec<OutputLine> {
+        let mut lines = self.format(report);
+        // Where a line has a user's text, `place` has named its room.
+        let notices_have_users_text = matches!(report, Report::Revised { .. } | Report::Event(Event::Topic { .. }));
+        let rows_are_about_rooms = matches!(
+            report,
+            Report::Usage(_)
+                | Report::Peers { .. }
+                | Report::Fingerprint { .. }
+                | Report::Judged(_)
+                | Report::Imported { .. }
+                | Report::Hook(_)
+        );
+        for line in &mut lines {
+            match line {
+                OutputLine::Notice(text) if !notices_have_users_text => *text = self.with_titles(text),
+                OutputLine::Data(text) if rows_are_about_rooms => *text = self.with_titles(text),
+                _ => {}
+            }
+        }
+        lines
+    }
+
+    fn format(&mut self, report: &Report) -> Vec<OutputLine> {
         let mut lines = Vec::new();
         match report {
             Report::Ready { author, peer_id, name, listen } => {
@@ -107,6 +157,7 @@ impl TextView {
                 lines.push(OutputLine::Data(self.dated(line)));
             }
             Report::Revised { room, revision } if is_recent(revision.key) => {
+                let room = self.place(room);
                 let who = self.who(revision.author);
                 let time = self.clock.time(revision.to.time.millis());
                 if revision.deleted {
@@ -121,7 +172,7 @@ impl TextView {
             Report::Hook(hook) => lines.extend(with_notice(hook.text())),
             Report::Usage(rooms) => lines.extend(usage::rows(rooms, self.wording).into_iter().map(OutputLine::Data)),
             Report::Device(device) => lines.extend(with_notice(device.text(self.prefix, &self.clock))),
-            Report::Team(team) => lines.extend(with_notice(team.text(self.prefix, &self.clock))),
+            Report::Team(team) => lines.extend(with_notice(team.text(self.prefix, &self.clock, self.wording))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => {
@@ -243,7 +294,7 @@ impl TextView {
                 }
             }
             Report::Switched(info) => {
-                lines.push(notice(&format!("what you type now goes to {}", info.name)));
+                lines.push(notice(&format!("what you type now goes to {}", self.place(&info.name))));
             }
             Report::Gone => lines.push(notice("the other distchat on this computer has stopped; reconnecting")),
             Report::Back => lines.push(notice("reconnected")),
@@ -287,7 +338,7 @@ impl TextView {
     fn search_hits(&self, found: &Found, lines: &mut Vec<OutputLine>) {
         // As in the transcript, the newest last.
         for hit in found.hits.iter().rev() {
-            let room = visible(hit.room.as_str());
+            let room = visible(self.place(&hit.room));
             let when = self.clock.date_time(hit.message.time.millis());
             let nick = name(&hit.message.nick);
             let key = hit.message.author.short();
@@ -341,6 +392,7 @@ impl TextView {
                 self.remember(*author, nick);
             }
             Event::Topic { room, topic } if is_recent(topic.key) => {
+                let room = self.place(room);
                 lines.push(notice(&format!("{room}: {} {}", self.who(topic.author), report::topic(topic))));
             }
             // Messages come as lines. A new name appears with the author's next message.
@@ -449,7 +501,7 @@ impl TextView {
     fn timed(&self, room: &RoomName, line: &Line) -> OutputLine {
         let time = self.clock.time(line.key.time.millis());
         let room = if self.rooms.len() > 1 || room.is_alias() {
-            format!("{} ", visible(room.as_str()))
+            format!("{} ", visible(self.place(room)))
         } else {
             String::new()
         };

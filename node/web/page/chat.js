@@ -21,7 +21,7 @@ import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
 import { isBy, senderOf, textOf } from "./sender.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
-import { followTeams, isListed, loadTeams, loadTitle, siblingRoom, teamNameOf } from "./teams/list.js";
+import { followTeams, isListed, loadTeams, siblingRoom, teamNameOf } from "./teams/list.js";
 import { uniqueFirstName } from "./transcript/address.js";
 import { isFor } from "./transcript/line.js";
 import { calledName } from "./transcript/markup.js";
@@ -85,7 +85,7 @@ export class Chat {
       done: ({ room, input, thread }, output) => {
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
-        void this.#showOutput(room ?? "", typedCommand, output);
+        this.#showOutput(room ?? "", typedCommand, output);
       },
     });
     for (const id of ["to-newest", "mark-read"])
@@ -211,15 +211,14 @@ export class Chat {
   command = async (button, room = this.room) => {
     const output = await press(button, room || null, choose);
     const title = button.do === "show_invitation" ? "Invitation" : "Result";
-    if (output) await this.#showOutput(room, title, output);
+    if (output) this.#showOutput(room, title, output);
   };
 
-  /** @type {(room: string, title: string, output: Output) => Promise<void>} */
-  async #showOutput(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
+  /** @type {(room: string, title: string, output: Output) => void} */
+  #showOutput(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
     if (entered) this.open(entered);
     else if (left && room === this.room) this.open(siblingRoom(room, this.rooms) ?? "");
-    if (entered) await loadTitle(entered);
-    const texts = (advice === null ? notices : [advice, ...notices]).map(withTitles);
+    const texts = advice === null ? notices : [advice, ...notices];
     if (hits.length)
       void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));
     else if (form === "toasts") data.forEach((text) => toast(text));

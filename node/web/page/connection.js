@@ -18,8 +18,7 @@ export class Problem extends Error {
    * @param {string} message
    */
   constructor(code, message) {
-    // This code's message may list the names to type.
-    super(code === "bad-room" ? message : withTitles(message));
+    super(withTitles(message));
     this.code = code;
   }
 }

@@ -48,12 +48,18 @@ export function roomLabel(room) {
 }
 
 /**
- * Puts the titles of teams' private rooms in place of their names in a text of the program. Commands keep the names.
+ * Words a text of the program as `TeamRooms::with_titles` does: a private room goes by its title, and in a command by the
+ * name to type. From the first quotation on, the text stays as it is.
  * @type {(text: string) => string}
  */
 export function withTitles(text) {
-  const commandOrName = /`[^`]*`|[^\s`(“"]+-[0-9a-f]{6,}/g;
-  return text.replace(commandOrName, (found) => (privateRooms.has(found) ? roomLabel(found) : found));
+  return text.replace(/[^\s`(]+-[0-9a-f]{6,}/g, (name, /** @type {number} */ start) => {
+    const room = privateRooms.get(name);
+    const before = text.slice(0, start);
+    if (!room || /["“<]/.test(before)) return name;
+    const isCommand = before.split("`").length % 2 === 0 || /\/(join|restart) $/.test(before);
+    return isCommand ? room.typed : roomLabel(name);
+  });
 }
 
 /**

@@ -1,11 +1,11 @@
 //! What the owner should know or decide: the node's alerts, requests and invitations.
 
-use distchat_client::private::report::{moved_on, nick};
+use distchat_client::private::report::{destination, moved_on, nick};
 use distchat_client::private::{self, via};
 use distchat_client::question::alert;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_client::{clock, report};
-use distchat_node::{AuthorId, Invitation, Key, Page, RoomName};
+use distchat_node::{AuthorId, Key, Page, RoomName};
 use serde::Serialize;
 
 use super::Web;
@@ -96,12 +96,6 @@ operations! {
     fn inbox(&self) -> Vec<Waiting> {
         waiting(&self.web.node).await
     }
-}
-
-/// Returns what an invitation is to. Not yet escaped.
-pub(super) fn destination(invitation: &Invitation) -> &str {
-    let is_group = invitation.obstacle.is_some() && invitation.label == "dm-group";
-    if is_group { "a group message" } else { invitation.label.as_str() }
 }
 
 pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {

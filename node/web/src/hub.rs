@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
-use distchat_client::private::report::person;
+use distchat_client::private::report::{destination, person};
 use distchat_client::report::{self, Report};
 use distchat_client::rpc::{Events, Notification};
 use distchat_client::team::mentions::MentionChecks;
@@ -18,7 +18,7 @@ use serde_json::json;
 use tokio::sync::broadcast;
 
 use super::access::Audience;
-use super::alerts::{Alert, destination};
+use super::alerts::Alert;
 use super::lines::{HexKey, Line, escaped};
 use super::sidebar::About;
 use super::socket::{RoomKind, State};

@@ -231,11 +231,11 @@ fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {
     Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify, closed }
 }
 
-/// Whether a conversation has messages, but none for which it should be listed: it has only carried a team's private room.
+/// Whether the node has opened a conversation that shows nothing new, as it does to receive a team's private room.
 fn is_silent_conversation(web: &Web, info: &RoomInfo) -> bool {
     let state = web.hub.profile_state();
     let is_with_other = info.name.is_conversation() && !state.is_notes(&info.name);
-    is_with_other && info.messages > 0 && state.is_hidden(info)
+    is_with_other && state.is_hidden(info)
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

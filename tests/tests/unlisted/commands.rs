@@ -66,8 +66,11 @@ fn group_message_is_used_again_and_keeps_its_members() {
     }
     assert_eq!(bob.ask("/team", "teams")["teams"][0]["titles"][&group], "ann, cyd");
     bob.send("/msg cyd,ann at noon");
+    bob.send("/msg cyd, ann or earlier");
+    // This list is longer than the name of a room can be.
+    bob.send(&format!("/msg cyd,{} or later", ann.author()));
     post(cyd.launch(), "@ann,@bob", "at one");
-    for text in ["at noon", "at one"] {
+    for text in ["at noon", "or earlier", "or later", "at one"] {
         wait_line(ann.launch(), &group, text);
     }
 
@@ -121,6 +124,8 @@ fn neither_a_refused_command_nor_a_short_name_gives_the_room_away() {
     assert_refused(ann, &["send", "acme/deal", "from a script"], &room);
     assert_eq!(type_command(ann, &["send", "acme/deal", "from a person"]).wait_exit(), Some(0));
     wait_line(bob.launch(), "acme/deal", "from a person");
+    type_command(ann, &["team"]).wait_text("acme/deal (private: ann, bob)");
+    type_command(ann, &["search", "person"]).wait_text("acme/deal [");
 
     assert_refused(ann, &["invite", &room], "names of the colleagues");
     assert_refused(ann, &["move", &room, "other", "--yes"], "cannot be moved");

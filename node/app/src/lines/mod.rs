@@ -378,7 +378,10 @@ impl Session {
             contacts = self.requests.next_contacts() => self.say_released(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
             input = self.input.next(), if takes_input => self.handle_inputs(input),
-            teams = self.team_watcher.changed(), if is_person => self.teams = teams,
+            teams = self.team_watcher.changed(), if is_person => {
+                self.printer.set_teams(teams.clone());
+                self.teams = teams;
+            }
             report = self.notices.next(&self.node) => self.say_if_any(report),
             never = await_if_some(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !has_output => {

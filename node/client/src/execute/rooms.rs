@@ -228,12 +228,14 @@ pub(super) async fn fingerprint(run: &mut Run) -> Result<(), Problem> {
 }
 
 pub(super) async fn crash(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
-    let name = run.named_or_current(named)?;
+    let mut name = run.named_or_current(named)?;
+    lookup::expand(&run.node(), &mut name, Purpose::Reading).await?;
     run.room_named(&name)?.crash().await
 }
 
 pub(super) async fn restart(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
-    let name = run.named_or_current(named)?;
+    let mut name = run.named_or_current(named)?;
+    lookup::expand(&run.node(), &mut name, Purpose::Reading).await?;
     run.room_named(&name)?.restart().await
 }
 

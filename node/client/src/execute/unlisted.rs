@@ -65,7 +65,8 @@ async fn create_with(
     let text = if !added.is_empty() {
         format!("you are in the private room {shown}, with {}", names(&added))
     } else if run.policy().is_shell() {
-        format!("only you are in the private room {shown}; `distchat invite {room} WHO` adds colleagues")
+        let typed = lookup::name_to_type(&created.team, &created.details);
+        format!("only you are in the private room {shown}; `distchat invite {typed} WHO` adds colleagues")
     } else {
         format!("only you are in the private room {shown}; `/invite WHO` adds colleagues")
     };

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::throttle::Source;
 use crate::escape::{visible, visible_start};
+use crate::private::report::destination;
 use crate::private::secret;
 use crate::team::titles::Titles;
 use crate::text::with_bot;
@@ -59,8 +60,8 @@ impl NotifyEvent {
             Update::Invited(invitation) => {
                 let key = invitation.key;
                 let author = invitation.from.author;
-                let nick = invitation.from.nick.unwrap_or_else(|| author.short());
-                let title = visible(&format!("{nick} invites you to {}", invitation.label)).into_owned();
+                let nick = invitation.from.nick.clone().unwrap_or_else(|| author.short());
+                let title = visible(&format!("{nick} invites you to {}", destination(&invitation))).into_owned();
                 let room = invitation.via;
                 let reason = json!("invitation");
                 let text = title.clone();

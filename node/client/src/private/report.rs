@@ -167,15 +167,20 @@ impl PrivateReport {
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
                 let which = format!("{} {}", partner_name(&invitation.via), invitation.label);
-                // `accept` would take a name with a `~` for a pasted invitation, so the hint gives the id instead.
-                let which = if secret::is_meant(&which) { invitation.key.id.short() } else { which };
+                // `accept` would take a name with a `~` for a pasted invitation, and a group message has no name.
+                let needs_id = secret::is_meant(&which) || is_to_group(invitation);
+                let which = if needs_id { invitation.key.id.short() } else { which };
                 format!(
                     "{}; `{prefix}accept {which}` joins, `{prefix}decline {which}` declines",
                     invited(invitation, Wording::Plain)
                 )
             }
             Self::Declined(invitation) => {
-                format!("the invitation to {} is declined; {} is not told", invitation.label, person(&invitation.from))
+                format!(
+                    "the invitation to {} is declined; {} is not told",
+                    destination(invitation),
+                    person(&invitation.from)
+                )
             }
             Self::Request(contact) => {
                 let word = partner_name(&contact.room);
@@ -518,6 +523,16 @@ fn namesakes(contact: &Contact) -> String {
     format!("; another key goes by the same name: {}", list(contact.namesakes.iter().map(AuthorId::short)))
 }
 
+/// Only the invitation to a team's private room has an obstacle. Outside of teams, the label is not reserved.
+pub(crate) fn is_to_group(invitation: &Invitation) -> bool {
+    invitation.obstacle.is_some() && invitation.label == crate::team::private::GROUP_LABEL
+}
+
+/// Returns what an invitation is to. Not yet escaped.
+pub fn destination(invitation: &Invitation) -> &str {
+    if is_to_group(invitation) { "a group message" } else { invitation.label.as_str() }
+}
+
 fn invited(invitation: &Invitation, wording: Wording) -> String {
     let from = person(&invitation.from);
     let with = list(invitation.invited.iter().map(person));
@@ -525,6 +540,7 @@ fn invited(invitation: &Invitation, wording: Wording) -> String {
     let what = match &invitation.replaces {
         Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
+        None if is_to_group(invitation) => format!("{from} invites you to a group message"),
         None if invitation.is_team => format!("{from} invites you to the team {}", invitation.label),
         None => {
             let keeps = lifetime_clause(invitation.lifetime, wording);

@@ -172,7 +172,7 @@ async fn about_moved_room(node: &Client, line: &str, command: &Command, room: &R
 pub fn audience(room: &RoomName) -> String {
     match room.to_ref() {
         RoomRef::Public(_) => format!("{room}, which is open to this network"),
-        RoomRef::Private(_) if may_be_private(room) => "this room, which all its members can read".to_owned(),
+        RoomRef::Private(_) if may_be_private(room) => format!("{room}, which all its members can read"),
         RoomRef::Private(_) if room.team().is_some() => format!("{room}, which the whole team can read"),
         RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
         // `dm/me` has the user's notes. But an older release may have given that alias to a contact called "me", so no

@@ -63,7 +63,7 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     if let Ok(Some(invitation)) = crate::private::via::invitation::to_team(line) {
         let team = invitation.label;
         let text =
-            format!("This is an invitation to the team {team}. The first person who uses it can read all its rooms.");
+            format!("This is an invitation to the team {team}. The first person who uses it can read its open rooms.");
         let accept = Command::Private(PrivateAction::Accept(Some(line.to_owned().into())));
         return Some(Question::new("invitation", text).answer(format!("accept it, and join {team}"), accept));
     }

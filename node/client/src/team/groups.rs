@@ -29,31 +29,43 @@ impl GroupMessage {
             return Some(Self { names, text: text.to_owned() });
         }
         let first = to.label();
+        let is_list = first.ends_with(',') && !is_somebody(node, first).await;
         // What a script addresses to one person goes to that person, whatever the text is.
-        let may_go_on = is_person || (first.ends_with(',') && !is_somebody(node, first).await);
+        let may_go_on = is_person || is_list;
         // A key leaves no doubt. The answer to a question about the addressee has one.
         let is_settled = to.is_notes() || (people::is_exact(first) && !is_marked);
         if !may_go_on || is_settled {
             return None;
         }
         let guess = Self::guess(first, is_marked, text);
+        if is_list && find_colleagues(node, &split(first)).await.is_ok() {
+            // If a later name is wrong, the error is about that name.
+            return Some(guess);
+        }
         let colleagues = find_colleagues(node, &guess.names).await.ok()?;
         let is_one_name = is_somebody(node, &guess.names.join(" ")).await;
         (colleagues.len() > 1 && !is_one_name).then_some(guess)
     }
 
-    /// Takes further names from a text: those with an `@` if the first name has one, or else all its words.
+    /// Takes further names from a text: those after a comma, or those with an `@` if the first name has one, or else all
+    /// its words.
     fn guess(first: &str, is_marked: bool, text: &str) -> Self {
         let mut names = split(first);
-        if !is_marked || !text.starts_with('@') {
+        let has_commas = first.ends_with(',');
+        let has_marks = is_marked && text.starts_with('@');
+        if !has_commas && !has_marks {
             names.extend(split(text));
             return Self { names, text: String::new() };
         }
         let mut rest = text;
-        while rest.starts_with('@') {
+        loop {
             let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
             names.extend(split(word));
             rest = after.trim_start();
+            let has_more = if has_commas { word.ends_with(',') } else { rest.starts_with('@') };
+            if !has_more {
+                break;
+            }
         }
         Self { names, text: rest.to_owned() }
     }
@@ -148,10 +160,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_marked_names_are_followed_by_a_text() {
+    fn commas_and_marks_tell_names_from_the_text() {
         for (first, is_marked, typed, names, text) in [
             ("bo", true, "@cy @di lunch, @ed?", "bo @cy @di", "lunch, @ed?"),
             ("bo,", false, "cy, di", "bo cy di", ""),
+            ("bo,", false, "cy hello, di", "bo cy", "hello, di"),
+            ("bo,", true, "@cy,@di @ed is late", "bo @cy @di", "@ed is late"),
             // These words are no colleagues, so the text goes to Bo alone.
             ("bo", false, "@cy is late", "bo @cy is late", ""),
             ("bo", true, "cy is late", "bo cy is late", ""),

@@ -6,16 +6,17 @@
 use std::time::Duration;
 
 use distchat_node::{PrivateTeamRoom, RoomName, Team};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, timeout_at};
 
+use super::private::may_be_private;
 use super::report::names;
 use super::{groups, sync, titles};
-use crate::private::via::mailbox;
 use crate::rpc::{Client, Problem};
 
-const POLL: Duration = Duration::from_millis(100);
-/// How long an invitation may take to arrive from a colleague who is online. A mistyped name costs this time.
+/// How long an invitation may take to arrive from a colleague who is online.
 const INVITATION_WAIT: Duration = Duration::from_secs(8);
+/// The same for a name without digits, which is more likely a typo.
+const SHORT_NAME_WAIT: Duration = Duration::from_secs(1);
 
 /// What a room is named for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,10 +88,26 @@ pub async fn resolve_argument(
     if !is_unknown(&found) || !sync::is_reachable(&node.team(team.to_owned()).await?) {
         return found;
     }
-    mailbox::exchange_within(node, patience).await;
-    let deadline = Instant::now() + patience.min(INVITATION_WAIT);
+    Box::pin(sync::catch_up_private_rooms(node, patience)).await?;
+    let limit = if may_be_private(typed) { INVITATION_WAIT } else { SHORT_NAME_WAIT };
+    wait_for_room(node, typed, purpose, patience.min(limit)).await
+}
+
+/// Resolves a name as soon as its room has arrived. Nothing announces a conversation that a colleague is about to open.
+async fn wait_for_room(
+    node: &Client,
+    typed: &RoomName,
+    purpose: Purpose,
+    patience: Duration,
+) -> Result<RoomName, Problem> {
+    let deadline = Instant::now() + patience;
+    let mut notices = node.more_notices().await;
+    let mut found = resolve(node, typed, purpose).await;
     while is_unknown(&found) && Instant::now() < deadline {
-        sleep(POLL).await;
+        let has_node_ended = matches!(timeout_at(deadline, notices.next()).await, Ok(None));
+        if has_node_ended {
+            break;
+        }
         found = resolve(node, typed, purpose).await;
     }
     found
@@ -148,8 +165,17 @@ pub(crate) fn fitting<'a>(team: &'a Team, short_name: &RoomName) -> Vec<&'a Priv
     fitting
 }
 
+/// Returns the name that a person types for a private room. It has digits only if its title fits another room, too.
+pub fn name_to_type(team: &Team, private: &PrivateTeamRoom) -> RoomName {
+    let title = team.titles.get(&private.room).unwrap_or(&private.label);
+    let words: Vec<&str> = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let short_name = RoomName::parse_local(&format!("{}/{}", team.name, words.join("-"))).ok();
+    let is_unambiguous = |name: &RoomName| !team.rooms.contains(name) && fitting(team, name) == [private];
+    short_name.filter(is_unambiguous).unwrap_or_else(|| private.room.clone())
+}
+
 fn describe(rooms: &[&PrivateTeamRoom]) -> String {
     let described: Vec<String> =
-        rooms.iter().map(|private| format!("{} ({})", private.room, names(&private.members))).collect();
+        rooms.iter().map(|private| format!("`{}` ({})", private.room, names(&private.members))).collect();
     described.join(" or ")
 }

@@ -10,6 +10,8 @@ use crate::rpc::{Client, Problem};
 
 /// With how many hexadecimal digits the local name of a private room ends, at least.
 const NAME_DIGITS: usize = 6;
+/// The label that the node gives every group message.
+pub(crate) const GROUP_LABEL: &str = "dm-group";
 
 /// A private room or a group message, with its team.
 pub(crate) struct PrivateRoom {
@@ -60,6 +62,10 @@ pub(crate) fn may_be_private(room: &RoomName) -> bool {
     let Some((_, ending)) = room.label().rsplit_once('-') else { return false };
     let ends_in_digits = ending.len() >= NAME_DIGITS && ending.bytes().all(|byte| byte.is_ascii_hexdigit());
     room.team().is_some() && ends_in_digits
+}
+
+pub(crate) fn is_group_name(room: &RoomName) -> bool {
+    may_be_private(room) && room.label().rsplit_once('-').is_some_and(|(label, _)| label == GROUP_LABEL)
 }
 
 pub(crate) fn require_capability(node: &Client) -> Result<(), Problem> {

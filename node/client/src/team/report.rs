@@ -6,9 +6,11 @@ use distchat_node::{
 };
 use serde_json::{Value, json};
 
+use super::lookup;
 use crate::clock::{self, Clock};
 use crate::escape::visible;
 use crate::policy::SHELL_PREFIX;
+use crate::text::Wording;
 
 #[derive(Clone, Debug)]
 pub enum TeamReport {
@@ -64,7 +66,7 @@ pub enum TeamReport {
 impl TeamReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
     /// `prefix` stands before a command's name.
-    pub fn text(&self, prefix: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
+    pub fn text(&self, prefix: &str, clock: &Clock, wording: Wording) -> (Vec<String>, Option<String>) {
         let notice = |text| (Vec::new(), Some(text));
         let (rows, notice): (Vec<String>, _) = match self {
             Self::List(teams) if teams.is_empty() => {
@@ -72,7 +74,8 @@ impl TeamReport {
             }
             Self::List(teams) => {
                 let twins: Vec<String> = teams.iter().flat_map(|team| &team.twins).map(ToString::to_string).collect();
-                (teams.iter().flat_map(overview).collect(), (!twins.is_empty()).then(|| twins.join(". ")))
+                let rows = teams.iter().flat_map(|team| overview(team, wording)).collect();
+                (rows, (!twins.is_empty()).then(|| twins.join(". ")))
             }
             Self::Members(team) if team.role.is_none() => notice(format!("{}: {}", team.name, standing(team))),
             Self::Members(team) => {
@@ -114,7 +117,7 @@ impl TeamReport {
                 notice(format!("you removed {} from {team}{still}", name(person)))
             }
             // A script needs the local name to post there.
-            Self::PrivateRoomCreated { room, text } if prefix == SHELL_PREFIX => {
+            Self::PrivateRoomCreated { room, text } if prefix == SHELL_PREFIX && wording == Wording::Released => {
                 (vec![room.to_string()], Some(text.clone()))
             }
             Self::PrivateRoomCreated { text, .. }
@@ -223,23 +226,31 @@ pub fn standing(team: &Team) -> String {
     .to_owned()
 }
 
-fn overview(team: &Team) -> impl Iterator<Item = String> {
+fn overview(team: &Team, wording: Wording) -> impl Iterator<Item = String> {
     let room = move |room: &RoomName| {
         let title = team.titles.get(room).map(|title| format!(" “{title}”")).unwrap_or_default();
         let mark = if team.archived.contains(room) { " (archived)" } else { "" };
         format!("  {room}{title}{mark}")
     };
     let heading = format!("{}: {}", team.name, standing(team));
-    let private_rooms = team.private_rooms.iter().map(move |private| private_room(team, private));
+    let private_rooms = team.private_rooms.iter().map(move |private| private_room(team, private, wording));
     [heading].into_iter().chain(team.rooms.iter().map(room)).chain(private_rooms)
 }
 
-/// The row begins with the local name, as that of an open room does: this list is where scripts get it.
-fn private_room(team: &Team, private: &PrivateTeamRoom) -> String {
+/// In a pipe, the row begins with the local name: this list is where scripts get it.
+fn private_room(team: &Team, private: &PrivateTeamRoom, wording: Wording) -> String {
     let title = team.titles.get(&private.room).unwrap_or(&private.label);
     let sort = if private.is_group { "group message" } else { "private" };
     let people = if private.is_left { "you have left".to_owned() } else { names(&private.members) };
-    format!("  {} “{title}” ({sort}: {people})", private.room)
+    let name = match wording {
+        Wording::Released => format!("{} “{title}”", private.room),
+        Wording::Plain if private.is_group => title.clone(),
+        Wording::Plain => {
+            let typed = lookup::name_to_type(team, private);
+            if typed.label() == title.as_str() { typed.to_string() } else { format!("{typed} “{title}”") }
+        }
+    };
+    format!("  {name} ({sort}: {people})")
 }
 
 fn member(member: &TeamMember) -> String {

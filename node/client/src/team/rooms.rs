@@ -5,9 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_node::{PrivateTeamRoom, RoomName, Team, TeamStanding};
 
 use super::lookup;
-use super::private::may_be_private;
+use super::private::{is_group_name, may_be_private};
 use super::titles::Titles;
+use crate::escape::visible;
 use crate::rpc::Client;
+
+/// With one of these, a notice begins to quote a user's text, or names its sender.
+const QUOTATION_STARTS: [char; 3] = ['"', '“', '<'];
+/// The commands that notices suggest with a room, but without backticks.
+const BARE_COMMANDS: [&str; 2] = ["/join", "/restart"];
 
 /// The rooms of all teams of a profile.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,17 +43,13 @@ impl PrivateName {
         if private.is_group {
             return Self::Group { shown: format!("dm/{title}") };
         }
-        let words: Vec<&str> = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
-        let short_name = RoomName::parse_local(&format!("{}/{}", team.name, words.join("-").to_lowercase())).ok();
-        let is_unambiguous = |name: &RoomName| !team.rooms.contains(name) && lookup::fitting(team, name) == [private];
-        let typed = short_name.filter(is_unambiguous).unwrap_or_else(|| private.room.clone());
-        Self::Room { typed }
+        Self::Room { typed: lookup::name_to_type(team, private) }
     }
 }
 
 impl TeamRooms {
     /// Returns `None` if the node cannot tell.
-    pub(crate) async fn read(node: &Client) -> Option<Self> {
+    pub async fn read(node: &Client) -> Option<Self> {
         let teams = node.teams().await.ok()?;
         let titles = Titles::new(teams.iter().flat_map(|team| &team.titles));
         let mut names = Vec::new();
@@ -105,18 +107,37 @@ impl TeamRooms {
         }
     }
 
-    /// Puts the titles of private rooms in place of their names in a notice. Commands between backticks keep the names.
+    /// Words a notice for a person: a private room goes by its title, and in a command by the name to type.
+    /// From the first quotation on, the text stays as it is.
     pub fn with_titles(&self, text: &str) -> String {
-        let mut parts: Vec<String> = text.split('`').map(str::to_owned).collect();
-        for prose in parts.iter_mut().step_by(2) {
-            // In this order, a name comes before a shorter one with which it begins.
-            for room in self.private.keys().rev() {
-                if prose.contains(room.as_str()) {
-                    *prose = prose.replace(room.as_str(), self.shown(room));
-                }
-            }
+        let (own_words, quoted) = text.split_at(text.find(QUOTATION_STARTS).unwrap_or(text.len()));
+        let mut parts = Vec::new();
+        for (index, part) in own_words.split('`').enumerate() {
+            let is_command = index % 2 == 1;
+            parts.push(self.replace_names(part, is_command));
         }
-        parts.join("`")
+        parts.join("`") + quoted
+    }
+
+    fn replace_names(&self, text: &str, is_command: bool) -> String {
+        let mut replaced = String::new();
+        let mut rest = text;
+        while let Some((start, room)) = self.first_private_in(rest) {
+            let (before, from_name) = rest.split_at(start);
+            let is_typed = is_command || BARE_COMMANDS.iter().any(|command| before.trim_end().ends_with(*command));
+            let name = if is_typed { self.typed(room).unwrap_or(room.as_str()) } else { self.shown(room) };
+            replaced.push_str(before);
+            replaced.push_str(&visible(name));
+            rest = from_name.strip_prefix(room.as_str()).unwrap_or_default();
+        }
+        replaced + rest
+    }
+
+    /// Finds the first local name of a private room in a text, and where it starts.
+    fn first_private_in(&self, text: &str) -> Option<(usize, &RoomName)> {
+        // In this order, a name comes before a shorter one with which it begins.
+        let found = self.private.keys().rev().filter_map(|room| Some((text.find(room.as_str())?, room)));
+        found.min_by_key(|(start, _)| *start)
     }
 
     /// The rooms of the teams in which the user can act.
@@ -133,5 +154,26 @@ impl TeamRooms {
 fn without_digits(room: &RoomName) -> &str {
     let name = room.as_str();
     let short_name = name.rsplit_once('-').map_or(name, |(start, _)| start);
-    if short_name.ends_with("/dm-group") { "a group message" } else { short_name }
+    if is_group_name(room) { "a group message" } else { short_name }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn notice_loses_digits_but_a_quoted_text_keeps_them() {
+        let room = RoomName::parse_local("acme/deal-3fa9c1").unwrap();
+        let typed = RoomName::parse_local("acme/big-deal").unwrap();
+        let titles = Titles::new([(&room, &"Big Deal".to_owned())]);
+        let private = BTreeMap::from([(room, PrivateName::Room { typed })]);
+        let teams = TeamRooms { titles, private, ..TeamRooms::default() };
+        for (notice, expected) in [
+            ("acme/deal-3fa9c1: `invite acme/deal-3fa9c1 WHO`", "acme/Big Deal: `invite acme/big-deal WHO`"),
+            ("/join acme/deal-3fa9c1 opens it", "/join acme/big-deal opens it"),
+            ("pinned: <bo> use acme/deal-3fa9c1", "pinned: <bo> use acme/deal-3fa9c1"),
+        ] {
+            assert_eq!(teams.with_titles(notice), expected);
+        }
+    }
 }

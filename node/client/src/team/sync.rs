@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use distchat_node::{RoomName, SyncState, Team, TeamEventKind, TeamStanding};
+use distchat_node::{RoomInfo, RoomName, SyncState, Team, TeamEventKind, TeamStanding};
 use futures::future::try_join_all;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{TeamAction, TeamReport, report::names};
+use super::{TeamAction, TeamReport, private::may_be_private, report::names};
 use crate::private::via::mailbox;
 use crate::rpc::{Client, Problem};
 
@@ -15,8 +15,6 @@ const POLL: Duration = Duration::from_millis(40);
 const LATE_PEER_WAIT: Duration = Duration::from_millis(400);
 /// How long a listing waits for the rooms' messages. A long history is not worth waiting for.
 const MESSAGES_WAIT: Duration = Duration::from_secs(1);
-/// How long the node gets to open an envelope that has arrived, and to accept the invitation in it.
-const ACCEPTANCE_WAIT: Duration = Duration::from_millis(600);
 
 /// Whether news can come now, from a member or from the relay.
 pub(super) fn is_reachable(team: &Team) -> bool {
@@ -70,41 +68,59 @@ pub(crate) async fn catch_up_all(node: &Client, patience: Duration) -> Result<()
     if node.is_attached() {
         return Ok(());
     }
-    let before = node.teams().await?;
-    try_join_all(before.iter().map(|team| catch_up(node, &team.name, patience))).await?;
+    let teams = node.teams().await?;
+    try_join_all(teams.iter().map(|team| catch_up(node, &team.name, patience))).await?;
+    catch_up_private_rooms(node, patience).await
+}
+
+/// Fetches the titles and the invitations to private rooms, which are messages, once the rosters have caught up.
+pub(super) async fn catch_up_private_rooms(node: &Client, patience: Duration) -> Result<(), Problem> {
     let mut teams = node.teams().await?;
     teams.retain(is_reachable);
     if teams.is_empty() {
         return Ok(());
     }
-    // Titles, and the invitations to private rooms, are messages.
-    fetch_messages(node, &teams, patience).await?;
-    sleep(ACCEPTANCE_WAIT.min(patience)).await;
-    let after = node.teams().await?;
-    if count_private_rooms(&after) > count_private_rooms(&before) {
-        // Only its own messages say who is in a new room.
-        fetch_messages(node, &teams, patience).await?;
-        sleep(LATE_PEER_WAIT.min(patience)).await;
+    if teams.iter().any(|team| team.relay.is_some()) && mailbox::is_served(node).await {
+        mailbox::exchange_within(node, patience).await;
+    }
+    let patience = patience.min(MESSAGES_WAIT);
+    wait_for_messages(node, &teams, patience).await?;
+    node.receive_invitations().await?;
+    // Only its own messages say who is in a new room.
+    if node.rooms().iter().any(is_new_private_room) {
+        wait_for_messages(node, &teams, patience).await?;
     }
     // This request only serves to wait: the node answers it once the fetched titles are on disk.
     node.team_titles().await?;
     Ok(())
 }
 
-fn count_private_rooms(teams: &[Team]) -> usize {
-    teams.iter().map(|team| team.private_rooms.len()).sum()
-}
-
-async fn fetch_messages(node: &Client, teams: &[Team], patience: Duration) -> Result<(), Problem> {
-    if teams.iter().any(|team| team.relay.is_some()) && mailbox::is_served(node).await {
-        mailbox::exchange_within(node, patience).await;
-    }
-    let patience = patience.min(MESSAGES_WAIT);
+/// Waits for the teams' rooms, and for the conversations that have begun to sync.
+async fn wait_for_messages(node: &Client, teams: &[Team], patience: Duration) -> Result<(), Problem> {
+    let deadline = Instant::now() + patience;
     let syncing = try_join_all(teams.iter().map(|team| rooms(node, &team.name, patience)));
     if let Ok(synced) = timeout(patience, syncing).await {
         synced?;
     }
+    while is_invitation_in_transit(node, teams) && Instant::now() < deadline {
+        sleep(POLL).await;
+    }
     Ok(())
+}
+
+/// Whether a conversation is syncing, or a private room waits for its first message from a colleague who may be online.
+fn is_invitation_in_transit(node: &Client, teams: &[Team]) -> bool {
+    if !teams.iter().any(is_other_member_online) {
+        return false;
+    }
+    node.rooms().iter().any(|room| {
+        let is_syncing = !matches!(room.sync, SyncState::Alone | SyncState::InSync);
+        (room.name.is_conversation() && is_syncing) || is_new_private_room(room)
+    })
+}
+
+fn is_new_private_room(room: &RoomInfo) -> bool {
+    room.messages == 0 && may_be_private(&room.name)
 }
 
 /// Waits until the team's rooms are in sync, and returns whether they are.

@@ -4,7 +4,9 @@ use distchat_node::{Concern, Contact, InboxItem, Invitation, Line, NotifyLevel, 
 
 use super::{TextView, data, name, notice};
 use crate::escape::visible;
+use crate::private::report::is_to_group;
 use crate::report::{InboxReport, OutputLine};
+use crate::team::private::is_group_name;
 
 pub(crate) const EMPTY: &str = "your inbox is empty";
 pub const NO_ROOT: &str = "the first message is not available";
@@ -14,7 +16,7 @@ pub(super) fn rows(view: &TextView, inbox: &InboxReport) -> Vec<OutputLine> {
     let waiting = inbox.invitations.iter().map(invitation).chain(inbox.requests.iter().map(request));
     let mut rows: Vec<OutputLine> = waiting.map(|text| data(&format!("● {text}: /accept"))).collect();
     for item @ InboxItem { room, line, .. } in &inbox.items {
-        rows.push(OutputLine::Data(format!("{} {} {}", mark(item), visible(room.as_str()), with_id(view, line))));
+        rows.push(OutputLine::Data(format!("{} {} {}", mark(item), visible(view.place(room)), with_id(view, line))));
     }
     if rows.is_empty() { vec![notice(EMPTY)] } else { rows }
 }
@@ -48,6 +50,9 @@ pub fn invitation(invitation: &Invitation) -> String {
     let what = if invitation.is_team { "team" } else { "private room" };
     let key = invitation.from.author.short();
     let who = invitation.from.nick.as_ref().map(|nick| format!("{} ({key})", name(nick))).unwrap_or(key);
+    if is_to_group(invitation) {
+        return format!("{who} invites you to a group message");
+    }
     format!("{who} invites you to the {what} {}", invitation.label)
 }
 
@@ -58,7 +63,9 @@ pub fn request(contact: &Contact) -> String {
 pub(super) fn level(room: &RoomName, level: NotifyLevel) -> String {
     match level {
         NotifyLevel::None => format!("{room} is silenced; mentions still go to your inbox"),
-        NotifyLevel::Mentions if !room.is_conversation() => format!("{room} notifies you of mentions and replies"),
+        NotifyLevel::Mentions if !room.is_conversation() && !is_group_name(room) => {
+            format!("{room} notifies you of mentions and replies")
+        }
         _ => format!("{room} notifies you of all messages"),
     }
 }

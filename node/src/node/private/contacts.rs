@@ -111,6 +111,19 @@ impl Node {
         self.inner.driver.contacts.change(ContactInput::Rebind(nick.to_owned(), author, observed)).await
     }
 
+    /// Opens the envelopes that have arrived, and enters the teams' private rooms to which colleagues have added the user.
+    /// This is for a program that has just started: a running node does the same by itself, a moment later.
+    ///
+    /// # Errors
+    /// If the history cannot be used or the node has shut down.
+    pub async fn receive_invitations(&self) -> Result<(), RoomError> {
+        let store = &self.inner.shared.store;
+        store.settle().await?;
+        Box::pin(self.inner.private.courier.run_once()).await;
+        store.settle().await?;
+        self.inner.driver.upkeep.refresh().await.map(drop)
+    }
+
     /// Puts all undelivered direct messages into envelopes now. This is for a program that is about to exit, and can
     /// still wait a moment for others to fetch them.
     ///

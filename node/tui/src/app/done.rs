@@ -11,6 +11,7 @@ use distchat_client::rpc::Problem;
 use distchat_client::search::Results;
 use distchat_client::slash;
 use distchat_client::team::TeamReport;
+use distchat_client::text::Wording;
 use distchat_client::view::ViewChange;
 use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread};
 
@@ -105,7 +106,10 @@ impl App {
             }
             EffectResult::Contacts(contacts) => self.node.contacts = contacts,
             EffectResult::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
-            EffectResult::View(ViewChange::Teams(teams)) => self.node.teams = teams,
+            EffectResult::View(ViewChange::Teams(teams)) => {
+                self.text.set_teams(teams.clone());
+                self.node.teams = teams;
+            }
             EffectResult::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             EffectResult::Ran { from, outcome } => {
                 // At the start, the first room is opened as a command. Its result sets off the opening of the others.
@@ -130,7 +134,8 @@ impl App {
             EffectResult::Failed(problem) => self.error_notice(&problem),
             EffectResult::Found { words, results, elsewhere } => {
                 if results.found.hits.is_empty() {
-                    self.notice(&format!("nothing was found for {words}{}", indexing_note(results.found.indexing)));
+                    let text = format!("nothing was found for {words}{}", indexing_note(results.found.indexing));
+                    self.notices.add(self.now, &text, Severity::Info);
                 } else {
                     self.open_list(ListSource::Search { words, pages: 1 }, ListContent::Hits(results));
                 }
@@ -256,7 +261,7 @@ impl App {
             }
             Report::Team(report) => {
                 let TeamReport::Invitation { text, .. } = &**report else { return false };
-                let (_, notice) = report.text(COMMAND_PREFIX, &Clock::local());
+                let (_, notice) = report.text(COMMAND_PREFIX, &Clock::local(), Wording::Plain);
                 let notice = notice.unwrap_or_default();
                 let rows = [text.expose(), "", &notice, "Any key returns to the chat."];
                 self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));
@@ -317,13 +322,9 @@ impl App {
                 continue;
             }
             let is_error = matches!(report, Report::Error { .. });
-            let may_list_names_to_type = matches!(report, Report::Error { code, .. } if code == "bad-room");
             for line in self.text.render(report) {
                 match line {
                     OutputLine::Data(text) => data.push(text),
-                    OutputLine::Notice(text) if may_list_names_to_type => {
-                        self.notices.add(self.now, text.trim_start_matches("* "), Severity::Error);
-                    }
                     OutputLine::Notice(text) if is_error => self.error_notice(text.trim_start_matches("* ")),
                     OutputLine::Notice(text) => self.notice(text.trim_start_matches("* ")),
                 }
@@ -331,7 +332,7 @@ impl App {
         }
         match data.len() {
             0 => {}
-            1 => self.notice(&data.concat()),
+            1 => self.notices.add(self.now, &data.concat(), Severity::Info),
             _ => self.popup = Some(Popup::text("", data)),
         }
     }

@@ -6,7 +6,7 @@ use distchat_client::escape::visible_start;
 use distchat_client::private::report::PrivateReport;
 use distchat_client::question::{Question, audience};
 use distchat_client::report::{self, Report};
-use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
+use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, TeamEventKind, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
 use super::{App, COMMAND_PREFIX, IoRequest};
@@ -26,6 +26,9 @@ impl App {
             Update::State(change) => return self.state_changed(&change),
             Update::Line { room, change } => return self.lines_changed(&room, change),
             Update::Presence { room, typing } => return self.presence_changed(room, &typing),
+            Update::Team { team, event: Some(event) } if matches!(event.kind, TeamEventKind::Added { .. }) => {
+                return self.notice(&format!("{team}: {event}"));
+            }
             update => Report::of(update),
         };
         match report {

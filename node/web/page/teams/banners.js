@@ -1,7 +1,6 @@
 // What the chat itself shows of teams: alerts, results, and why a room has no input.
 
 import { button, byId, h, update } from "../dom.js";
-import { withTitles } from "../words.js";
 import { teamNameOf, teams, whyReadOnly } from "./list.js";
 
 /** @import { OpenTeam } from "./dialog.js" */
@@ -26,7 +25,7 @@ const banner = (dismiss, ...content) =>
  * @type {(text: string) => void}
  */
 export function keepResult(text) {
-  const element = banner(() => element.remove(), h("bdi", {}, withTitles(text)));
+  const element = banner(() => element.remove(), h("bdi", {}, text));
   byId("team-results").append(element);
   element.scrollIntoView({ block: "nearest" });
 }

@@ -4,7 +4,6 @@ import { press } from "../buttons.js";
 import { Problem, tryLater } from "../connection.js";
 import { choose, openDialog } from "../dialogs.js";
 import { h, messageOf } from "../dom.js";
-import { withTitles } from "../words.js";
 import { keepResult } from "./banners.js";
 import { followTeams, loadTeams } from "./list.js";
 
@@ -48,7 +47,7 @@ export class CommandDialog {
   /** @type {(texts: string[], options?: {isError?: boolean}) => void} */
   tell(texts, { isError = false } = {}) {
     if (!this.isOpen) return texts.forEach(keepResult);
-    const card = (/** @type {string} */ text) => h("p", { class: isError ? "card error" : "card" }, withTitles(text));
+    const card = (/** @type {string} */ text) => h("p", { class: isError ? "card error" : "card" }, text);
     this.#results.replaceChildren(...texts.map(card));
     if (texts.length) this.#results.scrollIntoView({ block: "nearest" });
   }

@@ -21,7 +21,7 @@ export function showRename(chat, room, parent) {
       parent.tell(output.notices);
     } else {
       dialog.close();
-      output.notices.map(withTitles).forEach(toast);
+      output.notices.forEach(toast);
     }
   };
   const field = h("label", {}, "The title that all members see", input);

@@ -57,7 +57,7 @@ export function showStart(chat) {
     h(
       "p",
       { class: "dim" },
-      "Every member of a team can read all its rooms, including earlier messages. Admins invite and remove people.",
+      "Every member of a team can read its open rooms, including earlier messages. Admins invite and remove people.",
     ),
     form("Join the team", join, h("label", {}, "Your invitation", invitation)),
     h("h3", {}, "A new team"),

@@ -12,6 +12,7 @@ use distchat_client::question::{self, Answer, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Problem, operations};
 use distchat_client::team::TeamAction;
+use distchat_client::team::rooms::TeamRooms;
 use distchat_client::{emoji, nearby, slash};
 use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
@@ -234,7 +235,10 @@ impl Caller {
         if let Some(FileAction::Export(request)) = outcome.transfer {
             texts.push(self.web.exporter.run(&self.web.node, request.team).await?);
         }
-        output.render(&texts);
+        let has_text = texts.iter().any(|report| !matches!(report, Report::Posted { .. }));
+        let needs_titles = has_text && self.user.guest().is_none();
+        let teams = if needs_titles { Box::pin(TeamRooms::read(&self.web.node)).await } else { None };
+        output.render(&texts, teams);
         Ok(output)
     }
 }

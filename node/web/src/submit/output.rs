@@ -6,6 +6,7 @@ use distchat_client::private::PrivateAction;
 use distchat_client::private::report::PrivateReport;
 use distchat_client::question;
 use distchat_client::report::{OutputLine, Report};
+use distchat_client::team::rooms::TeamRooms;
 use distchat_client::team::{self, TeamReport};
 use distchat_client::text::TextView;
 use distchat_node::RoomName;
@@ -86,10 +87,13 @@ impl Output {
     }
 
     /// Adds reports as text.
-    pub(super) fn render(&mut self, reports: &[Report]) {
+    pub(super) fn render(&mut self, reports: &[Report], teams: Option<TeamRooms>) {
         // A dialog with rows would cover the room that was just entered.
         let shows_rows = !matches!(self.form, Form::NoticesOnly) && self.entered.is_none();
         let mut view = TextView::new(Clock::local());
+        if let Some(teams) = teams {
+            view.set_teams(teams);
+        }
         for report in reports {
             if let Some(invitation) = team_invitation(report) {
                 self.invitation = Some(invitation.to_owned());

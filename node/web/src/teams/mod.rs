@@ -4,6 +4,7 @@ mod export;
 
 use distchat_client::private::former;
 use distchat_client::rpc::{Client, Operation, Problem, operations};
+use distchat_client::team::lookup;
 use distchat_client::team::report::{name, role, standing};
 use distchat_node::{AuthorId, RoomName, TeamStanding};
 use serde::Serialize;
@@ -45,16 +46,19 @@ pub(super) struct Team {
 #[derive(Serialize)]
 struct PrivateTeamRoom {
     name: RoomName,
+    /// Its name in a command.
+    typed: String,
     label: String,
     group: bool,
     left: bool,
     members: Vec<AuthorId>,
 }
 
-impl From<&distchat_node::PrivateTeamRoom> for PrivateTeamRoom {
-    fn from(room: &distchat_node::PrivateTeamRoom) -> Self {
+impl PrivateTeamRoom {
+    fn new(team: &distchat_node::Team, room: &distchat_node::PrivateTeamRoom) -> Self {
         Self {
             name: room.room.clone(),
+            typed: escaped(lookup::name_to_type(team, room).as_str()),
             label: escaped(&room.label),
             group: room.is_group,
             left: room.is_left,
@@ -122,7 +126,7 @@ impl Team {
             log: team.log.iter().map(TeamEvent::from).collect(),
             alerts: team.alerts.iter().map(|alert| escaped(&alert.to_string())).collect(),
             titles: team.titles.iter().map(|(room, title)| (room.clone(), escaped(title))).collect(),
-            private_rooms: team.private_rooms.iter().map(PrivateTeamRoom::from).collect(),
+            private_rooms: team.private_rooms.iter().map(|room| PrivateTeamRoom::new(&team, room)).collect(),
             name: team.name,
             rooms: team.rooms,
             archived: team.archived,

@@ -11,6 +11,7 @@ use distchat_client::report::Report;
 use distchat_client::rpc::Client;
 use distchat_client::stdio::output::OutputClosed;
 use distchat_client::team::lookup;
+use distchat_client::team::rooms::TeamRooms;
 use distchat_node::{ByteSize, RoomName};
 use tokio::sync::mpsc;
 
@@ -181,6 +182,17 @@ impl Context {
     /// Whether a person seems to be there, who can see a question and answer it.
     pub(super) fn has_person(&self) -> bool {
         self.answers.is_person()
+    }
+
+    /// Lets private rooms go by their titles, if a person reads the output.
+    pub(super) async fn load_titles(&mut self) {
+        if !self.has_person() {
+            return;
+        }
+        let teams = Box::pin(TeamRooms::read(&self.client)).await;
+        if let Some(teams) = teams {
+            self.printer.set_teams(teams);
+        }
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.

@@ -201,8 +201,15 @@ impl Verb {
         rooms
     }
 
-    /// Runs the command, between the warnings about its room.
+    /// Runs the command. A person sees the titles of private rooms, also in its error.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        context.load_titles().await;
+        let result = Box::pin(self.run_with_warnings(context)).await;
+        result.map_err(|failure| Failure { message: context.printer.with_titles(&failure.message), ..failure })
+    }
+
+    /// Runs the command, between the warnings about its room.
+    async fn run_with_warnings(&self, context: &mut Context) -> Result<(), Failure> {
         context.warn_of_rooms(self.named_rooms(context), self.if_new_room()).await?;
         if let Some(target) = self.target_to_confirm() {
             context.confirm_addressee(target).await?;

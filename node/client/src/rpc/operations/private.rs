@@ -179,6 +179,11 @@ operations! {
         Ok(self.node.carried(&room).await?)
     }
 
+    #[operation("receive-invitations", Idempotent)]
+    fn receive_invitations(&self) {
+        Ok(self.node.receive_invitations().await?)
+    }
+
     /// Seals all undelivered direct messages in envelopes now.
     #[operation("hand-over", Idempotent)]
     fn hand_over(&self) {
