@@ -118,15 +118,18 @@ impl Intent {
                     post(room, kind::TEXT, farewell(room, left_out, &observed.people).into_bytes());
                 }
             }
-            (IntentKind::Invite { room, invited, to, .. }, Some(entry)) if room.is_unlisted => {
+            (IntentKind::Invite { room, invited, to, .. }, Some(entry)) if room.looks_unlisted => {
                 let may_be_added = |author: &AuthorId| adding::may_be_added(account, observed, entry, *author);
                 let mut named = invited.clone();
                 named.retain(|author| *author == account.me || may_be_added(author));
                 if !named.is_empty() {
                     post(room, ADDED, added::body(&named));
                 }
+                // A group message is known by its members, also before its own messages have arrived.
+                let mut members = if account.is_group(room.topic) { named } else { Vec::new() };
+                members.truncate(private::MAX_INVITED);
                 let invitation =
-                    private::Invitation { room: room.expose().clone(), replaces: Mark::default(), invited: Vec::new() };
+                    private::Invitation { room: room.expose().clone(), replaces: Mark::default(), invited: members };
                 let invitees = to.iter().copied().filter(may_be_added);
                 for conversation in invitees.filter_map(|to| account.rooms.conversation_with(to)) {
                     post(&conversation.name, kind::INVITATION, invitation.body());
@@ -237,6 +240,9 @@ pub(super) fn finish(account: &mut Account, tokens: &[PostToken]) {
 
 /// Forgets an erased room. A blocked or verified contact stays, because that decision outlasts the messages.
 fn forget(account: &mut Account, room: Topic) {
+    if account.outlasts_forgetting(room) {
+        return;
+    }
     let contact = account.rooms.get(room).and_then(RoomEntry::contact);
     if contact.is_some_and(|contact| contact.standing == Standing::Blocked || contact.trust != Trust::Unverified) {
         account.rooms.set_joined(room, false);

@@ -104,10 +104,7 @@ pub(crate) struct Pending<'a> {
 
 /// Returns the pending invitations, the oldest first, except those to rooms whose members have moved on.
 pub(crate) fn pending<'a>(account: &'a Account, observed: &'a Observed) -> Vec<Pending<'a>> {
-    let received = observed
-        .invitations
-        .iter()
-        .filter(|invitation| invitation.author != account.me && !observed.is_retired(invitation.author));
+    let received = observed.invitations.iter().filter(|invitation| invitation.author != account.me);
     let mut all: Vec<_> = received.filter_map(|invitation| Pending::of(account, observed, invitation)).collect();
     all.sort_by_key(|pending| pending.key);
     all
@@ -127,7 +124,7 @@ impl<'a> Pending<'a> {
         let ObservedMessage { key, author: from, ref content, .. } = *invitation;
         let rooms = &account.rooms;
         let conversation = conversation_of(rooms, invitation)?;
-        if content.room.is_unlisted {
+        if content.room.looks_unlisted {
             let Verdict::Wait(reason) = adding::judge(account, observed, invitation) else { return None };
             let obstacle = Some(reason);
             return Some(Self {
@@ -140,6 +137,9 @@ impl<'a> Pending<'a> {
                 relay: None,
                 obstacle,
             });
+        }
+        if observed.is_retired(from) {
+            return None;
         }
 
         let known = rooms.get(content.room.topic);

@@ -226,7 +226,9 @@ impl Step<'_> {
         match input {
             AccountInput::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
             AccountInput::Adopt(room, observed) => successors::adopt(self, &room, &observed),
-            AccountInput::Accept { room, observed, .. } if room.is_unlisted => adding::enter(self, &room, &observed)?,
+            AccountInput::Accept { room, observed, .. } if room.looks_unlisted => {
+                adding::enter(self, &room, &observed)?
+            }
             AccountInput::Accept { room, from, relay, observed } => {
                 if let Some(from) = from {
                     contacts::allow(self, from, &observed.people)?;

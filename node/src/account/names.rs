@@ -77,8 +77,8 @@ pub(super) fn is_key(text: &str) -> bool {
 pub(crate) struct SecretName {
     pub(crate) topic: Topic,
     pub(crate) mark: Mark,
-    /// Whether it was made for an unlisted room. [`super::Account::is_unlisted`] also asks the roster.
-    pub(super) is_unlisted: bool,
+    /// Whether it has the form of an unlisted room's name. Only [`super::Account::is_unlisted`] says that a room is one.
+    pub(super) looks_unlisted: bool,
     name: Secret<RoomName>,
 }
 
@@ -97,7 +97,7 @@ impl From<RoomName> for SecretName {
         Self {
             topic: RoomId::of(&name).topic(),
             mark: private::Invitation::mark(&name),
-            is_unlisted: team::is_unlisted(&name),
+            looks_unlisted: team::is_unlisted(&name),
             name: name.into(),
         }
     }

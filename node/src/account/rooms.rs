@@ -278,11 +278,8 @@ impl Rooms {
     }
 
     /// Finds a private room by its alias.
-    pub(crate) fn private(&self, alias: &RoomName) -> Result<&RoomEntry, PrivateError> {
+    pub(super) fn private(&self, alias: &RoomName) -> Result<&RoomEntry, PrivateError> {
         if alias.team().is_some() {
-            if let Some(entry) = self.find(alias).filter(|entry| entry.name.is_unlisted) {
-                return Err(entry.unlisted_refusal().into());
-            }
             return Err(TeamError::TeamRoom(alias.clone()).into());
         }
         if !alias.is_private() {
@@ -367,7 +364,7 @@ impl Rooms {
     pub(super) fn is_taken(&self, alias: &Alias) -> bool {
         let called = self.iter().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
         // `acme/deal-3fa9c1` looks like `acme/deal`, but an unlisted room must not take that name from a listed one.
-        let others = self.iter().filter(|entry| !entry.name.is_unlisted);
+        let others = self.iter().filter(|entry| !entry.name.looks_unlisted);
         let taken = others.map(|entry| &entry.alias).chain(called).map(|taken| taken.as_str());
         let taken: Vec<&str> = taken.chain([NOTES]).collect();
         if taken.contains(&alias.as_str()) || self.find(alias).is_some() {

@@ -192,12 +192,12 @@ pub(super) fn follow_own_moves(step: &mut Step<'_>, observed: &Observed) {
 
 /// Returns the full names of a room, and of a new successor.
 pub(crate) fn names(
-    rooms: &Rooms,
+    account: &Account,
     room: &RoomName,
     label: &Label,
     random: [u8; SECRET_LEN],
 ) -> Result<(SecretName, SecretName), PrivateError> {
-    let old: SecretName = if room.is_public() { room.clone().into() } else { rooms.private(room)?.name.clone() };
+    let old: SecretName = if room.is_public() { room.clone().into() } else { account.private_room(room)?.name.clone() };
     let new = if room.is_public() {
         private::name(&label.0, &random)
     } else {
@@ -222,7 +222,7 @@ pub(super) fn move_on(
     observed: &Observed,
 ) -> Result<(), PrivateError> {
     let random = step.random();
-    let (old, new) = names(&step.account.rooms, room, label, random)?;
+    let (old, new) = names(&step.account, room, label, random)?;
     if members.len() > MAX_INVITED {
         return Err(PrivateError::TooManyMembers);
     }

@@ -18,7 +18,7 @@ use tokio::sync::{Mutex, watch};
 use crate::{
     account::{
         Account, AccountChange, AccountInput, Context, Keys, devices::short_name, effects::Effect, import,
-        rooms::RoomEntry, teams::TeamInput,
+        intents::IntentKind, rooms::RoomEntry, teams::TeamInput,
     },
     model::{error::RoomError, private::PrivateError},
     net::teams::clearance::Clearances,
@@ -32,7 +32,9 @@ use crate::{
 };
 
 const FILE: &str = "account.cbor";
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
+/// The version that release 0.6 reads. It refuses a later one.
+const FIRST_VERSION: u32 = 1;
 /// The files in which earlier releases kept the account.
 const OLD_PRIVATE_FILE: &str = "private.cbor";
 const OLD_DEVICES_FILE: &str = "devices.cbor";
@@ -227,7 +229,17 @@ fn key_created_at(directory: &Path) -> Option<SystemTime> {
 
 /// Saves the account in a profile's directory. Blocks.
 pub(super) fn write(directory: &Path, account: &Account) -> io::Result<()> {
-    saved::write(&directory.join(FILE), &Stored { version: VERSION, origin: key_created_at(directory), account })
+    let version = version_for(account);
+    saved::write(&directory.join(FILE), &Stored { version, origin: key_created_at(directory), account })
+}
+
+/// Keeps release 0.6 from the accounts that it would harm. It would give an unlisted room away, by copying a retirement from
+/// there into the roster, and would take an intent that it does not know for damage.
+fn version_for(account: &Account) -> u32 {
+    let has_unlisted_room = account.rooms.iter().any(|entry| account.is_unlisted(entry.topic()));
+    let has_new_intent =
+        account.intents.iter().any(|intent| matches!(intent.task, IntentKind::Hides { .. } | IntentKind::Title { .. }));
+    if has_unlisted_room || has_new_intent { VERSION } else { FIRST_VERSION }
 }
 
 /// Reads the account of a profile without changing anything. Blocks.
@@ -338,4 +350,48 @@ fn host_name() -> Option<String> {
     }
     let output = std::process::Command::new("hostname").output().ok()?;
     String::from_utf8(output.stdout).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::{RoomName, team::TeamId};
+
+    use super::*;
+    use crate::{
+        account::{intents::Intent, names::SecretName},
+        model::post::PostToken,
+    };
+
+    fn written_version(account: &Account) -> u32 {
+        let directory = tempfile::tempdir().unwrap();
+        write(directory.path(), account).unwrap();
+        assert_eq!(open(directory.path(), account.me, &mut Vec::new()).unwrap(), *account);
+        let stored: Option<Stored<Account>> = saved::read(&directory.path().join(FILE)).unwrap();
+        stored.unwrap().version
+    }
+
+    fn account_with(room: RoomName) -> Account {
+        let input = AccountInput::Adopt(room.into(), Arc::default());
+        handle(&Account::new(AuthorId([1; 32])), input, None, None).unwrap().account
+    }
+
+    #[test]
+    fn version_rises_only_for_unlisted_rooms_and_new_intents() {
+        let team = TeamId([2; 32]);
+        let label = RoomName::parse("deal").unwrap();
+        let unlisted = team.unlisted_room(&label, None, &[3; 14]).unwrap();
+        assert_eq!(written_version(&account_with(unlisted)), 2);
+
+        let listed = team.room(&label, None, &[3; 17]).unwrap();
+        let mut account = account_with(listed.clone());
+        assert_eq!(written_version(&account), 1);
+
+        let room = SecretName::from(listed);
+        let hides = IntentKind::Hides { room: room.clone(), successor: room.clone() };
+        let title = IntentKind::Title { room: room.clone(), successor: room };
+        for task in [hides, title] {
+            account.intents = vec![Intent { token: PostToken([0; 16]), task }];
+            assert_eq!(written_version(&account), 2);
+        }
+    }
 }

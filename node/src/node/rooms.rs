@@ -81,6 +81,8 @@ impl Node {
     /// The history's file is rewritten, and other rooms wait for that. The search index is built anew. If the room is opened
     /// again, let it catch up before writing: otherwise others see an author who writes from two places.
     ///
+    /// A group message is closed instead of left, unless the user needs its place. So its members send its history again.
+    ///
     /// # Errors
     /// If the history cannot be written or the node has shut down. A part of the room may be gone then: call it again. After a
     /// kill, the next start finishes it.

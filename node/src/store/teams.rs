@@ -9,7 +9,8 @@ use std::{
 };
 
 use distchat_crdt::{
-    AuthorId, Key, RoomName, Timestamp, Topic,
+    AuthorId, Key, RoomName, Timestamp, Topic, kind,
+    private::Invitation,
     team::{Entry, Roster, TeamId},
 };
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
@@ -23,7 +24,7 @@ use super::{
 use crate::model::{
     kinds::{ADDED, TITLE},
     team::{
-        added,
+        GROUP_LABEL, added,
         tenure::Tenure,
         titles::{self, MAX_TITLE_BYTES},
     },
@@ -39,7 +40,7 @@ pub(crate) struct UnlistedFacts {
     pub(crate) title: String,
     /// The oldest first. The first one is the creator's.
     pub(crate) additions: Vec<Addition>,
-    /// Who was added, or has written there.
+    /// Who was added, or has written there. The roster here may not have them all yet.
     pub(crate) people: BTreeSet<AuthorId>,
 }
 
@@ -55,6 +56,8 @@ pub(crate) struct Addition {
     pub(crate) by: AuthorId,
     /// Only those whom the roster knows.
     pub(crate) added: BTreeSet<AuthorId>,
+    /// One of the others, if it names any.
+    unknown: Option<AuthorId>,
 }
 
 /// Whether an author's message with this time and sequence number has an effect.
@@ -144,6 +147,35 @@ impl Store {
         roster: Roster,
         horizon: Timestamp,
     ) -> Result<Vec<UnlistedFacts>, StoreError> {
+        let mut all = self.stored_facts(full_names.clone(), roster, horizon).await?;
+        // Until the creator's *added* arrives, only its invitation says who is in a group message.
+        let mut unsynced_groups = BTreeMap::new();
+        for (name, facts) in full_names.into_iter().zip(&mut all) {
+            let has_members = facts.additions.iter().any(|addition| addition.added.len() > 1);
+            if name.label() == GROUP_LABEL && !has_members {
+                unsynced_groups.insert(name, facts);
+            }
+        }
+        if !unsynced_groups.is_empty() {
+            for message in self.account_messages().await? {
+                if message.kind() == kind::INVITATION
+                    && let Some(invitation) = Invitation::read_unlisted(message.body())
+                    && let Some(facts) = unsynced_groups.get_mut(&invitation.room)
+                {
+                    facts.people.insert(message.author());
+                    facts.people.extend(&invitation.invited);
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    async fn stored_facts(
+        &self,
+        full_names: Vec<RoomName>,
+        roster: Roster,
+        horizon: Timestamp,
+    ) -> Result<Vec<UnlistedFacts>, StoreError> {
         let suspects = self.shared.suspects.clone();
         self.on_reader(move |conn| {
             let mut find_room = conn.prepare_cached("SELECT no FROM room WHERE name = ?")?;
@@ -160,6 +192,7 @@ impl Store {
                 let authors = "SELECT author FROM author WHERE room = ?";
                 let mut people: BTreeSet<AuthorId> = collect(conn, authors, [number], |row| row.get(0).map(AuthorId))?;
                 people.extend(additions.iter().flat_map(|addition| &addition.added));
+                people.extend(additions.iter().filter_map(|addition| addition.unknown));
                 found.push(UnlistedFacts { title, additions, people });
             }
             Ok(found)
@@ -243,8 +276,9 @@ fn additions(reader: &RoomReader<'_>, roster: &Roster) -> Result<Vec<Addition>, 
         let Some(message) = reader.message(row, 2) else { continue };
         let Some(named) = added::read(message.body()) else { continue };
         if Tenure::UpToDate.covers(team, message.author(), message.time(), message.seq()) {
+            let unknown = named.iter().copied().find(|author| !team.nicks.contains_key(author));
             let added = named.into_iter().filter(|author| team.nicks.contains_key(author)).collect();
-            found.push(Addition { key: message.key(), by: message.author(), added });
+            found.push(Addition { key: message.key(), by: message.author(), added, unknown });
         }
     }
     Ok(found)

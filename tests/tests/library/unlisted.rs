@@ -2,20 +2,28 @@
 
 use std::time::Duration;
 
-use distchat_node::{Concern, Node, Page, Post, Room, RoomName, TeamChange, Update};
+use distchat_node::{Builder, Concern, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomName, TeamChange, Update};
 use distchat_tests::PATIENCE;
 use tokio::time::{interval, timeout};
 
-async fn start(nick: &str) -> Node {
+fn builder(nick: &str) -> Builder {
     let builder = Node::builder().memory(true).mdns(false).same_machine(false).conversations(true).nick(nick);
-    builder.listen(vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()]).start().await.unwrap()
+    builder.listen(vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()])
+}
+
+async fn start(nick: &str) -> Node {
+    builder(nick).start().await.unwrap()
+}
+
+async fn join(owner: &Node, newcomer: &Node) {
+    newcomer.connect(owner.listeners().remove(0)).await.unwrap();
+    let invitation = owner.teams().invite("acme", None).await.unwrap();
+    newcomer.accept(invitation.expose()).await.unwrap();
 }
 
 async fn colleague(owner: &Node, nick: &str) -> Node {
     let node = start(nick).await;
-    node.connect(owner.listeners().remove(0)).await.unwrap();
-    let invitation = owner.teams().invite("acme", None).await.unwrap();
-    node.accept(invitation.expose()).await.unwrap();
+    join(owner, &node).await;
     node
 }
 
@@ -32,6 +40,22 @@ async fn copy_at(node: &Node, room: &Room) -> Room {
         }
     };
     timeout(PATIENCE, waiting).await.expect("the room arrives")
+}
+
+async fn until(what: &str, holds: impl Fn() -> bool) {
+    let waiting = async {
+        let mut polls = interval(Duration::from_millis(20));
+        while !holds() {
+            polls.tick().await;
+        }
+    };
+    timeout(PATIENCE, waiting).await.expect(what);
+}
+
+/// Brings a room's messages to another node without the network.
+async fn carry(from: &Room, to: &Room) {
+    let page = from.export(None, MAX_CARRY_PAGE).await.unwrap();
+    to.import(page.messages).await.unwrap();
 }
 
 async fn title(node: &Node, room: &Room) -> Option<String> {
@@ -99,6 +123,16 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
     let counts = bob.line_counts(Some(direct.name())).await.unwrap();
     assert!(counts.iter().all(|count| count.lines == 0));
 
+    for (node, conversation) in [(&ann, "dm/bob"), (&bob, "dm/ann")] {
+        let room = node.room(&RoomName::parse_local(conversation).unwrap()).unwrap();
+        // The mark is set before the status counts a message.
+        let is_hidden = || node.state().is_hidden(&room.info());
+        until("the conversation is off the list", is_hidden).await;
+    }
+    let direct_at_ann = ann.room(&RoomName::parse_local("dm/bob").unwrap()).unwrap();
+    direct_at_ann.post(&Post::text("hello")).await.unwrap();
+    until("a text lists it", || !bob.state().is_hidden(&direct.info())).await;
+
     // The removal has no tip for this room, so the dates decide.
     deal_at_bob.post(&Post::text("agreed")).await.unwrap();
     copy_at(&ann, &deal_at_bob).await;
@@ -107,6 +141,70 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
     assert!(last.non_member && !last.after_removal);
     let team = ann.teams().get("acme").await.unwrap();
     assert_eq!(team.private_rooms[0].former[0].author, bob.author());
+    for node in [ann, bob, cyd] {
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn left_or_forgotten_group_returns_with_its_next_message() {
+    let ann = start("ann").await;
+    ann.teams().create("acme", None, None).await.unwrap();
+    let cyd = colleague(&ann, "cyd").await;
+    let bob = colleague(&ann, "bob").await;
+    let group = ann.teams().group(&[bob.author(), cyd.author()]).await.unwrap();
+    copy_at(&bob, &group).await;
+    let is_closed = || bob.state().is_closed(group.name());
+
+    bob.leave_room(group.name()).await.unwrap();
+    assert!(is_closed());
+    let reopened = bob.teams().group(&[ann.author(), cyd.author()]).await.unwrap();
+    assert_eq!(reopened.name(), group.name());
+    assert!(!is_closed());
+
+    bob.leave_room(group.name()).await.unwrap();
+    group.post(&Post::text("lunch?")).await.unwrap();
+    until("the left group returns", || !is_closed()).await;
+
+    bob.forget_room(group.name()).await.unwrap();
+    assert!(is_closed());
+    group.post(&Post::text("coffee?")).await.unwrap();
+    until("the forgotten group returns", || !is_closed()).await;
+    for node in [ann, bob, cyd] {
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn offline_member_finds_the_group_by_its_invitation_and_writes_after_a_removal() {
+    let ann = start("ann").await;
+    let general = ann.teams().create("acme", None, None).await.unwrap();
+    let cyd = colleague(&ann, "cyd").await;
+    let disk = tempfile::tempdir().unwrap();
+    let on_disk = || builder("bob").memory(false).data_dir(disk.path());
+    let bob = on_disk().start().await.unwrap();
+    join(&ann, &bob).await;
+    bob.shutdown().await;
+    let bob = on_disk().offline(true).start().await.unwrap();
+
+    let group = ann.teams().group(&[bob.author(), cyd.author()]).await.unwrap();
+    let with_bob = ann.join(&RoomName::direct("bob").unwrap()).await.unwrap();
+    let with_ann = bob.join(&RoomName::direct("ann").unwrap()).await.unwrap();
+    carry(&with_bob, &with_ann).await;
+    let group_at_bob = bob.teams().group(&[ann.author(), cyd.author()]).await.unwrap();
+    assert_eq!(group_at_bob.name(), group.name());
+    assert_eq!(title(&bob, &group).await.unwrap(), "ann, cyd");
+
+    super::after(group_at_bob.broadcast("in time").await.unwrap()).await;
+    ann.teams().change("acme", TeamChange::Remove(bob.author())).await.unwrap();
+    super::after(general.broadcast("bob is out").await.unwrap()).await;
+    group_at_bob.broadcast("too late").await.unwrap();
+    carry(&group_at_bob, &group).await;
+    let lines = group.lines(Page::Newest(9)).await.unwrap();
+    let judged: Vec<(&str, bool)> = lines.iter().map(|line| (line.text(), line.after_removal)).collect();
+    assert_eq!(judged, [("in time", false), ("too late", true)]);
     for node in [ann, bob, cyd] {
         node.shutdown().await;
     }

@@ -174,3 +174,23 @@ fn room_beyond_the_limit_is_refused_and_an_invitation_waits_for_a_place() {
     leave(&bob, &first);
     wait_line(bob.launch(), &room, "worth the wait");
 }
+
+#[test]
+#[ignore = "slow"]
+fn leaving_with_the_only_copy_names_the_way_to_deliver_it() {
+    let [mut ann, mut bob] = team_on(&Machine::loopback(), ["ann", "bob"]);
+    bob.stop();
+    let room = create_room(ann.launch(), "acme/deal", &[]);
+    post(ann.launch(), &room, "over to you");
+    ann.send(&format!("/join {room}"));
+    ann.ask("/invite bob", "invitation_sent");
+    // The node forgets its receipts here.
+    ann.restart();
+    let printed = run_plain(ann.launch(), &[], &format!("/leave {room}\n"), 0);
+    assert_has(&printed, "may lack your last messages");
+    assert_has(&printed, &format!("/join {room}"));
+
+    ann.send(&format!("/join {room}"));
+    bob.restart();
+    wait_line(bob.launch(), &room, "over to you");
+}

@@ -12,6 +12,7 @@ use crate::private::roll;
 use crate::question::{Consent, Question};
 use crate::report::Report;
 use crate::rpc::{Client, MEMBERS, Problem};
+use crate::team::private::PrivateRoom;
 
 pub(super) async fn room(run: &mut Run, confirmed: bool) -> Result<(), Problem> {
     let room = rooms::stored(run).await?;
@@ -33,6 +34,15 @@ pub(super) async fn delete_room(run: &mut Run) -> Result<(), Problem> {
         erased.map_err(|why| Problem::new("store", why))?;
     }
     run.notice(format!("{room} is deleted from this profile")).await;
+    // This fails if the team was forgotten with its last room.
+    let remaining = PrivateRoom::find(&node, &room).await.unwrap_or(None);
+    if remaining.is_some() {
+        run.notice(
+            "you stay in this group message: its members send its history again, and their next message reopens it"
+                .to_owned(),
+        )
+        .await;
+    }
     Ok(())
 }
 

@@ -122,17 +122,20 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
     lookup::expand(&node, &mut name, Purpose::Reading).await?;
     let private = PrivateRoom::find(&node, &name).await?;
     let is_current = run.context.current.as_ref() == Some(&name);
-    // A person only closes a team's open room or a group message: it leaves their list, but the node goes on receiving it.
+    // A group message is only closed, as is a team's open room for a person: it leaves the list, but the node goes on receiving it.
     let can_close = name.team().is_some() && run.policy().is_person_in_chat() && node.room_info(&name).is_some();
     let keeps_receiving = match &private {
         None if can_close => closed::close(run, &name).await?,
-        Some(group) if can_close && group.details.is_group => {
+        Some(group) if group.details.is_group => {
             node.change_state(StateChange::Closed { room: name.clone(), closed: true }).await?;
             true
         }
         _ => false,
     };
     if !keeps_receiving {
+        if let Some(target) = &private {
+            Box::pin(unlisted::deliver_before_leaving(run, target)).await;
+        }
         match node.leave_room(name.clone()).await {
             // Another program has left the room, or it was never opened. This chat still has to switch away from it.
             Err(problem) if problem.code == "room-not-open" && is_current => {}

@@ -6,6 +6,7 @@ use super::people;
 use super::run::Run;
 use crate::command::{Agreed, Command};
 use crate::private::invitees::Invitees;
+use crate::private::via::mailbox;
 use crate::question::{Consent, Question};
 use crate::report::Report;
 use crate::rpc::Problem;
@@ -129,6 +130,27 @@ async fn catch_up_team(run: &Run, team: &str) -> Result<(), Problem> {
         sync::catch_up(&node, team, patience).await?;
     }
     Ok(())
+}
+
+/// Gets a room's messages to a member or the relay, or says that they may lack some. A node does not serve a left room.
+pub(super) async fn deliver_before_leaving(run: &mut Run, target: &PrivateRoom) {
+    let node = run.node();
+    let room = &target.details.room;
+    let others = target.others(node.author());
+    let is_served = !target.details.is_left && target.team.role.is_some();
+    if !is_served || target.details.is_group || others.is_empty() {
+        return;
+    }
+    let patience = run.policy().waiting.for_team();
+    // A failure must not keep the user in the room.
+    let waiting = Box::pin(newcomers::deliver(&node, room, &others, patience)).await;
+    let has_reached_member = waiting.is_ok_and(|waiting| waiting.len() < others.len());
+    let is_at_relay = mailbox::of(&node, room).await.iter().any(|relay| relay.is_deposited);
+    if !has_reached_member && !is_at_relay {
+        let shown = target.shown();
+        let remedy = format!("to deliver them, `/join {room}` and stay until one is online");
+        run.notice(format!("nobody else in {shown} was reached, so they may lack your last messages; {remedy}")).await;
+    }
 }
 
 /// Gets the room to those who were added, or says that they have to wait.

@@ -133,7 +133,7 @@ fn add(step: &mut Step<'_>, field: &Field, value: Option<&Value>, ledger: &Ledge
 fn add_unlisted(step: &mut Step<'_>, room: &SecretName, ledger: &Ledger) {
     let Some(team) = room.expose().team_id() else { return };
     // The room's alias begins with the team's name, which may be as new here as the room.
-    if room.is_unlisted
+    if room.looks_unlisted
         && let Some(Value::Text(alias)) = ledger.get(&Field::Team(team))
     {
         step.account.teams.add(team, alias);
@@ -153,8 +153,11 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
             let topic = rooms.get(*room)?.topic();
             rooms.set_joined(topic, value.is_none());
         }
-        (Field::Dismissed(room, invitation), Some(_)) if rooms.get(*room)?.name.is_unlisted => {
-            rooms.get_mut(*room)?.dismissed.push(invitation.0);
+        (Field::Dismissed(room, invitation), Some(_)) if rooms.get(*room)?.name.looks_unlisted => {
+            let spent = &mut rooms.get_mut(*room)?.dismissed;
+            if !spent.contains(&invitation.0) {
+                spent.push(invitation.0);
+            }
         }
         // These decisions apply neither to an unknown room, nor to a team's room, which follows the roster.
         (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)

@@ -50,6 +50,9 @@ fn values(account: &Account) -> Values {
         values.push((Field::Team(record.id()), Value::Text(record.alias.clone())));
     }
     for entry in account.rooms.sorted() {
+        if account.is_unlisted(entry.topic()) && !Bug::WithholdsRoom.is_planted() {
+            add_unlisted_values(entry, &mut values);
+        }
         let is_notes = entry.partner.as_ref().is_some_and(|partner| partner.author == account.me);
         if !is_notes {
             add_values(entry, &mut values);
@@ -58,13 +61,15 @@ fn values(account: &Account) -> Values {
     values
 }
 
+/// Both fields only grow, so release 0.6, which drops them, cannot take them back.
+fn add_unlisted_values(entry: &RoomEntry, values: &mut Values) {
+    let topic = entry.topic();
+    values.push((Field::Room(topic), Value::Name(entry.name.secret())));
+    values.extend(entry.dismissed.iter().map(|id| (Field::Dismissed(topic, Topic(*id)), Value::Set)));
+}
+
 fn add_values(entry: &RoomEntry, values: &mut Values) {
     let topic = entry.topic();
-    // Both fields only grow, so release 0.6, which drops them, cannot take them back.
-    if entry.name.is_unlisted && !Bug::WithholdsRoom.is_planted() {
-        values.push((Field::Room(topic), Value::Name(entry.name.secret())));
-        values.extend(entry.dismissed.iter().map(|id| (Field::Dismissed(topic, Topic(*id)), Value::Set)));
-    }
     // Each device gets a team's listed rooms from the roster, so it only needs to learn that one was left.
     if entry.team.is_some() {
         if !entry.is_joined() {

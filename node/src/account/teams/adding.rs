@@ -73,8 +73,34 @@ pub(in crate::account) fn add(
     Ok(())
 }
 
-/// Intends an *added* that names `added`, and invitations for `to`. This is no new kind of intent, because release 0.6
-/// would take an account with one for damaged.
+/// Invites those members of a group message with whom the user has exchanged no invitation to it. The creator's may
+/// have been lost with a retired key.
+pub(super) fn repeat_invitations(
+    step: &mut Step<'_>,
+    group: &RoomName,
+    members: Vec<AuthorId>,
+    observed: &Observed,
+) -> Result<(), PrivateError> {
+    let entry = step.account.rooms.find(group).cloned().ok_or(PrivateError::NoInvitation)?;
+    let mut uninvited = Vec::new();
+    for &member in &members {
+        let conversation = step.account.rooms.conversation_with(member).map(RoomEntry::topic);
+        let is_invited = observed
+            .invitations
+            .iter()
+            .any(|invitation| Some(invitation.room) == conversation && invitation.content.room == entry.name);
+        if member != step.account.me && !is_invited && may_be_added(&step.account, observed, &entry, member) {
+            open_conversation(step, &entry.name, member, observed)?;
+            uninvited.push(member);
+        }
+    }
+    if !uninvited.is_empty() {
+        intend_adding(step, entry.name, members, uninvited);
+    }
+    Ok(())
+}
+
+/// Intends an *added* that names `added`, and invitations for `to`.
 pub(in crate::account) fn intend_adding(
     step: &mut Step<'_>,
     room: SecretName,
@@ -123,7 +149,7 @@ pub(in crate::account) enum Verdict {
     Accept,
     /// It waits for the user, for this reason.
     Wait(TeamError),
-    /// It is spent, or the roster here does not have both its sender and the user. A later roster may.
+    /// It is spent, its room is listed, or the roster here does not have both its sender and the user yet.
     Ignore,
 }
 
@@ -138,13 +164,17 @@ pub(in crate::account) fn judge(
         .rooms
         .get(room.topic)
         .is_none_or(|entry| entry.membership == Membership::Left && !entry.dismissed.contains(&invitation.key.id.0));
-    if !is_news || sender == account.me || observed.is_retired(sender) {
+    if !is_news || sender == account.me {
         return Verdict::Ignore;
     }
     let Ok(record) = team_of(account, room) else { return Verdict::Ignore };
     let is_wanted = invitations::conversation_of(&account.rooms, invitation).is_some();
-    if !is_wanted || record.check_member(account.me).is_err() {
+    if !is_wanted || record.check_member(account.me).is_err() || unlisted::is_in_roster(record.team(), room) {
         return Verdict::Ignore;
+    }
+    let was_ever_member = record.team().nicks.contains_key(&sender);
+    if was_ever_member && observed.is_retired(sender) {
+        return Verdict::Wait(TeamError::RetiredSender);
     }
     if record.team().former.contains_key(&sender) {
         return Verdict::Wait(TeamError::FormerSender(record.alias.clone()));
@@ -165,7 +195,7 @@ pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -
         return Ok(());
     }
     let mut all: Vec<_> =
-        observed.invitations.iter().filter(|invitation| invitation.content.room.is_unlisted).collect();
+        observed.invitations.iter().filter(|invitation| invitation.content.room.looks_unlisted).collect();
     all.sort_by_key(|invitation| invitation.key);
     for invitation in all {
         if matches!(judge(&step.account, observed, invitation), Verdict::Accept) {
@@ -196,7 +226,7 @@ pub(in crate::account) fn enter(step: &mut Step<'_>, room: &SecretName, observed
 /// Notes the invitations that have come for a room so far, if it is an unlisted one.
 pub(in crate::account) fn spend_invitations(step: &mut Step<'_>, room: Topic, observed: &Observed) {
     let me = step.account.me;
-    let Some(entry) = step.account.rooms.get_mut(room).filter(|entry| entry.name.is_unlisted) else { return };
+    let Some(entry) = step.account.rooms.get_mut(room).filter(|entry| entry.name.looks_unlisted) else { return };
     for invitation in &observed.invitations {
         let id = invitation.key.id.0;
         if invitation.content.room.topic == room && invitation.author != me && !entry.dismissed.contains(&id) {

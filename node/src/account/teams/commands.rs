@@ -40,6 +40,12 @@ pub(crate) enum TeamCommand {
         with: Vec<AuthorId>,
         observed: Arc<Observed>,
     },
+    /// Makes sure that all members of a group message have an invitation.
+    Regroup {
+        group: RoomName,
+        members: Vec<AuthorId>,
+        observed: Arc<Observed>,
+    },
     Invite {
         invitation: Invitation,
         to: Option<AuthorId>,
@@ -86,6 +92,9 @@ pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: TeamCommand) -> Resu
         TeamCommand::Room { label, lifetime, from } => rooms::create(step, id, &label, lifetime, from.as_ref()),
         TeamCommand::Unlisted { label, lifetime, with, observed } => {
             adding::create(step, id, &label, lifetime, &with, &observed)
+        }
+        TeamCommand::Regroup { group, members, observed } => {
+            adding::repeat_invitations(step, &group, members, &observed)
         }
         TeamCommand::Invite { invitation, to, observed } => invitations::invite(step, invitation, to, &observed),
         TeamCommand::Retire { heir, nick, tips } => retire(step, id, heir, nick, tips),

@@ -140,11 +140,10 @@ pub(in crate::account) fn add(account: &mut Account, id: TeamId, room: &SecretNa
     }
     let entry = RoomEntry { team: Some(id), ..RoomEntry::new(room.clone(), Membership::Joined, None) };
     let record = account.teams.get_or_add(id);
-    let is_listed = record.team().rooms.iter().any(|listed| listed.topic == room.topic);
-    if room.is_unlisted && !is_listed {
+    if room.looks_unlisted && !unlisted::is_in_roster(record.team(), room) {
         unlisted::insert(account, id, entry);
     } else {
-        let alias = format!("{}/{}", record.alias, room.expose().label());
+        let alias = unlisted::listed_alias(&record.alias, room);
         account.rooms.add(&alias, entry);
     }
 }
@@ -164,7 +163,7 @@ pub(in crate::account) fn follow(step: &mut Step<'_>) {
         // An unlisted one is not, or a removed member could have it opened to the whole team.
         for entry in &team.void {
             if let Action::Room(name, _) = entry.action()
-                && step.account.rooms.find(name).is_some_and(|known| !known.name.is_unlisted)
+                && step.account.rooms.find(name).is_some_and(|known| !known.name.looks_unlisted)
                 && team.rooms.iter().all(|room| room.name != *name)
             {
                 // This fails if the user is out of the team, or the roster is incomplete. Another member then does it.

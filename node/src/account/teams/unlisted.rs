@@ -1,8 +1,13 @@
 //! *Unlisted* rooms: the rooms of a team that its roster does not name. Users call them private rooms and group messages.
 //!
 //! The invariant: their aliases end in digits of their topics, so that none means a listed room on another device.
+//! Only a group message has an alias like `acme/dm-group-3fa9c1`.
 
-use distchat_crdt::{Topic, relay::RelayAddress, team::TeamId};
+use distchat_crdt::{
+    RoomName, Topic,
+    relay::RelayAddress,
+    team::{Action, Team, TeamId},
+};
 
 use super::TeamRecord;
 use crate::{
@@ -11,7 +16,10 @@ use crate::{
         names::{Alias, SecretName},
         rooms::RoomEntry,
     },
-    model::team::{GROUP_LABEL, MAX_UNLISTED, MIN_ALIAS_DIGITS, TeamError, tenure::Tenure},
+    model::{
+        private::PrivateError,
+        team::{GROUP_LABEL, MAX_UNLISTED, MIN_ALIAS_DIGITS, TeamError, is_direct, tenure::Tenure},
+    },
 };
 
 /// How many digits of the topic an alias has at most.
@@ -23,18 +31,35 @@ const MAX_USED_TAGS: usize = 896;
 const TAGS_OF_FORGETTING: usize = 7;
 
 impl Account {
-    /// Whether a room is unlisted. One that somebody has put into a roster after all is not: every member reads it.
+    /// Whether a room is unlisted. One that somebody has put into a roster after all is not: every member can read it.
     pub(crate) fn is_unlisted(&self, room: Topic) -> bool {
         let Some(entry) = self.rooms.get(room) else { return false };
-        if !entry.name.is_unlisted || entry.departure().is_some() {
+        if !entry.name.looks_unlisted || entry.departure().is_some() {
             return false;
         }
-        self.teams.state(entry.team).is_none_or(|team| team.rooms.iter().all(|listed| listed.topic != room))
+        self.teams.state(entry.team).is_none_or(|team| !is_in_roster(team, &entry.name))
     }
 
     /// Whether a room is a group message: an unlisted room with fixed members.
     pub(crate) fn is_group(&self, room: Topic) -> bool {
         self.is_unlisted(room) && self.rooms.get(room).is_some_and(|entry| entry.name.expose().label() == GROUP_LABEL)
+    }
+
+    /// Whether the node goes on receiving a room that the user forgets. It does for a group message, to which nobody could
+    /// add the user again, unless they are out of its team or need its place for another room.
+    pub(crate) fn outlasts_forgetting(&self, room: Topic) -> bool {
+        let Some(entry) = self.rooms.get(room) else { return false };
+        let Some(record) = entry.team.and_then(|team| self.teams.get(team)) else { return false };
+        let is_received = entry.is_joined() && record.role(self.me).is_some();
+        is_received && self.is_group(room) && check_space(self, record, &entry.name).is_ok()
+    }
+
+    /// Finds a private room outside of teams by its alias.
+    pub(crate) fn private_room(&self, alias: &RoomName) -> Result<&RoomEntry, PrivateError> {
+        match self.rooms.find(alias) {
+            Some(entry) if self.is_unlisted(entry.topic()) => Err(entry.unlisted_refusal().into()),
+            _ => self.rooms.private(alias),
+        }
     }
 
     /// Which messages of former members count in `part`, which is `room` itself or one of its periods.
@@ -53,6 +78,24 @@ impl Account {
     }
 }
 
+/// Whether the roster gives a room's secret away. It also does if the room is an earlier one, or its entry is void.
+pub(super) fn is_in_roster(team: &Team, room: &SecretName) -> bool {
+    let valid = team.rooms.iter().map(|listed| (&listed.name, &listed.earlier));
+    let void = team.void.iter().filter_map(|entry| match entry.action() {
+        Action::Room(name, earlier) => Some((name, earlier)),
+        _ => None,
+    });
+    let wanted = room.expose();
+    valid.chain(void).any(|(name, earlier)| name == wanted || earlier.iter().any(|before| before.name == *wanted))
+}
+
+/// The alias that a listed room gets if it is free.
+pub(super) fn listed_alias(team_alias: &str, room: &SecretName) -> String {
+    let alias = format!("{team_alias}/{}", room.expose().label());
+    let looks_like_group = RoomName::parse_local(&alias).is_ok_and(|alias| is_direct(&alias));
+    if looks_like_group { format!("{alias}-open") } else { alias }
+}
+
 /// Puts an unlisted room into the account, under a new alias.
 pub(super) fn insert(account: &mut Account, team: TeamId, entry: RoomEntry) {
     let team_alias = &account.teams.get_or_add(team).alias;
@@ -68,18 +111,26 @@ fn alias_text(team_alias: &str, room: &SecretName, digits: usize) -> String {
     format!("{team_alias}/{}-{suffix}", room.expose().label())
 }
 
-/// Renames the rooms that have come before their team's name was known, or that release 0.6 has imported.
+/// Renames the rooms that have come before their team's name was known, or that release 0.6 has imported. A room that
+/// has got into the roster loses its digits, so that a script no longer posts there.
 pub(super) fn correct_aliases(account: &mut Account, team: TeamId) {
     let Some(record) = account.teams.get(team) else { return };
+    let team_alias = record.alias.clone();
     let mut misnamed = Vec::new();
-    for entry in account.rooms.iter().filter(|entry| entry.team == Some(team) && account.is_unlisted(entry.topic())) {
-        let shortest = alias_text(&record.alias, &entry.name, MIN_ALIAS_DIGITS);
-        if !entry.alias.as_str().starts_with(&shortest) {
+    for entry in account.rooms.iter().filter(|entry| entry.team == Some(team) && entry.name.looks_unlisted) {
+        let shortest = alias_text(&team_alias, &entry.name, MIN_ALIAS_DIGITS);
+        let has_digits = entry.alias.as_str().starts_with(&shortest);
+        if has_digits != account.is_unlisted(entry.topic()) {
             misnamed.push(entry.clone());
         }
     }
     for entry in misnamed {
-        insert(account, team, entry);
+        if account.is_unlisted(entry.topic()) {
+            insert(account, team, entry);
+        } else {
+            let alias = listed_alias(&team_alias, &entry.name);
+            account.rooms.add(&alias, entry);
+        }
     }
 }
 
@@ -94,7 +145,7 @@ pub(super) fn check_space(account: &Account, record: &TeamRecord, room: &SecretN
         if !entry.is_joined() || entry.departure().is_some() || is_of_former_team {
             continue;
         }
-        if entry.name.is_unlisted {
+        if account.is_unlisted(entry.topic()) {
             unlisted += 1;
         }
         // The team's own rooms count without a relay, too, because it may get one.

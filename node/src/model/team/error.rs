@@ -153,7 +153,9 @@ pub enum TeamError {
     #[error("the name {GROUP_LABEL} is reserved for group messages: choose another")]
     ReservedLabel,
     /// The user is in as many private rooms and group messages of teams as they can.
-    #[error("you can be in {MAX_UNLISTED} private rooms and group messages of teams: leave or `forget` one first")]
+    #[error(
+        "you can be in {MAX_UNLISTED} private rooms and group messages of teams: first leave such a room, or `forget` a group message"
+    )]
     TooManyPrivateRooms,
     /// With one more private room, the user's rooms might be too many for a relay.
     #[error(
@@ -163,6 +165,9 @@ pub enum TeamError {
     /// Whoever has added the user to a private room has left this team since, or was removed.
     #[error("its sender is no longer in the team {0}")]
     FormerSender(String),
+    /// Whoever has added the user to a private room has retired that key, which a thief may have.
+    #[error("its sender has replaced their key, so ask them whether it is theirs")]
+    RetiredSender,
 }
 
 impl TeamError {
@@ -175,7 +180,7 @@ impl TeamError {
             Self::NotTeamRoom(_) | Self::Source(_) | Self::PrivateSource(_) => "bad-room",
             Self::TeamRoom(_) | Self::PrivateRoom(_) | Self::FixedGroup => "team-room",
             Self::SmallGroup | Self::NoCommonTeam => "bad-group",
-            Self::Outside(_) | Self::FormerSender(_) => "not-a-member",
+            Self::Outside(_) | Self::FormerSender(_) | Self::RetiredSender => "not-a-member",
             Self::Behind(_) | Self::Unheard => "team-behind",
             Self::NoMember(_) => "unknown-person",
             Self::IsMember(_) | Self::Unused(_) => "already-member",

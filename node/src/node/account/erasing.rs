@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use distchat_crdt::{AuthorId, RoomId, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomId, RoomName};
 
 use crate::{
     account::{
@@ -17,7 +17,7 @@ use crate::{
     model::{
         error::RoomError,
         file::FileError,
-        line::Change,
+        line::{Change, Page},
         state::StateChange,
         update::{EventHub, Update},
     },
@@ -91,7 +91,8 @@ impl Eraser {
     async fn erase_in_turn(&self, room: &RoomName, author: Option<AuthorId>) -> Result<u64, RoomError> {
         let full_name = self.account.read().rooms.full_name(room);
         let topic = RoomId::of(&full_name).topic();
-        if author.is_none() && self.account.read().is_unlisted(topic) {
+        let account = self.account.read();
+        if author.is_none() && account.is_unlisted(topic) && !account.outlasts_forgetting(topic) {
             // Leaving spends the room's invitations, which would bring it back. A full disk must not prevent the erasure.
             let observed = Box::pin(self.observer.messages()).await.unwrap_or_default();
             self.account.note(AccountInput::Leave(topic, observed.into())).await.ok();
@@ -143,6 +144,8 @@ impl Eraser {
         let account = self.account.read();
         let full_name = room.expose();
         let alias = account.rooms.alias(full_name);
+        let stays_open = account.outlasts_forgetting(room.topic);
+        let last_line = if stays_open { Box::pin(self.last_line(&alias)).await } else { None };
         let closed = self.opener.close_unreported(&alias).await;
         // A copy of a file is kept under the room through which it was fetched, which may be a successor. When a whole
         // room is erased, `forget` removes the copies under the room itself.
@@ -168,7 +171,11 @@ impl Eraser {
             self.rooms.registry().forget_own_posts(&alias);
             let was_stored = self.forget(room, copies_removed).await?;
             let shown = account.rooms.shown(full_name);
-            match self.state.change(StateChange::Forgotten(shown)) {
+            let forgotten = self.state.change(StateChange::Forgotten(shown));
+            if stays_open {
+                Box::pin(self.receive_closed(&alias, last_line)).await?;
+            }
+            match forgotten {
                 Ok(()) => Ok(u64::from(was_stored)),
                 Err(error) => Err(error.into()),
             }
@@ -177,6 +184,23 @@ impl Eraser {
             self.events.emit(Update::Line { room, change: Change::Reload });
         }
         deleted
+    }
+
+    /// The key of a room's newest line. `None` also if the room cannot be read, which must not prevent its erasure.
+    async fn last_line(&self, alias: &RoomName) -> Option<Key> {
+        let room = self.opener.open(alias).await.ok()?;
+        let lines = room.lines(Page::Newest(1)).await.ok()?;
+        lines.last().filter(|line| !line.future).map(|line| line.key)
+    }
+
+    /// Opens an erased group message again, but off the user's list. Only a line after `last_line` puts it back.
+    async fn receive_closed(&self, alias: &RoomName, last_line: Option<Key>) -> Result<(), RoomError> {
+        if let Some(up_to) = last_line {
+            self.state.change(StateChange::Read { room: alias.clone(), up_to })?;
+        }
+        self.state.change(StateChange::Closed { room: alias.clone(), closed: true })?;
+        self.opener.open(alias).await?;
+        Ok(())
     }
 
     /// Deletes an author's messages, if the copies of their files are gone. Returns how many were deleted.

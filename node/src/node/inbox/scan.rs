@@ -294,10 +294,16 @@ impl Scan<'_> {
     fn notify(&mut self, unread: Vec<Line>, added: &BTreeSet<Key>) {
         for line in unread {
             let was_in_inbox = line.concern.is_some() && !added.contains(&line.key);
-            if !was_in_inbox && self.should_notify(&line) {
-                if self.is_closed() && !self.is_only_visited() {
-                    self.reopen();
-                }
+            if was_in_inbox {
+                continue;
+            }
+            let notifies = self.should_notify(&line);
+            // A group message comes back like a direct one, even if it is set not to notify.
+            let brings_room_back = notifies || line.concern == Some(Concern::Direct);
+            if brings_room_back && self.is_closed() && !self.is_only_visited() {
+                self.reopen();
+            }
+            if notifies {
                 self.queue_notification(line);
             }
         }

@@ -146,6 +146,12 @@ impl Opener {
         let is_left = closing == Closing::Leave;
         let private_topic = self.account.read().rooms.find(&alias).map(RoomEntry::topic);
         if is_left && let Some(topic) = private_topic {
+            // Nobody could add the user to a group message again, so it stays open for its next message.
+            let is_group = self.account.read().is_group(topic);
+            if is_group {
+                self.state.change(StateChange::Closed { room: alias, closed: true })?;
+                return Ok(());
+            }
             // A history that cannot be read must not keep the room open. Old invitations to it are shown again then.
             let observed = Box::pin(self.observer.messages()).await.unwrap_or_default();
             self.account.note(AccountInput::Leave(topic, observed.into())).await?;

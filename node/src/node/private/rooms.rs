@@ -205,7 +205,7 @@ impl Node {
         let account = self.inner.account.read();
         let topic = match account.rooms.find(room) {
             Some(entry) if account.is_unlisted(entry.topic()) => entry.topic(),
-            _ => account.rooms.private(room)?.topic(),
+            _ => account.private_room(room)?.topic(),
         };
         self.inner.shared.check_unretired(room)?;
         self.inner.shared.check_unfrozen(room, topic)?;
@@ -244,7 +244,7 @@ impl Node {
     /// # Errors
     /// If the room is not private, or the history cannot be read.
     pub async fn invited(&self, room: &RoomName) -> Result<Vec<Person>, PrivateError> {
-        let topic = self.inner.account.read().rooms.private(room)?.topic();
+        let topic = self.inner.account.read().private_room(room)?.topic();
         let account = self.inner.account.read();
         let observed = self.inner.observer.all().await?;
         let invited = members::invited(&account, &observed, topic).into_iter();
@@ -306,7 +306,7 @@ impl Node {
     /// If the room is not private or has a successor, a member is blocked, there are too many, or the decision cannot be saved: then
     /// nothing has changed. If only the history cannot be written, the move holds, and the node finishes it, also after a restart.
     pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
-        let label = RoomName::parse(self.inner.account.read().rooms.private(room)?.name.expose().label());
+        let label = RoomName::parse(self.inner.account.read().private_room(room)?.name.expose().label());
         let label = label.map_err(|_| PrivateError::Label)?;
         self.move_room(room, &label, members).await
     }
@@ -319,7 +319,7 @@ impl Node {
         let account = self.inner.account.read();
         let label = Label::of(label)?;
         let any_secret = [0; private::SECRET_LEN];
-        successors::names(&account.rooms, room, &label, any_secret)?;
+        successors::names(&account, room, &label, any_secret)?;
         Ok(())
     }
 
@@ -361,7 +361,7 @@ impl Node {
     /// # Errors
     /// If the room is not private, or the decision cannot be saved.
     pub async fn dismiss_moves(&self, room: &RoomName) -> Result<(), PrivateError> {
-        let room = self.inner.account.read().rooms.private(room)?.topic();
+        let room = self.inner.account.read().private_room(room)?.topic();
         let observed = self.inner.observer.relevant().await?;
         self.inner.driver.upkeep.carry_out(AccountInput::Dismiss(room, observed)).await.map(drop)
     }

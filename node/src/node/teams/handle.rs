@@ -24,7 +24,7 @@ use super::{
     reach::{Audience, Reach},
     tips::TipReader,
     titles::TitleReader,
-    unlisted,
+    unlisted::{self, UnlistedRoom},
 };
 use crate::{
     account::{
@@ -45,7 +45,8 @@ use crate::{
         kinds::TITLE,
         private::{Person, PrivateError},
         secret::Secret,
-        team::{GROUP_LABEL, OutdatedTeam, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
+        state::StateChange,
+        team::{GROUP_LABEL, OutdatedTeam, PrivateTeamRoom, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
     },
     node::{
         Node,
@@ -336,28 +337,38 @@ impl Teams {
         }
 
         let _turn = self.grouping.lock().await;
+        // An invitation that has just come may be to this group.
+        self.driver.upkeep.refresh().await?;
+        let observed = self.observer.all().await?;
         let account = self.account.read();
         let mut common: Vec<&TeamRecord> = account.teams.iter().collect();
         common.retain(|record| record.role(me).is_some());
         common.retain(|record| everybody.iter().all(|author| record.team().members.contains_key(author)));
         common.sort_by_key(|record| record.mail.relay.is_none());
         for record in &common {
-            let team = Box::pin(self.get(&record.alias)).await?;
-            if let Some(room) = self.find_group(team, &everybody) {
-                return Box::pin(self.driver.join(&room)).await;
+            let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
+            let rooms = Box::pin(unlisted::read(&self.shared.store, &report)).await?;
+            let Some(group) = self.find_group(rooms, &everybody) else { continue };
+            let room = Box::pin(self.driver.join(&group.room)).await?;
+            self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
+            let has_retired_key = !group.former.is_empty();
+            if has_retired_key && self.account.has_conversations() {
+                let members = everybody.into_iter().collect();
+                let command = TeamCommand::Regroup { group: group.room, members, observed: observed.clone() };
+                self.command(record, command).await?;
             }
+            return Ok(room);
         }
         let record = common.first().ok_or(TeamError::NoCommonTeam)?;
         Box::pin(self.create_unlisted(record, GROUP_LABEL, None, with)).await
     }
 
-    fn find_group(&self, team: Team, everybody: &BTreeSet<AuthorId>) -> Option<RoomName> {
-        for group in team.private_rooms.into_iter().filter(|room| room.is_group) {
-            let members: BTreeSet<AuthorId> = group.members.iter().map(|person| person.author).collect();
+    fn find_group(&self, rooms: Vec<UnlistedRoom>, everybody: &BTreeSet<AuthorId>) -> Option<PrivateTeamRoom> {
+        for room in rooms.into_iter().filter(|room| room.described.is_group) {
             // A former member reads along again if they return to the team. A retired key never returns.
-            let may_get_reader = group.former.iter().any(|person| !self.retirements.has(&person.author));
-            if members == *everybody && !may_get_reader {
-                return Some(group.room);
+            let has_other_reader = room.people.difference(everybody).any(|author| !self.retirements.has(author));
+            if room.people.is_superset(everybody) && !has_other_reader {
+                return Some(room.described);
             }
         }
         None

@@ -20,6 +20,8 @@ const MAX_NAMED: usize = 6;
 
 pub(super) struct UnlistedRoom {
     pub(super) described: PrivateTeamRoom,
+    /// Everybody who was ever in it, also those whom the roster here lacks so far.
+    pub(super) people: BTreeSet<AuthorId>,
     /// The title that it has unless that clashes.
     wanted_title: String,
     creator: Option<Person>,
@@ -57,7 +59,7 @@ impl UnlistedRoom {
         let creation = facts.additions.first();
         let creator = creation.map(|addition| report.person(addition.by));
         let created = creation.map_or(Timestamp::MAX, |addition| addition.key.time);
-        Self { described, wanted_title, creator, created }
+        Self { described, people: facts.people, wanted_title, creator, created }
     }
 }
 

@@ -78,4 +78,13 @@ fn released_member_and_device_have_the_room_after_updating() {
     eve.wait_text("farewell");
     assert!(is_on_disk(bob.launch(), "swordfish"));
     assert!(!is_on_disk(eve.launch(), "swordfish"));
+
+    // A profile that has the room still links a released device, but no longer opens in the release.
+    let phone = other(machine.chat("phone"));
+    link(bob.launch(), &phone);
+    assert!(!is_on_disk(&phone, "swordfish"));
+    bob.stop();
+    let refused = attempt(&other(machine.chat("bob")).plain(), &["team"]);
+    assert_eq!(refused.code, Some(5), "{refused:?}");
+    assert_has(&refused.stderr.concat(), "newer version");
 }

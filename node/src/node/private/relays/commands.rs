@@ -69,7 +69,7 @@ impl Node {
         let relays = &self.inner.private.relays;
         self.await_devices().await;
         // This only checks that the room is private.
-        self.inner.account.read().rooms.private(room)?;
+        self.inner.account.read().private_room(room)?;
         relays.check(Some(room), relay.as_ref())?;
         let open_room = self.join(room).await?;
         // The room uses the address on trial until it is saved. Its mail may show that somebody was removed.
@@ -79,7 +79,7 @@ impl Node {
         };
         let observed = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
-        let entry = account.rooms.private(room)?;
+        let entry = account.private_room(room)?;
         let would_leak = relays::would_leak(&account, entry, &relay, &observed);
         let input = AccountInput::Relay(entry.topic(), RelayInput::Set(relay, observed));
         self.inner.driver.upkeep.carry_out(input).await?;
@@ -106,7 +106,7 @@ impl Node {
         let relays = &self.inner.private.relays;
         let observed = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
-        let entry = account.rooms.private(room)?;
+        let entry = account.private_room(room)?;
         let proposed = relays::proposed(entry, proposal, &observed)?;
         let followed = if yes { proposed } else { None };
         let offer = relays.try_offer(Some(room), followed).await?;
@@ -132,7 +132,7 @@ impl Node {
         self.await_devices().await;
         let room = self.resolve(room, &[]).await?;
         let account = self.inner.account.read();
-        let entry = account.rooms.private(&room)?;
+        let entry = account.private_room(&room)?;
         let full_name = entry.name.expose().as_str();
         let invitation = match &entry.via.relay {
             Some(relay) => format!("{full_name}@{}", relay.expose()),

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use distchat_crdt::{AuthorId, DeviceId, Topic};
+use distchat_crdt::{
+    AuthorId, DeviceId, Topic,
+    team::{Action, EarlierRoom},
+};
 
 use super::super::{
     cases::{invite, join},
@@ -20,7 +23,7 @@ use crate::{
     model::{
         error::RoomError,
         private::PrivateError,
-        team::{GROUP_LABEL, MAX_UNLISTED, TeamChange, TeamError},
+        team::{GROUP_LABEL, MAX_UNLISTED, TeamChange, TeamError, is_direct},
     },
 };
 
@@ -229,4 +232,79 @@ fn unlisted_room_is_not_archived_moved_or_brought_along() {
     let label = Label("next".parse().unwrap());
     let move_on = AccountInput::Move { room: name.clone(), label, members: Vec::new(), observed: Arc::default() };
     assert_eq!(ana.device.try_commit(move_on).unwrap(), Err(TeamError::PrivateRoom(name).into()));
+}
+
+#[test]
+fn invitation_of_a_retired_key_waits_and_another_member_can_repeat_it() {
+    let [mut ana, mut bo, mut cy] = three_colleagues();
+    let room = create(&mut bo, "deal", &[ana.me(), cy.me()]).unwrap();
+    let group = create(&mut bo, GROUP_LABEL, &[ana.me(), cy.me()]).unwrap();
+    meet(&mut bo, &mut ana);
+    bo.retire(9).unwrap();
+    meet(&mut bo, &mut cy);
+    assert_eq!([cy.is_in(room), cy.is_in(group)], [false, false]);
+    assert_eq!(obstacles(&cy), vec![TeamError::RetiredSender.to_string(); 2]);
+
+    let name = ana.account().rooms.get(group).unwrap().alias.name();
+    let members = vec![ana.me(), cy.me()];
+    let regroup = |profile: &mut SimProfile| {
+        let command =
+            TeamCommand::Regroup { group: name.clone(), members: members.clone(), observed: profile.observed.clone() };
+        run(profile, command).unwrap();
+    };
+    add(&mut ana, room, cy.me()).unwrap();
+    regroup(&mut ana);
+    meet(&mut ana, &mut cy);
+    assert_eq!([cy.is_in(room), cy.is_in(group)], [true, true]);
+    assert!(obstacles(&cy).is_empty());
+
+    regroup(&mut ana);
+    assert!(ana.account().intents.is_empty());
+}
+
+#[test]
+fn forgotten_group_is_left_only_when_its_place_is_needed() {
+    let [mut ana, bo, cy] = three_colleagues();
+    let group = create(&mut ana, GROUP_LABEL, &[bo.me(), cy.me()]).unwrap();
+    let name = ana.account().rooms.get(group).unwrap().name.expose().clone();
+    let forget = |profile: &mut SimProfile| {
+        profile.device.commit(AccountInput::Erase(name.clone(), None)).unwrap();
+        profile.upkeep().unwrap();
+    };
+    forget(&mut ana);
+    assert!(ana.is_in(group));
+
+    for _ in 1..MAX_UNLISTED {
+        create(&mut ana, "deal", &[]).unwrap();
+    }
+    forget(&mut ana);
+    assert!(!ana.is_in(group));
+}
+
+#[test]
+fn room_that_the_roster_names_is_not_private() {
+    let [mut ana, mut bo, cy] = three_colleagues();
+    let team = ana.device.team;
+    let group = create(&mut ana, GROUP_LABEL, &[bo.me(), cy.me()]).unwrap();
+    let deal = create(&mut ana, "deal", &[bo.me()]).unwrap();
+    meet(&mut ana, &mut bo);
+    let command = TeamCommand::Room { label: "dm-group-abcdef".parse().unwrap(), lifetime: None, from: None };
+    let lookalike = run(&mut bo, command).unwrap().unwrap();
+
+    // No command lists such a room, so Bo signs the entry himself.
+    let full_name = |room| ana.account().rooms.get(room).unwrap().name.expose().clone();
+    let earlier = EarlierRoom { name: full_name(deal), successor: group, moved_ms: 0 };
+    let listing = Action::Room(full_name(group), vec![earlier]);
+    let mut roster = bo.device.record().unwrap().roster.clone();
+    let entry = roster.append(&bo.device.key, bo.device.now_ms, &listing).unwrap();
+    bo.device.take(TeamInput::Recover(vec![entry])).unwrap();
+    meet(&mut bo, &mut ana);
+
+    assert_eq!(ana.account().unlisted_rooms(team).count(), 0);
+    assert_eq!(alias(&ana.device, deal), "acme/deal");
+    for room in [group, deal, lookalike] {
+        let name = ana.account().rooms.get(room).unwrap().alias.name();
+        assert!(!is_direct(&name), "{name}");
+        assert_eq!(ana.account().private_room(&name), Err(TeamError::TeamRoom(name.clone()).into()));
+    }
 }
