@@ -138,7 +138,7 @@ pub(super) async fn deliver_before_leaving(run: &mut Run, target: &PrivateRoom) 
     let room = &target.details.room;
     let others = target.others(node.author());
     let is_served = !target.details.is_left && target.team.role.is_some();
-    if !is_served || target.details.is_group || others.is_empty() {
+    if !is_served || others.is_empty() {
         return;
     }
     let patience = run.policy().waiting.for_team();

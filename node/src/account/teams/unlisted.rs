@@ -78,15 +78,10 @@ impl Account {
     }
 }
 
-/// Whether the roster gives a room's secret away. It also does if the room is an earlier one, or its entry is void.
+/// Whether the roster gives a room's secret away. A void entry does, too.
 pub(super) fn is_in_roster(team: &Team, room: &SecretName) -> bool {
-    let valid = team.rooms.iter().map(|listed| (&listed.name, &listed.earlier));
-    let void = team.void.iter().filter_map(|entry| match entry.action() {
-        Action::Room(name, earlier) => Some((name, earlier)),
-        _ => None,
-    });
-    let wanted = room.expose();
-    valid.chain(void).any(|(name, earlier)| name == wanted || earlier.iter().any(|before| before.name == *wanted))
+    let is_listed = team.rooms.iter().any(|listed| listed.topic == room.topic);
+    is_listed || team.void.iter().any(|entry| matches!(entry.action(), Action::Room(name, _) if name == room.expose()))
 }
 
 /// The alias that a listed room gets if it is free.

@@ -2,10 +2,7 @@
 
 use std::sync::Arc;
 
-use distchat_crdt::{
-    AuthorId, DeviceId, Topic,
-    team::{Action, EarlierRoom},
-};
+use distchat_crdt::{AuthorId, DeviceId, Topic, team::Action};
 
 use super::super::{
     cases::{invite, join},
@@ -292,12 +289,12 @@ fn room_that_the_roster_names_is_not_private() {
     let lookalike = run(&mut bo, command).unwrap().unwrap();
 
     // No command lists such a room, so Bo signs the entry himself.
-    let full_name = |room| ana.account().rooms.get(room).unwrap().name.expose().clone();
-    let earlier = EarlierRoom { name: full_name(deal), successor: group, moved_ms: 0 };
-    let listing = Action::Room(full_name(group), vec![earlier]);
     let mut roster = bo.device.record().unwrap().roster.clone();
-    let entry = roster.append(&bo.device.key, bo.device.now_ms, &listing).unwrap();
-    bo.device.take(TeamInput::Recover(vec![entry])).unwrap();
+    for room in [group, deal] {
+        let full_name = bo.account().rooms.get(room).unwrap().name.expose().clone();
+        let entry = roster.append(&bo.device.key, bo.device.now_ms, &Action::Room(full_name, Vec::new())).unwrap();
+        bo.device.take(TeamInput::Recover(vec![entry])).unwrap();
+    }
     meet(&mut bo, &mut ana);
 
     assert_eq!(ana.account().unlisted_rooms(team).count(), 0);
