@@ -34,7 +34,7 @@ const RECEIPT_READERS: usize = 32;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Mail {
     /// The address that this device uses. It is the roster's, unless an invitation or the user has given another since.
-    pub(super) relay: Option<RelayAddress>,
+    pub(crate) relay: Option<RelayAddress>,
     /// The relay that the roster has last named. `relay` is overwritten only when the roster names another.
     followed: Option<RelayAddress>,
     /// The relay that the user has left, and when. Members who are away look there.
