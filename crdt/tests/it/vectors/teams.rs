@@ -3,7 +3,7 @@
 use data_encoding::BASE32_NOPAD;
 use distchat_crdt::{
     Draft, Keypair, RoomId, Signer, Timestamp, kind,
-    private::Conversation,
+    private::{self, Conversation},
     sync::GossipKey,
     team::{Action, EarlierRoom, Entry, Invitation, MailboxKey, Roster, TeamId, Tip, seal_parcel},
 };
@@ -72,6 +72,7 @@ pub fn all() -> Vec<Vector> {
         membership(&invitation, RoomId::of(&room)),
         greeting(&roster, first),
         mail(team, RoomId::of(&room)),
+        unlisted_room(team),
     ]
 }
 
@@ -137,6 +138,28 @@ fn mail(team: TeamId, room: RoomId) -> Vector {
         .hex("item", &item)
         .note("by author 1 for author 2; the seed is 32 bytes 09, and \"hello\" stands in for a greeting")
         .hex("parcel", &parcel)
+}
+
+fn unlisted_room(team: TeamId) -> Vector {
+    let room = team.unlisted_room(&"deal".parse().unwrap(), None, &[7; 14]).unwrap();
+    let mut secret = vec![7_u8; 14];
+    secret.extend(b"unl");
+    let checksum = sha256(&[b"distchat/1/private\0", &secret, b"deal"]);
+    let digits = base32(&[&secret[..], &checksum[..3]].concat());
+    let name = format!("{}/deal~{digits}", base32(&team.0));
+    assert_eq!(room.as_str(), name);
+
+    let topic = RoomId::of(&room).topic();
+    let invitation = private::Invitation { room, replaces: [0; 32], invited: Vec::new() };
+    let mut body = vec![0; 32];
+    body.push(u8::try_from(name.len()).unwrap());
+    body.extend(name.as_bytes());
+    assert_eq!(invitation.body(), body);
+    Vector::new("unlisted-room")
+        .note("in that team; the random part of the secret is 14 bytes 07")
+        .word("name", name)
+        .hex("topic", &topic.0)
+        .hex("invitation", &body)
 }
 
 #[test]

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use ciborium::cbor;
 use distchat_crdt::{
-    AuthorId, DeviceId, Key, Keypair, RoomName, Signer, Timestamp, Topic,
+    AuthorId, DeviceId, Key, Keypair, RoomId, RoomName, Signer, Timestamp, Topic,
     relay::{RelayAddress, Token},
     sync::Proof,
 };
@@ -17,6 +17,7 @@ use crate::{
         Identity,
         decision::{Decision, Field, Value},
     },
+    model::team::added,
     net::{
         devices::{Grant, LinkOutcome, Request, Response},
         encode_frame,
@@ -269,12 +270,17 @@ fn frames_and_decisions_are_encoded_as_the_protocol_says() {
     let protocol = protocol.split_whitespace().collect::<String>();
     let proof = Proof([7; 32]);
     let decision = |field, value| rounds::encode(&Decision { field, value, replaces: vec![Key::MIN] }).unwrap();
+    let unlisted = "ho45bqfxkywgibfodyyev2p32oo6mlwvafrc2leofp6qrbu5jcwq/deal~a4dqobyha4dqobyha4dqob3vnzwbmz4n";
+    let unlisted = RoomName::parse(unlisted).unwrap();
+    let topic = RoomId::of(&unlisted).topic();
     let missing: Vec<String> = [
         encode_frame(&Request::Hello(grant(1).from)).unwrap(),
         encode_frame(&Request::Link { proof, name: Some("laptop".into()) }).unwrap(),
         encode_frame(&Response::Link { proof, outcome: LinkOutcome::Granted(grant(1).into()) }).unwrap(),
         decision(Field::Blocked(author(2)), None),
         decision(Field::Alias(Topic([7; 32])), Some(Value::Text("p/team".into()))),
+        decision(Field::Room(topic), Some(Value::Name(unlisted.into()))),
+        added::body(&[author(1), author(2)]),
     ]
     .iter()
     .map(|bytes| bytes.iter().map(|byte| format!("{byte:02x}")).collect())
