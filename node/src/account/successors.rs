@@ -208,7 +208,7 @@ pub(crate) fn names(
     let new = new.ok_or(PrivateError::Label)?;
     let alias = Alias::redacting(&new);
     let keeps_label = *alias == *room || (room.is_private() && old.expose().label() == new.label());
-    if !keeps_label && rooms.is_taken(&alias) {
+    if !keeps_label && account.rooms.is_taken(&alias) {
         return Err(PrivateError::LabelTaken(alias.name()));
     }
     Ok((old, new.into()))

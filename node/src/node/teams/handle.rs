@@ -347,7 +347,7 @@ impl Teams {
         common.sort_by_key(|record| record.mail.relay.is_none());
         for record in &common {
             let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
-            let rooms = Box::pin(unlisted::read(&self.shared.store, &report)).await?;
+            let rooms = Box::pin(unlisted::read(&self.shared.store, &report)).await.map_err(RoomError::from)?;
             let Some(group) = self.find_group(rooms, &everybody) else { continue };
             let room = Box::pin(self.driver.join(&group.room)).await?;
             self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
