@@ -18,10 +18,12 @@ use self::{error::JoinRefusal, greeting::Greeting};
 use crate::codec::{decode, encode};
 
 // `error` needs these only for its texts.
+const GROUP_LABEL: &str = "";
 const MAX_MEMBERS: usize = 0;
 const MAX_ROOMS: usize = 0;
 const MAX_TEAMS: usize = 0;
 const MAX_TITLE_CHARS: usize = 0;
+const MAX_UNLISTED: usize = 0;
 
 static TEAM: LazyLock<TeamId> = LazyLock::new(|| super::roster::founded().id());
 static AUTHORS: LazyLock<[AuthorId; 2]> = LazyLock::new(|| [1, 2].map(|seed| Keypair::from_seed([seed; 32]).author()));
