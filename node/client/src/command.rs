@@ -98,6 +98,11 @@ pub enum Command {
     Team(Box<team::TeamAction>),
     /// Go to the group message with these colleagues, given by names or keys.
     OpenGroup(Vec<String>),
+    /// Write in that group message.
+    MessageGroup {
+        with: Vec<String>,
+        text: String,
+    },
     Device(devices::DeviceAction),
     File(files::FileAction),
     Hook(hooks::HookAction),
@@ -117,7 +122,10 @@ pub enum Agreed {
     /// Replace the private room by one with these members.
     Removal(Roll),
     /// Go to a fresh copy of a team's private room, with only these colleagues. [`private::PrivateAction::Remove`] asks for it.
-    FreshRoom(Vec<AuthorId>),
+    FreshRoom {
+        with: Vec<AuthorId>,
+        title: String,
+    },
     /// Continue the room as a private one with this label and these members.
     Move {
         label: RoomName,
@@ -209,7 +217,7 @@ impl Command {
             self,
             Self::Private(private::PrivateAction::Remove { confirmed: true, .. })
                 | Self::Private(private::PrivateAction::Move(Moving { confirmed: true, .. }))
-                | Self::Agreed(Agreed::Removal(_) | Agreed::FreshRoom(_) | Agreed::Move { .. })
+                | Self::Agreed(Agreed::Removal(_) | Agreed::FreshRoom { .. } | Agreed::Move { .. })
         )
     }
 

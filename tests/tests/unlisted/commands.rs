@@ -24,6 +24,16 @@ fn type_command(launch: &Launch, command: &[&str]) -> Terminal {
     Terminal::start_typed(launch.clone().plain().options(command), (300, 40))
 }
 
+/// Types a command, and answers its question with no.
+#[track_caller]
+fn decline(launch: &Launch, command: &[&str], question: &str) {
+    let mut terminal = type_command(launch, command);
+    terminal.wait_text(question);
+    terminal.type_text("n");
+    terminal.key(Key::Enter);
+    assert_eq!(terminal.wait_exit(), Some(2));
+}
+
 #[test]
 #[ignore = "slow"]
 fn adding_survives_a_kill_and_leaving_lasts_until_one_is_added_again() {
@@ -69,7 +79,7 @@ fn group_message_is_used_again_and_keeps_its_members() {
     bob.send("/msg cyd, ann or earlier");
     // This list is longer than the name of a room can be.
     bob.send(&format!("/msg cyd,{} or later", ann.author()));
-    post(cyd.launch(), "@ann,@bob", "at one");
+    post(cyd.launch(), "dm/ann,bob", "at one");
     for text in ["at noon", "or earlier", "or later", "at one"] {
         wait_line(ann.launch(), &group, text);
     }
@@ -77,6 +87,12 @@ fn group_message_is_used_again_and_keeps_its_members() {
     assert_refused(bob.launch(), &["invite", &group, "dan"], "stay the same");
     assert_refused(bob.launch(), &["remove", &group, "cyd", "--yes"], "stay the same");
     assert_refused(bob.launch(), &["send", "@ann,@bob", "only two"], "at least two others");
+    for near_miss in ["bob,cyd", "@bob,"] {
+        decline(ann.launch(), &["send", near_miss, "by mistake"], "post in the public room anyway?");
+    }
+    let forgetting = attempt(ann.launch(), &["forget", "dm/bob,dan", "--yes"]);
+    assert_has(&forgetting.stderr.concat(), "you have no group message");
+    assert_eq!(texts(ann.launch(), "dm/bob,cyd"), texts(ann.launch(), &group));
     let larger = room_in(&run(ann.launch(), &["send", "@bob,@cyd,@dan", "lunch for four?"]));
     assert_ne!(larger, group);
     wait_line(dan.launch(), &larger, "lunch for four?");
@@ -86,6 +102,13 @@ fn group_message_is_used_again_and_keeps_its_members() {
     wait_line(bob.launch(), "dm/ann", "cyd is late");
     assert_reachable(ann.launch(), &cyd);
     assert_withheld(bob.launch(), cyd.launch(), "is late");
+
+    run(dan.launch(), &["send", &larger, "call me Cyd Lopez", "--nick", "Cyd Lopez"]);
+    ann.send(&format!("/join {larger}"));
+    ask_until(&ann, "/who", "members", |list| list.to_string().contains("Cyd Lopez"));
+    ann.send("/msg bob,cyd lopez the salary");
+    ann.wait_for("the refusal", PATIENCE, |event| event["code"] == "ambiguous-person");
+    assert!(!is_on_disk(ann.launch(), "the salary"));
 }
 
 #[test]
@@ -104,6 +127,7 @@ fn new_room_without_a_member_begins_empty_and_the_old_one_stays() {
     wait_line(bob.launch(), &new, "for the two of us");
     assert_eq!(texts(bob.launch(), &new), ["for the two of us"]);
     wait_members(&bob, &new, &[&ann, &bob]);
+    wait_line(bob.launch(), "acme/deal-without-cyd", "for the two of us");
     let name = full_name(ann.launch(), &new);
     assert_eq!(name.label(), "deal");
     assert_eq!(name.lifetime(), Some("30d".parse().unwrap()));
@@ -141,11 +165,9 @@ fn neither_a_refused_command_nor_a_short_name_gives_the_room_away() {
     assert_eq!(dan.ask("/team room acme/deal", "joined")["room"], "acme/deal");
     dan.say("an open deal");
     wait_line(ann, "acme/deal", "an open deal");
-    let mut terminal = type_command(ann, &["send", "acme/deal", "by mistake"]);
-    terminal.wait_text("post for the whole team?");
-    terminal.type_text("n");
-    terminal.key(Key::Enter);
-    terminal.wait_exit();
+    decline(ann, &["send", "acme/deal", "by mistake"], "post for the whole team?");
+    decline(ann, &["team", "rename", "acme/deal", "A secret title"], "rename the open room?");
+    assert!(!is_on_disk(ann, "A secret title"));
     assert_has(&run_plain(ann, &["send", "acme/deal", "with a warning"], "", 0), "the whole team can read");
     wait_line(dan.launch(), "acme/deal", "with a warning");
 
@@ -186,6 +208,7 @@ fn leaving_with_the_only_copy_names_the_way_to_deliver_it() {
     ann.ask("/invite bob", "invitation_sent");
     // The node forgets its receipts here.
     ann.restart();
+    assert_has(&run_plain(ann.launch(), &["send", &room, "still there?"], "", 0), "has this yet");
     let printed = run_plain(ann.launch(), &[], &format!("/leave {room}\n"), 0);
     assert_has(&printed, "may lack your last messages");
     assert_has(&printed, &format!("/join {room}"));

@@ -4,6 +4,7 @@ use distchat_tests::{Key, Machine};
 
 use super::{create_room, post, team_on, wait_line};
 use crate::{
+    common::run,
     slips::answer,
     team::GENERAL,
     tui::{click, enter, sit, stop, wait_room, wait_texts, wait_typed},
@@ -42,6 +43,35 @@ fn chat_shows_private_rooms_and_group_messages_by_their_titles() {
 
     enter(&bob, "/msg ann,cyd lunch at noon?");
     bob.wait("the group message", |screen| screen.row(0).contains("dm/ann, cyd") && screen.contains("lunch at noon?"));
+
+    // Names at the start of a text make a group only if the writer says so.
+    for (line, choice, text) in
+        [("/msg ann, cyd is fired", "to ann: cyd is fired", "cyd is fired"), ("/msg ann cyd", "to ann: cyd", "cyd")]
+    {
+        enter(&bob, line);
+        answer(&bob, choice);
+        wait_line(&ann, "dm/bob", text);
+        wait_room(&bob, "dm/ann");
+    }
+    enter(&bob, "/msg @ann @cyd or at one?");
+    answer(&bob, "to ann, cyd: or at one?");
+    wait_line(&ann, "dm/bob,cyd", "or at one?");
+    wait_room(&bob, "dm/ann,");
+    enter(&bob, "/msg ann cyd is late");
+    wait_line(&ann, "dm/bob", "cyd is late");
+    wait_room(&bob, "dm/ann");
+    enter(&bob, "/msg @ann @cyd");
+    wait_room(&bob, "dm/ann,");
+
+    enter(&bob, "/join acme/deal");
+    wait_room(&bob, "acme/deal");
+    run(&ann, &["team", "room", "acme/deal"]);
+    bob.wait("the new title", |screen| screen.row(0).contains("deal (private)"));
+    enter(&bob, "/join acme/general");
+    wait_room(&bob, GENERAL);
+    enter(&bob, "/join acme/deal");
+    answer(&bob, "go to acme/deal (private)");
+    bob.wait_text("the price is nine");
 
     let ever_shown = String::from_utf8_lossy(&bob.raw()).into_owned();
     let (_, digits) = deal.rsplit_once('-').unwrap();

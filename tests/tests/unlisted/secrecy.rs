@@ -65,6 +65,13 @@ impl Rooms {
         }
     }
 
+    /// Fetches all that the mailbox gives to a profile. The command may fail, since nobody serves the removed.
+    fn fetch_all(&self, reader: &Launch) {
+        for room in self.all() {
+            attempt(reader, &["history", room, "--sync", "--linger", "0"]);
+        }
+    }
+
     /// Checks that the removed has the rooms' secrets, but not these texts.
     #[track_caller]
     fn assert_withheld(&self, member: &Launch, removed: &Launch, when: &str) {
@@ -256,7 +263,10 @@ fn both_hold_through_a_mailbox_with_a_bot_a_device_backups_and_a_new_key() {
     rooms.post(laptop.launch(), "from the laptop");
     while_online(&mut ann, |ann| rooms.wait(ann.launch(), "from the laptop"));
     lose_and_restore(eve.launch());
-    while_online(&mut eve, |eve| wait_standing(eve, "removed"));
+    while_online(&mut eve, |eve| {
+        wait_standing(eve, "removed");
+        rooms.fetch_all(eve.launch());
+    });
     for when in ["without eve", "from the laptop"] {
         rooms.assert_withheld(ann.launch(), eve.launch(), when);
     }
@@ -273,7 +283,10 @@ fn both_hold_through_a_mailbox_with_a_bot_a_device_backups_and_a_new_key() {
     rooms.post(ann.launch(), "for the new key");
     post(ann.launch(), GENERAL, "for everybody");
     while_online(&mut bob, |bob| rooms.wait(bob.launch(), "for the new key"));
-    while_online(&mut laptop, wait_retired);
+    while_online(&mut laptop, |laptop| {
+        wait_retired(laptop);
+        rooms.fetch_all(laptop.launch());
+    });
     rooms.assert_withheld(bob.launch(), laptop.launch(), "for the new key");
 
     while_online(&mut dan, |dan| {

@@ -17,7 +17,7 @@ use distchat_client::private::secret;
 use distchat_client::private::via::mailbox;
 use distchat_client::question::room_name;
 use distchat_client::rpc::{Client, Problem};
-use distchat_client::team::lookup::{self, Purpose};
+use distchat_client::team::lookup::{self, IfNoGroup, Purpose};
 use distchat_client::units::{seconds, size};
 use distchat_client::{address, session};
 use distchat_node::{Multiaddr, RoomName};
@@ -328,17 +328,19 @@ impl Args {
     pub(super) async fn resolve_rooms(&mut self, node: &Client) -> Result<(), Problem> {
         // Rooms from the environment or the file are meant for the chat, the daemon and the page.
         let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon | Verb::Web(_)));
-        let writes = self.verb.as_ref().is_none_or(Verb::needs_lasting_name);
+        let needs_lasting_name = self.verb.as_ref().is_none_or(Verb::needs_lasting_name);
         let is_full_screen = Mode::of(self) == Mode::Terminal;
         let is_person = is_full_screen || Answers::new(self.json).is_person();
-        let purpose = if writes { Purpose::writing(is_person) } else { Purpose::Reading };
+        let purpose = if needs_lasting_name { Purpose::writing(is_person) } else { Purpose::Harmless };
+        let may_begin_group = matches!(self.verb, None | Some(Verb::Send(_) | Verb::Share(_) | Verb::Hook(_)));
+        let if_no_group = if may_begin_group { IfNoGroup::Create } else { IfNoGroup::Fail };
         let mut rooms: Vec<&mut RoomName> = if uses_rooms { self.rooms.iter_mut().collect() } else { Vec::new() };
         rooms.extend(self.verb.as_mut().and_then(Verb::room_to_resolve));
         for room in rooms {
             secret::check_room(node, room).await?;
             // The other person of a conversation may be known only from mail that waits at a relay.
             mailbox::look_for(node, room).await;
-            let resolved = Box::pin(lookup::resolve_argument(node, room, purpose, self.linger)).await?;
+            let resolved = Box::pin(lookup::resolve_argument(node, room, purpose, if_no_group, self.linger)).await?;
             *room = resolved;
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
 use distchat_client::private::report::PrivateReport;
 use distchat_client::report::Report;
@@ -18,6 +19,12 @@ pub(super) struct Destination {
     refused_join: Option<String>,
     /// The rooms that others have left for a successor, each with the warning for somebody who writes there.
     move_warnings: BTreeMap<RoomName, String>,
+}
+
+/// Whether this asks if a line was meant to open a group message. Line mode takes no answer.
+fn offers_group(report: &Report) -> bool {
+    let Report::Question(question) = report else { return false };
+    question.answers.iter().any(|answer| matches!(answer.command, Command::OpenGroup(_)))
 }
 
 impl Destination {
@@ -53,7 +60,7 @@ impl Destination {
         if outcome.entered.is_some() {
             self.has_failed_to_enter = false;
             self.refused_join = None;
-        } else if self.is_entering && has_failed {
+        } else if (self.is_entering && has_failed) || outcome.reports.iter().any(offers_group) {
             self.has_failed_to_enter = true;
         }
         self.is_entering = false;

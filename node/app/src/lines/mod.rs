@@ -254,11 +254,10 @@ impl Session {
             self.destination.line_refused(tries_to_enter);
             return self.refuse_unconfirmed(&question);
         }
-        if let Some(warning) = command.and_then(|command| self.public_join_warning(command))
+        if let Some(reason) = command.and_then(|command| self.join_warning(command))
             && !self.destination.repeats_refused_join(&line)
         {
             self.destination.join_refused(line);
-            let reason = format!("{warning}; for the public room, enter the line again");
             return self.report_unsent(self.input.line_number(), "held-back".into(), &reason);
         }
 
@@ -285,13 +284,19 @@ impl Session {
         }
     }
 
-    /// Returns a warning if a person opens a public room, and may mean one of their team.
-    fn public_join_warning(&self, command: &Command) -> Option<String> {
+    /// Returns a warning if a person opens a room, and may mean one with fewer readers.
+    fn join_warning(&self, command: &Command) -> Option<String> {
         if !self.is_person() {
             return None;
         }
+        if let Command::Join(room) = command
+            && let Some(clash) = self.teams.clash(room)
+        {
+            return Some(format!("{}; for the open room, enter the line again", clash.warning));
+        }
         let open: Vec<RoomName> = self.node.rooms().into_iter().map(|info| info.name).collect();
-        PublicJoin::of(command, self.destination.room(), &open, &self.teams).map(|join| join.warning())
+        let join = PublicJoin::of(command, self.destination.room(), &open, &self.teams)?;
+        Some(format!("{}; for the public room, enter the line again", join.warning()))
     }
 
     /// Tells the user if a line may not be meant for the current room. Returns whether the line is refused.

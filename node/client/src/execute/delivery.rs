@@ -17,8 +17,8 @@ use crate::private::via::report::RelayReport;
 use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
 use crate::session::{self, Keeper};
-use crate::team::TeamReport;
 use crate::team::private::{PrivateRoom, may_be_private};
+use crate::team::{TeamReport, newcomers};
 
 pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(), Problem> {
     let room = run.room()?;
@@ -156,14 +156,13 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     Ok(())
 }
 
-/// Says so if the node ends now with the only copy. Colleagues outside of a private room cannot pass its messages on.
+/// Says so if the node has the only copy, and cannot deliver it now. Colleagues outside of a private room cannot pass its messages on.
 async fn warn_if_private_and_undelivered(run: &mut Run, room: &Room) -> Result<(), Problem> {
     let node = room.client();
-    if node.is_attached() {
-        return Ok(());
-    }
     let Some(private) = PrivateRoom::find(node, room.name()).await? else { return Ok(()) };
-    if private.others(node.author()).is_empty() || room.delivered().await? {
+    let others = private.others(node.author());
+    let is_on_its_way = node.is_attached() && newcomers::out_of_reach(node, &private.team, &others).await != others;
+    if others.is_empty() || is_on_its_way || room.delivered().await? {
         return Ok(());
     }
     let text = format!(

@@ -165,11 +165,12 @@ fn dispatch(run: &mut Run, command: Command) -> BoxFuture<'_, Result<(), Problem
         Command::Private(action) => private::dispatch(run, action),
         Command::Team(action) => teams::prepare(run, *action).boxed(),
         Command::OpenGroup(with) => unlisted::open_group(run, with).boxed(),
+        Command::MessageGroup { with, text } => unlisted::message_group(run, with, text).boxed(),
         Command::Hook(action) => hooks::perform(run, action).boxed(),
         Command::Agreed(Agreed::Team(action)) => teams::perform(run, *action).boxed(),
         Command::Agreed(Agreed::Removal(roll)) => successors::replace(run, roll).boxed(),
         Command::Agreed(Agreed::Move { label, roll }) => successors::move_with(run, label, roll).boxed(),
-        Command::Agreed(Agreed::FreshRoom(with)) => unlisted::create_fresh(run, with).boxed(),
+        Command::Agreed(Agreed::FreshRoom { with, title }) => unlisted::create_fresh(run, with, title).boxed(),
         Command::Agreed(Agreed::ForgetRoom) => forget::delete_room(run).boxed(),
         Command::Agreed(Agreed::Thin(author)) => forget::delete_messages(run, author).boxed(),
 

@@ -13,7 +13,7 @@ use crate::private::{former, secret};
 use crate::question::{self, addressee};
 use crate::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
-use crate::team::groups::GroupMessage;
+use crate::team::groups::Addressees;
 use crate::team::{hiding, mentions};
 use crate::{catch_up, clock, profile, text};
 
@@ -134,13 +134,28 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
 }
 
 pub(super) async fn message(run: &mut Run, to: RoomName, is_marked: bool, text: String) -> Result<(), Problem> {
-    let group = GroupMessage::read(&run.node(), &to, is_marked, &text, run.policy().is_person()).await;
-    let result = match group {
-        Some(message) => Box::pin(unlisted::message_group(run, message)).await,
-        None => try_message(run, &to, text).await,
-    };
+    let result = Box::pin(address_message(run, &to, is_marked, text)).await;
     run.outcome.unsent = result.clone().err();
     result
+}
+
+async fn address_message(run: &mut Run, to: &RoomName, is_marked: bool, text: String) -> Result<(), Problem> {
+    let node = run.node();
+    let addressees = Addressees::read(&node, to, is_marked, &text, run.policy().is_person()).await;
+    if let Addressees::Group(group) | Addressees::PerhapsGroup(group) = &addressees {
+        addressee::check_last_name(&node, run.context.current.as_ref(), group).await?;
+    }
+    match addressees {
+        Addressees::One => try_message(run, to, text).await,
+        Addressees::Group(group) if group.text.is_empty() => Box::pin(unlisted::open_group(run, group.names)).await,
+        Addressees::Group(group) => Box::pin(unlisted::message_group(run, group.names, group.text)).await,
+        Addressees::PerhapsGroup(group) => {
+            let mark = if is_marked { "@" } else { "" };
+            let first = format!("{mark}{}", to.label());
+            let question = addressee::about_group(&node, &first, &text, &group).await?;
+            run.ask(question).await
+        }
+    }
 }
 
 async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), Problem> {

@@ -116,11 +116,13 @@ async fn point_to_team(run: &Run, label: &RoomName, lifetime: Option<Lifetime>) 
     ))
 }
 
-async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<(), Problem> {
+async fn relay(run: &mut Run, named: Option<RoomName>, mut choice: Via) -> Result<(), Problem> {
     let node = run.node();
     let source = if let Via::Set(source) = &choice { source.clone() } else { None };
     // A wrong word is refused first, and without waiting for anybody.
-    via::resolve(&node, source.as_ref()).await?;
+    if let Some(address) = via::resolve(&node, source.as_ref()).await? {
+        choice = Via::Set(Some(RelaySource::Address(Box::new(address))));
+    }
     let room = match named {
         Some(named) => Some(node.resolve(&named).await?),
         None => run.context.current.clone(),

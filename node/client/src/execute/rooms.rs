@@ -119,7 +119,7 @@ pub(super) async fn new_room_here(run: &mut Run) -> Result<(), Problem> {
 pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
     let node = run.node();
     let mut name = run.named_or_current(named)?;
-    lookup::expand(&node, &mut name, Purpose::Reading).await?;
+    lookup::expand(&node, &mut name, Purpose::Harmless).await?;
     let private = PrivateRoom::find(&node, &name).await?;
     let is_current = run.context.current.as_ref() == Some(&name);
     // A group message is only closed, as is a team's open room for a person: it leaves the list, but the node goes on receiving it.
@@ -186,8 +186,11 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
     let waiting = run.policy().waiting;
     if let Some(patience) = waiting.for_own_node(&node) {
         let catching_up = Box::pin(sync::catch_up_all(&node, patience));
-        let ((), caught_up) = tokio::join!(waiting.find_peers(&node), catching_up);
-        caught_up?;
+        // The teams catch up meanwhile, but the list does not wait for them.
+        tokio::select! {
+            () = waiting.find_peers(&node) => {}
+            Err(problem) = catching_up => return Err(problem),
+        }
     }
     let open: BTreeMap<RoomName, Row> = node.rooms().iter().map(|info| (info.name.clone(), info.into())).collect();
     let not_open = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed", private_title: None };
@@ -232,13 +235,13 @@ pub(super) async fn fingerprint(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn crash(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
     let mut name = run.named_or_current(named)?;
-    lookup::expand(&run.node(), &mut name, Purpose::Reading).await?;
+    lookup::expand(&run.node(), &mut name, Purpose::Harmless).await?;
     run.room_named(&name)?.crash().await
 }
 
 pub(super) async fn restart(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
     let mut name = run.named_or_current(named)?;
-    lookup::expand(&run.node(), &mut name, Purpose::Reading).await?;
+    lookup::expand(&run.node(), &mut name, Purpose::Harmless).await?;
     run.room_named(&name)?.restart().await
 }
 

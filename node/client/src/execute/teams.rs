@@ -7,13 +7,14 @@ use tokio::sync::watch;
 use super::run::Run;
 use super::waiting::ANSWER_OF_MEMBERS;
 use super::{closed, people, private, unlisted};
-use crate::command::Command;
+use crate::command::{Agreed, Command};
 use crate::files::FileAction;
 use crate::files::export::{self, ExportProgress, ExportRequest};
 use crate::policy::{Asking, Stdin};
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::PrivateReport;
 use crate::private::via;
+use crate::question::{Consent, Question};
 use crate::report::Report;
 use crate::rpc::Problem;
 use crate::team::lookup::{self, Purpose};
@@ -24,6 +25,18 @@ use crate::{catch_up, question};
 pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
     Box::pin(check_private_rooms(run, &mut action)).await?;
     catch_up_for(run, &action).await?;
+    if let TeamAction::Rename { target, .. } | TeamAction::Hide { target, .. } = &mut action {
+        let purpose = Purpose::writing(run.policy().is_person());
+        Box::pin(lookup::expand(&run.node(), target, purpose)).await?;
+    }
+    if let TeamAction::Rename { target, .. } = &action
+        && let Some(warning) = Box::pin(lookup::clash_warning(&run.node(), target)).await
+    {
+        if run.policy().is_person() {
+            return ask_before_renaming(run, action.clone(), warning).await;
+        }
+        run.notice(warning).await;
+    }
     if let TeamAction::Invite { team, who } = &action
         && !who.is_empty()
     {
@@ -56,24 +69,32 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     run.ask(question).await
 }
 
-/// Replaces the short name of a private room, and refuses what cannot be done with such a room.
+/// Asks whether a title is meant for the open room, and not for its private namesake.
+async fn ask_before_renaming(run: &mut Run, action: TeamAction, warning: String) -> Result<(), Problem> {
+    if !run.policy().has_dialogs() && !run.policy().is_shell() {
+        let why = format!("{warning}; to rename the open room, use `distchat team rename` in a shell");
+        return Err(Problem::new("usage", why));
+    }
+    let consent = Consent::Withheld { fallback: "nothing is changed" };
+    let question = Question::yes_or_no("rename the open room?", consent).without_yes_flag();
+    let question = Question { title: "open room", text: warning, ..question };
+    run.ask(question.answer("rename the open room", Command::Agreed(Agreed::Team(action.into())))).await
+}
+
+/// Refuses what cannot be done with a private room.
 async fn check_private_rooms(run: &Run, action: &mut TeamAction) -> Result<(), Problem> {
     let node = run.node();
-    let writing = Purpose::writing(run.policy().is_person());
     match action {
         TeamAction::Room { is_private: true, from: Some(_), .. } => {
             Err(Problem::new("usage", "a private room begins empty: it cannot bring a history along"))
         }
         TeamAction::Create { from: Some(source), .. } | TeamAction::Room { from: Some(source), .. } => {
-            lookup::expand(&node, source, Purpose::Reading).await?;
+            lookup::expand(&node, source, Purpose::Harmless).await?;
             team::private::refuse(&node, source, "its history stays there: `invite` adds colleagues to it").await
         }
         TeamAction::Archive { target, .. } => {
-            lookup::expand(&node, target, Purpose::Reading).await?;
+            lookup::expand(&node, target, Purpose::Harmless).await?;
             team::private::refuse(&node, target, "cannot be archived: each member can `/leave` it").await
-        }
-        TeamAction::Rename { target, .. } | TeamAction::Hide { target, .. } => {
-            lookup::expand(&node, target, writing).await
         }
         _ => Ok(()),
     }

@@ -10,10 +10,9 @@ use crate::private::via::mailbox;
 use crate::question::{Consent, Question};
 use crate::report::Report;
 use crate::rpc::Problem;
-use crate::team::groups::{self, GroupMessage};
 use crate::team::private::{self, PrivateRoom};
 use crate::team::report::{name, names};
-use crate::team::{TeamReport, lookup, newcomers, sync, team_of};
+use crate::team::{TeamReport, groups, lookup, newcomers, sync, team_of, titles};
 use crate::{catch_up, profile};
 
 /// Returns the current room, if it is a private room of a team or a group message.
@@ -45,12 +44,13 @@ pub(super) async fn create(
     }
     let colleagues = private::colleagues(&node, &team.name, with).await?;
     let authors = colleagues.iter().map(|person| person.author).collect();
-    create_with(run, short_name.clone(), lifetime, authors).await
+    create_with(run, short_name.clone(), None, lifetime, authors).await
 }
 
 async fn create_with(
     run: &mut Run,
     short_name: RoomName,
+    title: Option<String>,
     lifetime: Option<Lifetime>,
     with: Vec<AuthorId>,
 ) -> Result<(), Problem> {
@@ -58,6 +58,12 @@ async fn create_with(
     let room = node.create_private_team_room(short_name, lifetime, with.clone()).await?;
     let nick = run.context.nick.clone();
     run.enter(&room, nick.as_deref()).await?;
+    // The room exists by now, so its members must get it even without a title.
+    if title.is_some()
+        && let Err(problem) = node.rename_team_room(room.clone(), title).await
+    {
+        run.notice(format!("the new room has no title yet: {problem}")).await;
+    }
 
     let created = require(run, &room).await?;
     let mut added: Vec<Person> = created.team.members.iter().map(|member| member.person.clone()).collect();
@@ -118,7 +124,7 @@ fn refuse_group(run: &Run, target: &PrivateRoom) -> Result<(), Problem> {
     if !target.details.is_group {
         return Ok(());
     }
-    let command = if run.policy().is_shell() { "distchat send @WHO,@WHO" } else { "/msg WHO,WHO" };
+    let command = if run.policy().is_shell() { "distchat send dm/WHO,WHO" } else { "/msg WHO,WHO" };
     let why = format!("the people in a group message stay the same: `{command}` begins one with other people");
     Err(Problem::new("team-room", why))
 }
@@ -207,9 +213,11 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], c
          {readers}, and begins empty. The old {shown} stays, and {without} can still read what is written there."
     );
     let authors: Vec<AuthorId> = staying.iter().map(|person| person.author).collect();
+    let old_title = target.team.titles.get(&room).unwrap_or(&target.details.label);
+    let title = titles::without(old_title, &without);
     if confirmed {
         run.notice(text).await;
-        return create_fresh(run, authors).await;
+        return create_fresh(run, authors, title).await;
     }
     if !policy.has_dialogs() && !policy.is_shell() {
         return Err(Problem::new("usage", format!("{text} Nothing was done: add `yes` to create the new room.")));
@@ -217,16 +225,17 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], c
     let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no(format!("create a new room without {without}?"), consent);
     let question = Question { title: "new room", text, ..question };
-    run.ask(question.answer(format!("New room without {without}"), Command::Agreed(Agreed::FreshRoom(authors)))).await
+    let create = Command::Agreed(Agreed::FreshRoom { with: authors, title });
+    run.ask(question.answer(format!("New room without {without}"), create)).await
 }
 
 /// Creates a room with the label and the lifetime of the current one.
-pub(super) async fn create_fresh(run: &mut Run, with: Vec<AuthorId>) -> Result<(), Problem> {
+pub(super) async fn create_fresh(run: &mut Run, with: Vec<AuthorId>, title: String) -> Result<(), Problem> {
     let room = run.current()?;
     let old = require(run, &room).await?;
     let short_name = RoomName::parse_local(&format!("{}/{}", old.team.name, old.details.label));
     let short_name = short_name.map_err(|error| Problem::new("bad-label", error.to_string()))?;
-    create_with(run, short_name, old.details.lifetime, with).await
+    create_with(run, short_name, Some(title), old.details.lifetime, with).await
 }
 
 pub(super) async fn open_group(run: &mut Run, with: Vec<String>) -> Result<(), Problem> {
@@ -242,17 +251,15 @@ pub(super) async fn open_group(run: &mut Run, with: Vec<String>) -> Result<(), P
     Ok(())
 }
 
-pub(super) async fn message_group(run: &mut Run, message: GroupMessage) -> Result<(), Problem> {
-    if message.text.is_empty() {
-        return open_group(run, message.names).await;
-    }
+pub(super) async fn message_group(run: &mut Run, with: Vec<String>, text: String) -> Result<(), Problem> {
     let node = run.node();
-    let group = groups::open(&node, &message.names).await?;
+    let group = groups::open(&node, &with).await?;
+    let target = require(run, &group).await?;
     let room = node.open_room(&group).await?;
     if run.policy().is_person_in_chat() {
         profile::take_login_name(&room).await?;
     }
-    room.post(Post::text(message.text)).await?;
+    room.post(Post::text(text)).await?;
     run.outcome.written_to = Some(group);
-    Ok(())
+    deliver(run, &target, &target.others(node.author())).await
 }

@@ -12,7 +12,7 @@ use crate::private::via::report::RelayReport;
 use crate::private::{retired_reader, secret, via};
 use crate::question::switch;
 use crate::rpc::{Client, Problem};
-use crate::team::titles;
+use crate::team::{groups, titles};
 use crate::text::Wording;
 
 /// A public room whose name suggests other readers.
@@ -20,11 +20,14 @@ pub struct Lookalike {
     pub warning: String,
     /// Whether the profile has no message of it.
     pub is_new: bool,
+    /// Whether it is named like a group message. That is a likely slip, even if the room has messages.
+    pub is_like_group: bool,
 }
 
 /// Finds the public rooms whose name looks like one of these:
 ///
 /// - an invitation
+/// - a list of people
 /// - a room that is not public
 /// - a person, if the profile has no message of the room yet
 pub async fn lookalikes(node: &Client, mut rooms: Vec<RoomName>) -> Result<Vec<Lookalike>, Problem> {
@@ -36,10 +39,13 @@ pub async fn lookalikes(node: &Client, mut rooms: Vec<RoomName>) -> Result<Vec<L
     let mut found = Vec::new();
     for room in rooms {
         let is_new = !stored.iter().any(|stored| stored.name == room && stored.messages > 0);
+        let is_like_group = Box::pin(groups::resembles_list(node, &room)).await;
         let namesake = switch::namesake(&room, stored.iter().map(|stored| &stored.name));
         let hint = if has_invitation(room.as_str()) {
             // `secret::check_room` has refused most such names, but not a stored room, nor a secret without its label.
             Some("if it is an invitation, it has a typo: `accept` checks one".to_owned())
+        } else if is_like_group {
+            Some("a group message in your team goes to dm/WHO,WHO".to_owned())
         } else if let Some(alias) = namesake {
             Some(point_to(alias))
         } else if is_new {
@@ -49,7 +55,7 @@ pub async fn lookalikes(node: &Client, mut rooms: Vec<RoomName>) -> Result<Vec<L
         };
         if let Some(hint) = hint {
             let warning = format!("{room} is a public room, which anybody on the network can read; {hint}");
-            found.push(Lookalike { warning, is_new });
+            found.push(Lookalike { warning, is_new, is_like_group });
         }
     }
     Ok(found)

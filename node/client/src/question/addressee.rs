@@ -3,14 +3,16 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use distchat_node::{AuthorId, RoomName};
+use distchat_node::{AuthorId, Person, RoomName};
 
 use super::Question;
 use crate::command::Command;
 use crate::private::PrivateAction;
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::person;
-use crate::rpc::Client;
+use crate::rpc::{Client, Problem};
+use crate::team::groups::{self, GroupMessage};
+use crate::team::report::names;
 
 /// In how many rooms names are looked for. There may be thousands, and each has to be loaded for that.
 const SEARCHED_ROOMS: usize = 32;
@@ -55,6 +57,57 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
         format!("This may be meant for {}. A key in place of the name leaves no doubt.", meanings.join(" or "));
     // If only the first word is a name, there is no doubt.
     has_longer_name.then(|| question.holding(format!("/msg {first} {text}")))
+}
+
+/// Fails if the last name of a group goes on into the text, as in `/msg bo,ana lopez hi`.
+pub(crate) async fn check_last_name(
+    node: &Client,
+    current: Option<&RoomName>,
+    message: &GroupMessage,
+) -> Result<(), Problem> {
+    let Some(last) = message.names.last().and_then(|name| RoomName::direct(name).ok()) else { return Ok(()) };
+    match check(node, current, &last, &message.text).await {
+        Some(doubt) => Err(Problem::new("ambiguous-person", format!("{} Nothing was sent.", doubt.text))),
+        None => Ok(()),
+    }
+}
+
+/// Asks whether a text is for those whom the first word names, or begins with the further names of this group.
+pub(crate) async fn about_group(
+    node: &Client,
+    first: &str,
+    text: &str,
+    group: &GroupMessage,
+) -> Result<Question, Problem> {
+    let everybody = groups::colleagues(node, &group.names).await?;
+    let fewer: Vec<Person> = everybody.iter().take(groups::split(first).len()).cloned().collect();
+    let doubt = format!(
+        "This may be for {} alone, or for a group.\n`/msg {}` without a text opens the group, and `/msg {}` the other.",
+        names(&fewer),
+        group.names.join(","),
+        first.trim_end_matches(',')
+    );
+    let question = Question::new("who gets this?", doubt).holding(format!("/msg {first} {text}"));
+    let question = offer_message(question, &fewer, text)?;
+    offer_message(question, &everybody, &group.text)
+}
+
+/// Adds the answer that writes to these people. It names them by their keys.
+fn offer_message(question: Question, readers: &[Person], text: &str) -> Result<Question, Problem> {
+    let who = names(readers);
+    let with: Vec<String> = readers.iter().map(|reader| reader.author.to_string()).collect();
+    if text.is_empty() {
+        return Ok(question.answer(format!("open the group message with {who}"), Command::OpenGroup(with)));
+    }
+    let start: String = text.chars().take(PREVIEW_CHARS).collect();
+    let text = text.to_owned();
+    let command = if let [only] = &with[..] {
+        let to = RoomName::direct(only).map_err(|error| Problem::new("bad-room", error.to_string()))?;
+        Command::Private(PrivateAction::Message { to, is_marked: false, text })
+    } else {
+        Command::MessageGroup { with, text }
+    };
+    Ok(question.answer(format!("to {who}: {start}"), command))
 }
 
 /// Returns the question whether the words after `/invite` are several people, if that is in doubt.

@@ -16,6 +16,7 @@ pub struct PublicJoin {
     team_room: Option<RoomName>,
     /// The team's room that has this name or title already.
     existing: Option<RoomName>,
+    can_be_private_in_team: bool,
 }
 
 impl PublicJoin {
@@ -32,7 +33,8 @@ impl PublicJoin {
         let team_room = if teams.is_read_only(team) { None } else { RoomName::parse_local(&name).ok() };
         let named = team_room.as_ref().filter(|name| open.contains(name) || teams.names().contains(name));
         let existing = named.or_else(|| teams.titles.find(room.as_str())).cloned();
-        Some(Self { room: room.clone(), team_room, existing })
+        let can_be_private_in_team = team_room.is_some() && teams.can_create_private();
+        Some(Self { room: room.clone(), team_room, existing, can_be_private_in_team })
     }
 
     /// Asks who can read the room. The first answer creates it in the team, if that is possible.
@@ -50,8 +52,11 @@ impl PublicJoin {
                 yes: false,
             };
             question = question.answer(label, create(false).into());
-            question = question.answer("only people I choose: create a private room", create(true).into());
-        } else {
+            if self.can_be_private_in_team {
+                question = question.answer("only people I choose: create a private room", create(true).into());
+            }
+        }
+        if !self.can_be_private_in_team {
             let create_private = PrivateAction::Create(room.clone(), None, None);
             question = question.answer("only people I invite: create a private room", create_private.into());
         }

@@ -9,6 +9,7 @@ use super::{Question, audience};
 use crate::command::Command;
 use crate::private::secret;
 use crate::slash::{self, Slash};
+use crate::team::private::may_be_private;
 use crate::team::rooms::TeamRooms;
 
 /// Where lines come from.
@@ -28,17 +29,27 @@ pub fn is_attempt(line: &str, current: Option<&RoomName>, origin: LineOrigin) ->
     let name = format!("/{}", words.next().unwrap_or_default());
     let target = words.next().unwrap_or_default();
     let corrected =
-        || ["/join", "/private", "/accept", "/msg", "/remove"].into_iter().find(|meant| is_typo(&name, meant));
+        || ["/join", "/private", "/accept", "/msg", "/remove", "/team"].into_iter().find(|meant| is_typo(&name, meant));
     let is_elsewhere =
         |target: &str| current.is_none_or(|room| room.as_str() != target && !is_typo(target, room.as_str()));
     match Slash::named(&name).map(Slash::name).or_else(corrected) {
         Some("/private") => true,
+        Some("/team") => target == "room" && words.any(|word| asks_for_private_room(&word)),
         // A bot may send `/accept` for everybody who writes, and expects failures. So for it, only an invitation counts.
         Some("/accept") => origin != LineOrigin::Script || secret::is_meant(line),
-        // A confirmed removal enters the successor.
-        Some("/remove") => origin != LineOrigin::Script && words.next_back().is_some_and(|last| last == "yes"),
+        // A confirmed removal enters the new room. Outside of a team, a script may rely on going on after a failure.
+        Some("/remove") => {
+            let is_guarded = origin != LineOrigin::Script || current.is_some_and(may_be_private);
+            is_guarded && words.next_back().is_some_and(|last| last == "yes")
+        }
         Some("/msg") => {
-            let has_text = words.next().is_some();
+            // In `bo, cy, di`, the first word without a comma is the last name.
+            let further_names = if target.ends_with(',') {
+                1 + words.clone().take_while(|word| word.ends_with(',')).count()
+            } else {
+                0
+            };
+            let has_text = words.count() > further_names;
             let enters_conversation = origin == LineOrigin::Screen || !has_text;
             enters_conversation && is_elsewhere(&format!("dm/{target}"))
         }
@@ -48,6 +59,13 @@ pub fn is_attempt(line: &str, current: Option<&RoomName>, origin: LineOrigin) ->
         Some("/join") => secret::find(line).is_some(),
         _ => false,
     }
+}
+
+/// Phones turn two hyphens into a dash.
+fn asks_for_private_room(word: &str) -> bool {
+    let option = word.trim_start_matches(['-', '–', '—']);
+    let name = option.split('=').next().unwrap_or_default();
+    name == "with" || name == "private" || is_typo(name, "private")
 }
 
 /// Returns the question about a line that follows a failed attempt, if the line would change the current room.
@@ -73,9 +91,18 @@ pub(crate) fn namesake_warning(room: &RoomName, alias: &RoomName) -> String {
 }
 
 /// Returns the question about a `/join` of a new public room that is named like an open private one, or like a team's room
-/// or its title.
+/// or its title. A team's open room that is named like a private one is asked about, too.
 pub fn check_join(line: &str, command: &Command, open: &[RoomName], teams: &TeamRooms) -> Option<Question> {
     let Command::Join(room) = command else { return None };
+    // Whoever clicks on a room has not mixed up its name.
+    let is_typed = line.starts_with('/');
+    if is_typed && let Some(clash) = teams.clash(room) {
+        let mut question = Question::new("open room", format!("The whole team can read {room}.")).holding(line);
+        for private in &clash.private_rooms {
+            question = question.answer(format!("go to {}", teams.shown(private)), Command::Join(private.clone()));
+        }
+        return Some(question.answer("go to the open room", command.clone()));
+    }
     if open.contains(room) {
         return None;
     }
@@ -114,6 +141,22 @@ fn begins_with_extra_letter(longer: &[char], shorter: &[char]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn script_is_guarded_on_its_way_to_a_private_room_of_a_team() {
+        let deal = RoomName::parse_local("acme/deal-3fa9c1").unwrap();
+        for (line, expected) in [
+            ("/team room acme/x --private", true),
+            ("/team room acme/x --privat", true),
+            ("/team room acme/x --with=bo", true),
+            ("/team room acme/x", false),
+            ("/msg bo, cy, di", true),
+            ("/msg bo, cy hello", false),
+            ("/remove cy yes", true),
+        ] {
+            assert_eq!(is_attempt(line, Some(&deal), LineOrigin::Script), expected, "{line}");
+        }
+    }
 
     #[test]
     fn attempts_are_recognized_with_typos() {

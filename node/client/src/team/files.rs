@@ -130,10 +130,7 @@ fn rooms_of(team: &Team, departing: &[AuthorId]) -> Vec<(RoomName, String)> {
         if private.is_left || !has_departing {
             continue;
         }
-        let title = team.titles.get(&private.room).unwrap_or(&private.label);
-        let place =
-            if private.is_group { format!("the group message with {title}") } else { format!("{}/{title}", team.name) };
-        rooms.push((private.room.clone(), place));
+        rooms.push((private.room.clone(), super::private::shown(team, private)));
     }
     rooms
 }

@@ -1,8 +1,8 @@
-//! Who is meant by several names in the place of one: `/msg bo,cy`, or `send @bo,@cy`.
+//! Who is meant by several names in the place of one: `/msg bo,cy`, or `send dm/bo,cy`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{AuthorId, RoomName, Team};
+use distchat_node::{AuthorId, Person, RoomName, Team};
 
 use super::private::require_capability;
 use crate::private::{people, secret};
@@ -16,37 +16,51 @@ pub(crate) struct GroupMessage {
     pub(crate) text: String,
 }
 
-impl GroupMessage {
-    /// Reads what the parser has taken for a direct message. Returns `None` if it is one.
-    pub(crate) async fn read(
-        node: &Client,
-        to: &RoomName,
-        is_marked: bool,
-        text: &str,
-        is_person: bool,
-    ) -> Option<Self> {
+/// Whom a `/msg` is for.
+pub(crate) enum Addressees {
+    One,
+    Group(GroupMessage),
+    /// The further names may be the start of the text, as in `/msg bo, cy is late`.
+    PerhapsGroup(GroupMessage),
+}
+
+impl Addressees {
+    /// The parser has taken the first word for the addressee, because only the node knows which words are names.
+    pub(crate) async fn read(node: &Client, to: &RoomName, is_marked: bool, text: &str, is_person: bool) -> Self {
+        // `bo,cy`
         if let Some(names) = listed_in(node, to).await {
-            return Some(Self { names, text: text.to_owned() });
+            return Self::Group(GroupMessage { names, text: text.to_owned() });
         }
         let first = to.label();
-        let is_list = first.ends_with(',') && !is_somebody(node, first).await;
-        // What a script addresses to one person goes to that person, whatever the text is.
-        let may_go_on = is_person || is_list;
-        // A key leaves no doubt. The answer to a question about the addressee has one.
-        let is_settled = to.is_notes() || (people::is_exact(first) && !is_marked);
-        if !may_go_on || is_settled {
-            return None;
-        }
-        let guess = Self::guess(first, is_marked, text);
-        if is_list && find_colleagues(node, &split(first)).await.is_ok() {
-            // If a later name is wrong, the error is about that name.
-            return Some(guess);
-        }
-        let colleagues = find_colleagues(node, &guess.names).await.ok()?;
-        let is_one_name = is_somebody(node, &guess.names.join(" ")).await;
-        (colleagues.len() > 1 && !is_one_name).then_some(guess)
-    }
+        let guess = GroupMessage::guess(first, is_marked, text);
 
+        // `bo, cy`. If a later name is wrong, the error is about that name.
+        if begins_list(node, first).await {
+            let is_in_doubt = is_person && !guess.text.is_empty();
+            return if is_in_doubt { Self::PerhapsGroup(guess) } else { Self::Group(guess) };
+        }
+
+        // A script means what it says, and so does a key. The answer to a question about the addressee has one.
+        let is_settled = !is_person || to.is_notes() || (people::is_exact(first) && !is_marked);
+        if is_settled || !are_several_colleagues(node, &guess.names).await {
+            return Self::One;
+        }
+        // `@bo @cy` or `bo cy`
+        let has_only_marked_names = is_marked && text.starts_with('@') && guess.text.is_empty();
+        if has_only_marked_names { Self::Group(guess) } else { Self::PerhapsGroup(guess) }
+    }
+}
+
+async fn begins_list(node: &Client, word: &str) -> bool {
+    word.ends_with(',') && !is_somebody(node, word).await && colleagues(node, &split(word)).await.is_ok()
+}
+
+async fn are_several_colleagues(node: &Client, words: &[String]) -> bool {
+    let are_several = others(node, words).await.is_ok_and(|authors| authors.len() > 1);
+    are_several && !is_somebody(node, &words.join(" ")).await
+}
+
+impl GroupMessage {
     /// Takes further names from a text: those after a comma, or those with an `@` if the first name has one, or else all
     /// its words.
     fn guess(first: &str, is_marked: bool, text: &str) -> Self {
@@ -71,7 +85,7 @@ impl GroupMessage {
     }
 }
 
-fn split(text: &str) -> Vec<String> {
+pub(crate) fn split(text: &str) -> Vec<String> {
     let words = text.split(|c: char| c == ',' || c.is_whitespace());
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
@@ -102,54 +116,72 @@ pub(crate) async fn listed_in(node: &Client, room: &RoomName) -> Option<Vec<Stri
     if has_no_team || is_in_use { None } else { Some(names) }
 }
 
+/// Whether a public room is named like a list of people, such as `bo,cy` or `@bo,`.
+pub(crate) async fn resembles_list(node: &Client, room: &RoomName) -> bool {
+    if !room.as_str().contains(',') {
+        return false;
+    }
+    let teams = node.teams().await.unwrap_or_default();
+    for name in split(room.as_str()) {
+        if name.starts_with('@') || find_colleague(node, &teams, &name).await.is_ok() {
+            return true;
+        }
+    }
+    false
+}
+
 /// Returns the group message with these people, which is created if there is none.
 pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Problem> {
-    let colleagues = find_colleagues(node, names).await?;
-    node.open_group(colleagues.into_iter().collect()).await
+    require_capability(node)?;
+    let with = others(node, names).await?;
+    node.open_group(with).await
 }
 
 /// Like [`open`], but creates nothing.
 pub(super) async fn find(node: &Client, names: &[String]) -> Result<RoomName, Problem> {
-    let mut wanted = find_colleagues(node, names).await?;
-    wanted.insert(node.author());
-    for private in node.teams().await?.into_iter().flat_map(|team| team.private_rooms) {
-        let everybody = private.members.iter().chain(&private.former);
-        let authors: BTreeSet<AuthorId> = everybody.map(|person| person.author).collect();
-        if private.is_group && authors == wanted {
-            return Ok(private.room);
-        }
-    }
-    Err(Problem::new("no-such-room", "you have no group message with exactly these people: `send` begins one"))
-}
-
-/// Finds people among the members of all the user's teams. The user is left out.
-async fn find_colleagues(node: &Client, names: &[String]) -> Result<BTreeSet<AuthorId>, Problem> {
     require_capability(node)?;
-    let mut teams = node.teams().await?;
-    teams.retain(|team| team.role.is_some());
-    let mut authors = BTreeSet::new();
-    for name in names {
-        authors.insert(find_colleague(node, &teams, name).await?);
-    }
-    authors.remove(&node.author());
-    Ok(authors)
+    let with = others(node, names).await?;
+    let found = node.existing_group(with).await?;
+    let why = "you have no group message with exactly these people: `send` begins one";
+    found.ok_or_else(|| Problem::new("no-such-room", why))
 }
 
-async fn find_colleague(node: &Client, teams: &[Team], name: &str) -> Result<AuthorId, Problem> {
-    let mut fitting = BTreeSet::new();
+/// Returns the key of each of these colleagues once. The user is left out.
+async fn others(node: &Client, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
+    let found = colleagues(node, names).await?;
+    let mut authors: BTreeSet<AuthorId> = found.iter().map(|person| person.author).collect();
+    authors.remove(&node.author());
+    Ok(authors.into_iter().collect())
+}
+
+/// Finds a person for each name, among the members of all the user's teams.
+pub(crate) async fn colleagues(node: &Client, names: &[String]) -> Result<Vec<Person>, Problem> {
+    let teams = node.teams().await?;
+    let mut found = Vec::new();
+    for name in names {
+        found.push(find_colleague(node, &teams, name).await?);
+    }
+    Ok(found)
+}
+
+async fn find_colleague(node: &Client, teams: &[Team], name: &str) -> Result<Person, Problem> {
+    let mut fitting = BTreeMap::new();
     for team in teams {
+        if team.role.is_none() {
+            continue;
+        }
         match people::team_member(node, &team.name, name).await {
             Ok(person) => {
-                fitting.insert(person.author);
+                fitting.insert(person.author, person);
             }
             Err(problem) if problem.code == "unknown-person" => {}
             Err(problem) => return Err(problem),
         }
     }
     if fitting.len() > 1 {
-        return Err(people::ambiguous(node, name, fitting.into_iter().collect()).await);
+        return Err(people::ambiguous(node, name, fitting.into_keys().collect()).await);
     }
-    fitting.pop_first().ok_or_else(|| {
+    fitting.into_values().next().ok_or_else(|| {
         let why = format!("a group message is for members of your team, and none is called {}", secret::hide(name));
         Problem::new("unknown-person", why)
     })
@@ -166,7 +198,7 @@ mod tests {
             ("bo,", false, "cy, di", "bo cy di", ""),
             ("bo,", false, "cy hello, di", "bo cy", "hello, di"),
             ("bo,", true, "@cy,@di @ed is late", "bo @cy @di", "@ed is late"),
-            // These words are no colleagues, so the text goes to Bo alone.
+            // Nothing sets names apart here, so every word would have to be one.
             ("bo", false, "@cy is late", "bo @cy is late", ""),
             ("bo", true, "cy is late", "bo cy is late", ""),
         ] {

@@ -21,8 +21,8 @@ const SHORT_NAME_WAIT: Duration = Duration::from_secs(1);
 /// What a room is named for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// Reading, or anything else that would do no harm in an open room of that name.
-    Reading,
+    /// Anything that would do no harm in an open room of that name, such as reading, leaving or inviting.
+    Harmless,
     PersonWrites,
     ScriptWrites,
 }
@@ -30,6 +30,32 @@ pub enum Purpose {
 impl Purpose {
     pub fn writing(is_person: bool) -> Self {
         if is_person { Self::PersonWrites } else { Self::ScriptWrites }
+    }
+}
+
+/// What a list of people leads to if the user has no group message with them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IfNoGroup {
+    Create,
+    Fail,
+}
+
+/// An open room whose name is also the short name of private rooms.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Clash {
+    pub warning: String,
+    pub(crate) private_rooms: Vec<RoomName>,
+}
+
+impl Clash {
+    pub(super) fn of(team: &Team, room: &RoomName) -> Option<Self> {
+        let mut fitting = fitting(team, room);
+        fitting.retain(|private| !private.is_left);
+        if fitting.is_empty() || !team.rooms.contains(room) {
+            return None;
+        }
+        let warning = format!("the whole team can read {room}; your private room is {}", describe(&fitting));
+        Some(Self { warning, private_rooms: fitting.iter().map(|private| private.room.clone()).collect() })
     }
 }
 
@@ -72,13 +98,20 @@ pub async fn resolve_argument(
     node: &Client,
     typed: &RoomName,
     purpose: Purpose,
+    if_no_group: IfNoGroup,
     patience: Duration,
 ) -> Result<RoomName, Problem> {
     if let Some(people) = groups::listed_in(node, typed).await {
-        return resolve_group(node, &people, purpose, patience).await;
+        return resolve_group(node, &people, if_no_group, patience).await;
     }
     let mut found = resolve(node, typed, purpose).await;
     let Some(team) = typed.team() else { return found };
+    let is_short_name = found.as_ref().is_ok_and(|room| room != typed && may_be_private(room));
+    if is_short_name && purpose == Purpose::PersonWrites {
+        // Meanwhile, a member may have begun a room of the same name without somebody.
+        Box::pin(sync::catch_up_all(node, patience)).await?;
+        return resolve(node, typed, purpose).await;
+    }
     if found.is_ok() || node.is_attached() {
         return found;
     }
@@ -120,28 +153,23 @@ fn is_unknown(found: &Result<RoomName, Problem>) -> bool {
 async fn resolve_group(
     node: &Client,
     people: &[String],
-    purpose: Purpose,
+    if_no_group: IfNoGroup,
     patience: Duration,
 ) -> Result<RoomName, Problem> {
     if groups::find(node, people).await.is_err() {
         // One of the others may have begun it.
         sync::catch_up_all(node, patience).await?;
     }
-    match purpose {
-        Purpose::Reading => groups::find(node, people).await,
-        Purpose::PersonWrites | Purpose::ScriptWrites => groups::open(node, people).await,
+    match if_no_group {
+        IfNoGroup::Fail => groups::find(node, people).await,
+        IfNoGroup::Create => groups::open(node, people).await,
     }
 }
 
 /// Warns if an open room's name is also the short name of a private one.
 pub async fn clash_warning(node: &Client, room: &RoomName) -> Option<String> {
     let team = team_with(node, room).await?;
-    let mut fitting = fitting(&team, room);
-    fitting.retain(|private| !private.is_left);
-    if fitting.is_empty() || !team.rooms.contains(room) {
-        return None;
-    }
-    Some(format!("the whole team can read {room}; your private room is {}", describe(&fitting)))
+    Clash::of(&team, room).map(|clash| clash.warning)
 }
 
 async fn team_with(node: &Client, room: &RoomName) -> Option<Team> {
@@ -159,10 +187,23 @@ pub(crate) fn fitting<'a>(team: &'a Team, short_name: &RoomName) -> Vec<&'a Priv
             fitting.push(private);
         }
     }
+    // A familiar title must not lead quietly to the room that somebody left out still reads.
+    for private in &team.private_rooms {
+        if !fitting.contains(&private) && fitting.iter().any(|old| replaces(team, private, old)) {
+            fitting.push(private);
+        }
+    }
     if fitting.iter().any(|private| !private.is_left) {
         fitting.retain(|private| !private.is_left);
     }
     fitting
+}
+
+/// Whether a room was begun as the other one without somebody.
+fn replaces(team: &Team, new: &PrivateTeamRoom, old: &PrivateTeamRoom) -> bool {
+    let Some(new_title) = team.titles.get(&new.room) else { return false };
+    let Some(old_title) = team.titles.get(&old.room) else { return false };
+    new.label == old.label && new_title.starts_with(&titles::without(old_title, ""))
 }
 
 /// Returns the name that a person types for a private room. It has digits only if its title fits another room, too.

@@ -41,7 +41,7 @@ impl PrivateRoom {
     }
 }
 
-fn shown(team: &Team, private: &PrivateTeamRoom) -> String {
+pub(super) fn shown(team: &Team, private: &PrivateTeamRoom) -> String {
     let title = team.titles.get(&private.room).unwrap_or(&private.label);
     if private.is_group { format!("the group message with {title}") } else { format!("{}/{title}", team.name) }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{PrivateTeamRoom, RoomName, Team, TeamStanding};
 
-use super::lookup;
+use super::lookup::{self, Clash};
 use super::private::{is_group_name, may_be_private};
 use super::titles::Titles;
 use crate::escape::visible;
@@ -26,6 +26,9 @@ pub struct TeamRooms {
     /// The rooms that a whole team has, also a team in which the user cannot act.
     listed: BTreeSet<RoomName>,
     private: BTreeMap<RoomName, PrivateName>,
+    clashes: BTreeMap<RoomName, Clash>,
+    /// Whether the node is of a release that has private rooms in a team.
+    can_create_private: bool,
 }
 
 /// What stands in for the local name of a private room or a group message, which ends in digits.
@@ -56,7 +59,13 @@ impl TeamRooms {
         let mut read_only_teams = Vec::new();
         let mut listed = BTreeSet::new();
         let mut private = BTreeMap::new();
+        let mut clashes = BTreeMap::new();
         for team in teams {
+            for room in &team.rooms {
+                if let Some(clash) = Clash::of(&team, room) {
+                    clashes.insert(room.clone(), clash);
+                }
+            }
             listed.extend(team.rooms.iter().cloned());
             for room in &team.private_rooms {
                 private.insert(room.room.clone(), PrivateName::new(&team, room));
@@ -67,7 +76,16 @@ impl TeamRooms {
                 read_only_teams.push(team.name);
             }
         }
-        Some(Self { titles, names, read_only_teams, listed, private })
+        let can_create_private = node.capabilities().private_team_rooms;
+        Some(Self { titles, names, read_only_teams, listed, private, clashes, can_create_private })
+    }
+
+    pub fn clash(&self, open_room: &RoomName) -> Option<&Clash> {
+        self.clashes.get(open_room)
+    }
+
+    pub(crate) fn can_create_private(&self) -> bool {
+        self.can_create_private
     }
 
     /// Whether a room is known to be a team's private room. A group message is none.

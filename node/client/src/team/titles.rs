@@ -55,6 +55,13 @@ impl Titles {
     }
 }
 
+/// Returns the title of a private room that replaces another, such as `deal without Cy`.
+pub(crate) fn without(old_title: &str, left_out: &str) -> String {
+    /// The node refuses a longer title.
+    const MAX_CHARS: usize = 64;
+    format!("{old_title} without {left_out}").chars().take(MAX_CHARS).collect()
+}
+
 /// Whether a title and a name differ only in case, spaces and punctuation.
 pub(super) fn is_alike(title: &str, name: &str) -> bool {
     let letters = |text: &str| text.to_lowercase().replace(|c: char| c == ' ' || c.is_ascii_punctuation(), "");

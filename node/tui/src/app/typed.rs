@@ -247,6 +247,7 @@ impl App {
             Command::Team(action) if matches!(**action, TeamAction::Room { .. }) => true,
             Command::NewRoomHere
             | Command::OpenGroup(_)
+            | Command::MessageGroup { .. }
             | Command::Private(
                 PrivateAction::Create(..)
                 | PrivateAction::Accept(_)

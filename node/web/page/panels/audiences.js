@@ -21,6 +21,7 @@ import { LIFETIMES, isGroup, privateRooms, roomLabel } from "../words.js";
 /** @typedef {{element: HTMLElement, value: () => string | null}} LifetimeField */
 
 const CREATE = "Create the room";
+const SEVERAL_ROOMS = "Several of your private rooms have this name. Choose one in the list of rooms.";
 
 /** @type {(team: string) => string} */
 const teamAudienceId = (team) => `team ${team}`;
@@ -45,10 +46,13 @@ function namesakePlan(typed, prefix, rooms) {
   const namesakes = outside.filter(({ name }) => isMeant(name) || isMeant(roomLabel(name)));
   const room = namesakes.find(({ kind }) => kind !== "public") ?? namesakes[0];
   if (!room) return undefined;
+  const ofTeams = teams.flatMap((team) => team.private_rooms);
+  const privateNamesakes = ofTeams.filter(({ label, left }) => !left && label === wanted);
   const shown = room.kind === "public" ? `the public room ${room.name}` : roomLabel(room.name);
   return {
     label: `Open ${shown}`,
     note: `You already have ${shown}. For a new room in the team, type ${prefix}${wanted}.`,
+    refusal: privateNamesakes.length > 1 ? SEVERAL_ROOMS : undefined,
     fields: [],
     button: { do: "join", room: room.name },
   };
@@ -102,11 +106,13 @@ function chosenColleagues(team, me, lifetime) {
   /** @type {Audience["plan"]} */
   const plan = (typed) => {
     const name = plainName(typed, prefix);
-    const existing = team.private_rooms.find(({ label, left }) => !left && prefix + label === name);
+    const namesakes = team.private_rooms.filter(({ label, left }) => !left && prefix + label === name);
+    const [existing] = namesakes;
     if (existing)
       return {
         label: "Open the room",
         note: `You already have ${roomLabel(existing.name)}. A new room needs another name.`,
+        refusal: namesakes.length > 1 ? SEVERAL_ROOMS : undefined,
         fields: [],
         button: { do: "join", room: existing.name },
       };
@@ -158,9 +164,12 @@ const ANYBODY = {
 /** @type {(rooms: Room[], me: string) => Audience[]} */
 export function listAudiences(rooms, me) {
   const lifetime = lifetimeField();
-  const ofTeams = teams
-    .filter((team) => team.role)
-    .flatMap((team) => [wholeTeam(team, rooms, lifetime), chosenColleagues(team, me, lifetime)]);
+  /** @type {Audience[]} */
+  const ofTeams = [];
+  for (const team of teams.filter(({ role }) => role)) {
+    ofTeams.push(wholeTeam(team, rooms, lifetime));
+    if (team.can_create_private) ofTeams.push(chosenColleagues(team, me, lifetime));
+  }
   return [...ofTeams, invitedPeople(lifetime), ANYBODY];
 }
 

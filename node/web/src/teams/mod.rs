@@ -29,6 +29,8 @@ pub(super) struct Team {
     behind: bool,
     /// Whether the user owns it, and no backup would give it back to them. False on a phone, which cannot make one.
     needs_backup: bool,
+    /// False if the node is of a release without private rooms in a team.
+    can_create_private: bool,
     members: Vec<TeamMember>,
     /// Who has left it, or was removed.
     former: Vec<AuthorId>,
@@ -98,7 +100,7 @@ impl From<&distchat_node::TeamEvent> for TeamEvent {
 }
 
 impl Team {
-    fn new(team: distchat_node::Team, needs_backup: bool, former: Vec<AuthorId>) -> Self {
+    fn new(node: &Client, team: distchat_node::Team, needs_backup: bool, former: Vec<AuthorId>) -> Self {
         let nick = |person: &_| escaped(&name(person));
         let members = team.members.iter().map(|member| TeamMember {
             author: member.person.author,
@@ -119,6 +121,7 @@ impl Team {
             joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
             behind: team.standing == TeamStanding::Behind,
             needs_backup,
+            can_create_private: node.capabilities().private_team_rooms,
             members: members.collect(),
             former,
             invitations: invitations.collect(),
@@ -163,7 +166,7 @@ pub(super) async fn list(node: &Client, user: &User) -> Result<Vec<Team>, Proble
         let needs_backup = at_risk.contains(&team.name);
         let former_members = known_people.iter().filter(|known| known.former_teams.contains(&team.name));
         let former_authors = former_members.map(|known| known.person.author).collect();
-        teams.push(Team::new(team, needs_backup, former_authors));
+        teams.push(Team::new(node, team, needs_backup, former_authors));
     }
     Ok(teams)
 }

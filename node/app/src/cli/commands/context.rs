@@ -22,7 +22,7 @@ use crate::cli::terminal::answers::Answers;
 /// By how many reports a command may be ahead of the reader of its output.
 const MAX_QUEUED_REPORTS: usize = 64;
 
-/// What [`Context::warn_of_rooms`] does after its warning, if the room does not exist here yet.
+/// What [`Context::warn_of_rooms`] does after its warning, if the room does not exist here yet, or is named like a group.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum IfNewRoom {
     /// Asks whether to post there anyway, if a person is at the terminal.
@@ -37,6 +37,8 @@ pub(crate) struct Context {
     pub(super) printer: Printer,
     pub(super) policy: Policy,
     answers: Answers,
+    /// Read at the start of a person's command.
+    teams: Option<Box<TeamRooms>>,
 }
 
 impl Context {
@@ -47,7 +49,7 @@ impl Context {
             waiting: WaitPolicy::ToTheEnd { linger: args.linger },
             reader: printer.reader(),
         };
-        Self { client, args, printer, policy, answers }
+        Self { client, args, printer, policy, answers, teams: None }
     }
 
     /// Carries out a command in a room, and fails if that room could not catch up.
@@ -191,7 +193,8 @@ impl Context {
         }
         let teams = Box::pin(TeamRooms::read(&self.client)).await;
         if let Some(teams) = teams {
-            self.printer.set_teams(teams);
+            self.printer.set_teams(teams.clone());
+            self.teams = Some(Box::new(teams));
         }
     }
 
@@ -209,7 +212,7 @@ impl Context {
     pub(super) async fn warn_of_rooms(&mut self, rooms: Vec<RoomName>, if_new: IfNewRoom) -> Result<(), Failure> {
         for lookalike in warnings::lookalikes(&self.client, rooms).await? {
             self.notice(lookalike.warning).await?;
-            if if_new == IfNewRoom::Ask && lookalike.is_new {
+            if if_new == IfNewRoom::Ask && (lookalike.is_new || lookalike.is_like_group) {
                 let consent = Consent::Assumed { fallback: "it is posted there" };
                 let question = Question::yes_or_no("post in the public room anyway?", consent).without_yes_flag();
                 self.confirm(&question.unchanged("nothing was sent")).await?;
@@ -220,7 +223,11 @@ impl Context {
 
     /// Warns of a team's open room that is named like a private one, and asks a person whether it is meant.
     pub(super) async fn warn_of_private_namesake(&mut self, room: &RoomName, may_ask: bool) -> Result<(), Failure> {
-        let Some(warning) = Box::pin(lookup::clash_warning(&self.client, room)).await else { return Ok(()) };
+        let warning = match &self.teams {
+            Some(teams) => teams.clash(room).map(|clash| clash.warning.clone()),
+            None => Box::pin(lookup::clash_warning(&self.client, room)).await,
+        };
+        let Some(warning) = warning else { return Ok(()) };
         self.notice(warning).await?;
         if may_ask {
             let consent = Consent::Assumed { fallback: "it is posted there" };

@@ -24,7 +24,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("distchat open", ""),
     ("distchat send general hello", ""),
     ("distchat send dm/ana hello", "write to one person"),
-    ("distchat send @bo,@cy hello", "write to several colleagues"),
+    ("distchat send dm/bo,cy hello", "write to several colleagues"),
     ("uptime | distchat send general --wait 2", "wait until two others have it"),
     ("distchat history general", ""),
     ("distchat history general --since today", ""),
