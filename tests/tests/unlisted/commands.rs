@@ -103,7 +103,8 @@ fn group_message_is_used_again_and_keeps_its_members() {
     assert_reachable(ann.launch(), &cyd);
     assert_withheld(bob.launch(), cyd.launch(), "is late");
 
-    run(dan.launch(), &["send", &larger, "call me Cyd Lopez", "--nick", "Cyd Lopez"]);
+    dan.send(&format!("/join {larger}"));
+    dan.send("/nick Cyd Lopez");
     ann.send(&format!("/join {larger}"));
     ask_until(&ann, "/who", "members", |list| list.to_string().contains("Cyd Lopez"));
     ann.send("/msg bob,cyd lopez the salary");

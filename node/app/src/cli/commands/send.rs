@@ -21,7 +21,7 @@ use crate::cli::terminal::stdin;
 /// saved it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Send {
-    /// The room: a name, TEAM/ROOM, p/LABEL for a private room, dm/WHO for a person, or @WHO,@WHO for colleagues
+    /// The room: a name, TEAM/ROOM, p/LABEL for a private room, dm/WHO for a person, or dm/WHO,WHO for colleagues
     #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
     pub(super) target: RoomName,
 

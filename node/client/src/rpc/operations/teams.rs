@@ -56,6 +56,11 @@ operations! {
         Ok(self.node.teams().group(&with).await?.name().clone())
     }
 
+    #[operation("team-find-group", Read, answer = "room")]
+    fn existing_group(&self, with: Vec<AuthorId>) -> Option<RoomName> {
+        Ok(self.node.teams().existing_group(&with).await?)
+    }
+
     #[operation("team-rename", Once)]
     fn rename_team_room(&self, room: RoomName, title: Option<String>) {
         Ok(self.node.teams().rename_room(&room, title.as_deref()).await?)
