@@ -223,7 +223,7 @@ impl Devices {
         }
         for (id, other) in &self.others {
             values.push((Field::Device(*id), Value::Text(other.name.clone())));
-            values.extend(other.unlisted_ms.map(|ms| (Field::Unlisted(*id), Value::Number(ms))));
+            values.extend(other.unlisted_ms.map(|ms| (Field::DeviceUnlisted(*id), Value::Number(ms))));
         }
         values
     }
@@ -241,7 +241,7 @@ impl Devices {
                     .or_insert_with(|| OtherDevice { name: short_name(name), ..OtherDevice::default() });
                 self.clones.remove(id);
             }
-            (Field::Unlisted(id), Some(Value::Number(ms))) => {
+            (Field::DeviceUnlisted(id), Some(Value::Number(ms))) => {
                 // `meet` adds one to this time.
                 let unlisted_ms = (*ms).min(u64::MAX - 1);
                 if let Some(other) = self.others.get_mut(id) {

@@ -121,12 +121,17 @@ impl Intent {
             (IntentKind::Invite { room, invited, to, .. }, Some(entry)) if room.looks_unlisted => {
                 let may_be_added = |author: &AuthorId| adding::may_be_added(account, observed, entry, *author);
                 let mut named = invited.clone();
-                named.retain(|author| *author == account.me || may_be_added(author));
-                if !named.is_empty() {
+                let is_group = account.is_group(room.topic);
+                // A shorter list would make a group message pass for a smaller one.
+                if !is_group {
+                    named.retain(|author| *author == account.me || may_be_added(author));
+                }
+                let is_outdated = to.is_empty() && !entry.is_joined();
+                if !named.is_empty() && !is_outdated {
                     post(room, ADDED, added::body(&named));
                 }
                 // A group message is known by its members, also before its own messages have arrived.
-                let mut members = if account.is_group(room.topic) { named } else { Vec::new() };
+                let mut members = if is_group { named } else { Vec::new() };
                 members.truncate(private::MAX_INVITED);
                 let invitation =
                     private::Invitation { room: room.expose().clone(), replaces: Mark::default(), invited: members };

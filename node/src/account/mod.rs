@@ -227,7 +227,8 @@ impl Step<'_> {
             AccountInput::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
             AccountInput::Adopt(room, observed) => successors::adopt(self, &room, &observed),
             AccountInput::Accept { room, observed, .. } if room.looks_unlisted => {
-                adding::enter(self, &room, &observed)?
+                adding::enter(self, &room)?;
+                adding::spend_invitations(self, room.topic, &observed);
             }
             AccountInput::Accept { room, from, relay, observed } => {
                 if let Some(from) = from {
@@ -288,7 +289,7 @@ impl Step<'_> {
     fn join(&mut self, room: Topic) -> Result<(), PrivateError> {
         let name = self.account.rooms.get(room).map(|entry| entry.name.clone());
         match name {
-            Some(name) if self.account.is_unlisted(room) => adding::enter(self, &name, &Observed::default())?,
+            Some(name) if self.account.is_unlisted(room) => adding::enter(self, &name)?,
             _ => self.account.rooms.set_joined(room, true),
         }
         Ok(())

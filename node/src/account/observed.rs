@@ -166,6 +166,10 @@ impl Observed {
             && self.vias.is_empty())
     }
 
+    pub(crate) fn has_unlisted_invitation(&self) -> bool {
+        self.invitations.iter().any(|invitation| invitation.content.room.looks_unlisted)
+    }
+
     pub(super) fn is_retired(&self, author: AuthorId) -> bool {
         self.retirements.iter().any(|retirement| retirement.author == author)
     }

@@ -202,6 +202,17 @@ impl RoomEntry {
         self.partner.is_none() && self.departure().is_none() && self.team.is_none()
     }
 
+    /// Whether the invitation with this id no longer lets the user into this unlisted room.
+    pub(super) fn has_spent(&self, invitation: [u8; 32]) -> bool {
+        self.dismissed.contains(&invitation)
+    }
+
+    pub(super) fn spend(&mut self, invitation: [u8; 32]) {
+        if !self.has_spent(invitation) {
+            self.dismissed.push(invitation);
+        }
+    }
+
     /// The error for a command that does not apply to this room, which is an unlisted one.
     pub(super) fn unlisted_refusal(&self) -> TeamError {
         let is_group = self.name.expose().label() == GROUP_LABEL;

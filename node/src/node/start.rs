@@ -200,6 +200,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         mail: Arc::default(),
         relay_work: Arc::default(),
         arrived: Arc::default(),
+        changed_people: Arc::default(),
         changed_files: ChangedRooms::default(),
         presence: presence::Presence::default(),
         overlay: Default::default(),

@@ -65,6 +65,8 @@ pub(crate) struct RoomContext {
     pub(crate) changed_files: ChangedRooms<super::FileChange>,
     /// The rooms in which others have written since the inbox last looked.
     pub(crate) arrived: Arc<ChangedRooms<()>>,
+    /// The unlisted rooms whose members or their names have changed since front ends were last told.
+    pub(crate) changed_people: Arc<ChangedRooms<()>>,
     pub(crate) presence: Presence,
     /// Set once the node has started.
     pub(crate) overlay: OnceLock<Weak<dyn Overlay>>,

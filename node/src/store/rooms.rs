@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use distchat_crdt::{
     AuthorId, KEY_LEN, Key, MessageId, RoomName, Timestamp,
-    kind::{NICK, REACTION, RETIRED, TEXT, TOPIC},
+    kind::{INVITATION, NICK, REACTION, RETIRED, TEXT, TOPIC},
 };
 use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
@@ -49,7 +49,7 @@ const SIZES: &str = "SELECT name, coalesce(
     FROM room ORDER BY name";
 
 /// The number of lines of each author: all their messages, less one for each that is no line. The latter are all in
-/// indexes, so this need not read the whole room. Only conversations are read, for their hints to release 0.6.
+/// indexes, so this need not read the whole room. Only conversations with an invitation are read, for their hints to release 0.6.
 static LINES: LazyLock<String> = LazyLock::new(|| {
     let is_line = &*IS_LINE;
     let body = body_start(UPDATE_HINT.len() + 1);
@@ -60,7 +60,8 @@ static LINES: LazyLock<String> = LazyLock::new(|| {
         UNION ALL SELECT room, {AUTHOR}, -1 FROM message INDEXED BY message_reaction WHERE room IN chosen AND kind = {REACTION}
         UNION ALL SELECT room, {AUTHOR}, -1 FROM message INDEXED BY message_topic WHERE room IN chosen AND kind = {TOPIC}
         UNION ALL SELECT room, {AUTHOR}, -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND {IN_KIND_INDEX} AND NOT {is_line}
-        UNION ALL SELECT room, {AUTHOR}, -1 FROM message WHERE room IN (SELECT no FROM room WHERE no IN chosen AND {CONVERSATIONS})
+        UNION ALL SELECT room, {AUTHOR}, -1 FROM message WHERE room IN (SELECT no FROM room WHERE no IN chosen AND {CONVERSATIONS}
+                AND EXISTS (SELECT 1 FROM message INDEXED BY message_kind WHERE room = no AND {IN_KIND_INDEX} AND kind = {INVITATION}))
             AND kind = {TEXT} AND {body} = CAST('{UPDATE_HINT}' AS BLOB)
     ) JOIN room ON no = room GROUP BY no, author")
 });

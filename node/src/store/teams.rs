@@ -9,8 +9,8 @@ use std::{
 };
 
 use distchat_crdt::{
-    AuthorId, Key, RoomName, Timestamp, Topic, kind,
-    private::Invitation,
+    AuthorId, Key, RoomName, Timestamp, Topic,
+    private::MAX_INVITED,
     team::{Entry, Roster, TeamId},
 };
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
@@ -42,6 +42,8 @@ pub(crate) struct UnlistedFacts {
     pub(crate) additions: Vec<Addition>,
     /// Who was added, or has written there. The roster here may not have them all yet.
     pub(crate) people: BTreeSet<AuthorId>,
+    /// Whether it is a group message whose list of members has not arrived, so that `people` may lack some.
+    pub(crate) lacks_members: bool,
 }
 
 impl UnlistedFacts {
@@ -56,7 +58,7 @@ pub(crate) struct Addition {
     pub(crate) by: AuthorId,
     /// Only those whom the roster knows.
     pub(crate) added: BTreeSet<AuthorId>,
-    /// One of the others, if it names any.
+    /// One of those whom the roster lacks. That is enough to keep a group message from passing for a smaller one.
     unknown: Option<AuthorId>,
 }
 
@@ -148,22 +150,19 @@ impl Store {
         horizon: Timestamp,
     ) -> Result<Vec<UnlistedFacts>, StoreError> {
         let mut all = self.stored_facts(full_names.clone(), roster, horizon).await?;
-        // Until the creator's *added* arrives, only its invitation says who is in a group message.
-        let mut unsynced_groups = BTreeMap::new();
-        for (name, facts) in full_names.into_iter().zip(&mut all) {
+        for (name, facts) in full_names.iter().zip(&mut all) {
             let has_members = facts.additions.iter().any(|addition| addition.added.len() > 1);
-            if name.label() == GROUP_LABEL && !has_members {
-                unsynced_groups.insert(name, facts);
+            if name.label() != GROUP_LABEL || has_members {
+                continue;
             }
-        }
-        if !unsynced_groups.is_empty() {
-            for message in self.account_messages().await? {
-                if message.kind() == kind::INVITATION
-                    && let Some(invitation) = Invitation::read_unlisted(message.body())
-                    && let Some(facts) = unsynced_groups.get_mut(&invitation.room)
-                {
-                    facts.people.insert(message.author());
-                    facts.people.extend(&invitation.invited);
+            // Until the creator's *added* arrives, only an invitation says who is in a group message.
+            facts.lacks_members = true;
+            for (message, invitation) in self.unlisted_invitations(name).await? {
+                facts.people.insert(message.author());
+                facts.people.extend(&invitation.invited);
+                let is_whole_list = (1..MAX_INVITED).contains(&invitation.invited.len());
+                if is_whole_list {
+                    facts.lacks_members = false;
                 }
             }
         }
@@ -187,13 +186,13 @@ impl Store {
                     continue;
                 };
                 let reader = RoomReader { conn, room: RoomNo(number), suspects: &suspects, filter: None };
-                let title = last_title(&reader, &roster, Tenure::UpToDate, horizon)?;
+                let title = last_title(&reader, &roster, Tenure::UpToExclusion, horizon)?;
                 let additions = additions(&reader, &roster)?;
                 let authors = "SELECT author FROM author WHERE room = ?";
                 let mut people: BTreeSet<AuthorId> = collect(conn, authors, [number], |row| row.get(0).map(AuthorId))?;
                 people.extend(additions.iter().flat_map(|addition| &addition.added));
                 people.extend(additions.iter().filter_map(|addition| addition.unknown));
-                found.push(UnlistedFacts { title, additions, people });
+                found.push(UnlistedFacts { title, additions, people, lacks_members: false });
             }
             Ok(found)
         })
@@ -275,7 +274,7 @@ fn additions(reader: &RoomReader<'_>, roster: &Roster) -> Result<Vec<Addition>, 
     while let Some(row) = rows.next()? {
         let Some(message) = reader.message(row, 2) else { continue };
         let Some(named) = added::read(message.body()) else { continue };
-        if Tenure::UpToDate.covers(team, message.author(), message.time(), message.seq()) {
+        if Tenure::UpToExclusion.covers(team, message.author(), message.time(), message.seq()) {
             let unknown = named.iter().copied().find(|author| !team.nicks.contains_key(author));
             let added = named.into_iter().filter(|author| team.nicks.contains_key(author)).collect();
             found.push(Addition { key: message.key(), by: message.author(), added, unknown });

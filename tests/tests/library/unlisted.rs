@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use distchat_node::{Builder, Concern, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomName, TeamChange, Update};
+use distchat_node::{
+    Builder, Concern, Event, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomName, Standing, TeamChange, Update,
+};
 use distchat_tests::PATIENCE;
 use tokio::time::{interval, timeout};
 
@@ -141,6 +143,23 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
     assert!(last.non_member && !last.after_removal);
     let team = ann.teams().get("acme").await.unwrap();
     assert_eq!(team.private_rooms[0].former[0].author, bob.author());
+
+    let mut updates = ann.subscribe();
+    let mut updates_of_bob = bob.subscribe();
+    while bob.teams().get("acme").await.unwrap().role.is_some() {
+        timeout(PATIENCE, updates_of_bob.next()).await.unwrap().unwrap();
+    }
+    let invitation = ann.teams().invite("acme", None).await.unwrap();
+    bob.accept(invitation.expose()).await.unwrap();
+    loop {
+        let update = timeout(PATIENCE, updates.next()).await.unwrap().unwrap();
+        if let Some(Event::Warning { message, .. }) = update.into_event()
+            && message.contains("bob is back in the team")
+        {
+            assert!(message.ends_with("written meanwhile: deal; bob, cyd"), "{message}");
+            break;
+        }
+    }
     for node in [ann, bob, cyd] {
         node.shutdown().await;
     }
@@ -171,6 +190,11 @@ async fn left_or_forgotten_group_returns_with_its_next_message() {
     assert!(is_closed());
     group.post(&Post::text("coffee?")).await.unwrap();
     until("the forgotten group returns", || !is_closed()).await;
+
+    bob.block(ann.author()).await.unwrap();
+    group.post(&Post::text("@bob, answer me")).await.unwrap();
+    let last = copy_at(&bob, &group).await.lines(Page::Newest(1)).await.unwrap().remove(0);
+    assert_eq!((last.concern, last.notifies), (None, false));
     for node in [ann, bob, cyd] {
         node.shutdown().await;
     }
@@ -199,6 +223,10 @@ async fn offline_member_finds_the_group_by_its_invitation_and_writes_after_a_rem
 
     super::after(group_at_bob.broadcast("in time").await.unwrap()).await;
     ann.teams().change("acme", TeamChange::Remove(bob.author())).await.unwrap();
+    // His invitation is still in the outbox, and must not make him a contact.
+    ann.hand_over().await.unwrap();
+    let contact = ann.contacts().into_iter().find(|contact| contact.author == bob.author()).unwrap();
+    assert_eq!(contact.standing, Standing::Request);
     super::after(general.broadcast("bob is out").await.unwrap()).await;
     group_at_bob.broadcast("too late").await.unwrap();
     carry(&group_at_bob, &group).await;

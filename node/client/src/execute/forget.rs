@@ -28,6 +28,8 @@ pub(super) async fn room(run: &mut Run, confirmed: bool) -> Result<(), Problem> 
 pub(super) async fn delete_room(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
     let room = run.current()?;
+    let private = PrivateRoom::find(&node, &room).await.unwrap_or(None);
+    let was_in_group = private.is_some_and(|private| private.details.is_group && private.team.role.is_some());
     node.forget_room(room.clone()).await?;
     if let Some(directory) = node.directory() {
         let erased = erase::forget_room(directory.to_owned(), room.to_string()).await;
@@ -42,6 +44,9 @@ pub(super) async fn delete_room(run: &mut Run) -> Result<(), Problem> {
                 .to_owned(),
         )
         .await;
+    } else if was_in_group {
+        let text = "you get nothing more from this group message, and its members are not told: `/msg` with their names brings it back";
+        run.notice(text.to_owned()).await;
     }
     Ok(())
 }

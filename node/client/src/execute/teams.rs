@@ -104,17 +104,22 @@ async fn check_private_rooms(run: &Run, action: &mut TeamAction) -> Result<(), P
 async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem> {
     let node = run.node();
     // An unknown team is reported before an unknown name.
-    node.team(team.to_owned()).await?;
+    let described = node.team(team.to_owned()).await?;
     let names = who.iter().map(|name| name.trim_end_matches(',').to_owned()).collect();
     let named = invitees::resolve(&node, Invitees::Listed(names)).await?;
+    let authors: Vec<_> = named.iter().map(|invitee| invitee.author).collect();
+    let warnings = team::private::return_warnings(&described, &authors);
     let by_keys = |keys| Command::Team(Box::new(TeamAction::Invite { team: team.to_owned(), who: keys }));
-    if let Some(question) = question::former::before_inviting(&node, run.policy(), &named, by_keys).await {
+    if let Some(mut question) = question::former::before_inviting(&node, run.policy(), &named, by_keys).await {
+        for warning in &warnings {
+            question.text += &format!("\nPrivate: {warning}.");
+        }
         return run.ask(question).await;
     }
-    let authors: Vec<_> = named.iter().map(|invitee| invitee.author).collect();
     let keys = authors.iter().map(ToString::to_string).collect();
     Box::pin(perform(run, TeamAction::Invite { team: team.to_owned(), who: keys })).await?;
     run.warn_of_former_colleagues(&authors).await;
+    run.notices(warnings).await;
     Ok(())
 }
 

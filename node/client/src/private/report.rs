@@ -175,6 +175,10 @@ impl PrivateReport {
                     invited(invitation, Wording::Plain)
                 )
             }
+            Self::Declined(invitation) if is_to_group(invitation) => {
+                "the invitation is declined: you get nothing from this group message, and its members are not told"
+                    .to_owned()
+            }
             Self::Declined(invitation) => {
                 format!(
                     "the invitation to {} is declined; {} is not told",
@@ -352,6 +356,7 @@ fn invitation_json(invitation: &Invitation) -> Value {
     }
     if let Some(obstacle) = &invitation.obstacle {
         object["obstacle"] = json!(obstacle);
+        object["obstacle_code"] = json!(invitation.obstacle_code);
     }
     with_lifetime(object, *lifetime)
 }

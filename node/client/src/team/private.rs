@@ -57,6 +57,21 @@ pub(crate) async fn private_titles(node: &Client) -> BTreeMap<RoomName, String> 
     titles
 }
 
+/// Returns a warning for each private room of the user that one of these people gets back by joining the team again.
+pub(crate) fn return_warnings(team: &Team, invited: &[AuthorId]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for private in &team.private_rooms {
+        for person in private.former.iter().filter(|person| invited.contains(&person.author)) {
+            let room = shown(team, private);
+            warnings.push(format!(
+                "on joining, {} can read {room} again, with all that was written meanwhile",
+                name(person)
+            ));
+        }
+    }
+    warnings
+}
+
 /// Whether a name has the form of a private room's. An open room may be named like that, too: only the node knows.
 pub(crate) fn may_be_private(room: &RoomName) -> bool {
     let Some((_, ending)) = room.label().rsplit_once('-') else { return false };

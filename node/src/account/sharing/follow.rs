@@ -154,10 +154,7 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
             rooms.set_joined(topic, value.is_none());
         }
         (Field::Dismissed(room, invitation), Some(_)) if rooms.get(*room)?.name.looks_unlisted => {
-            let spent = &mut rooms.get_mut(*room)?.dismissed;
-            if !spent.contains(&invitation.0) {
-                spent.push(invitation.0);
-            }
+            rooms.get_mut(*room)?.spend(invitation.0);
         }
         // These decisions apply neither to an unknown room, nor to a team's room, which follows the roster.
         (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)

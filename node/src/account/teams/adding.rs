@@ -1,6 +1,6 @@
 //! Creating [unlisted] rooms, adding colleagues to them, and being added.
 //!
-//! The invariant: an invitation lets the user in once. It is *spent* when they enter or leave its room, so that only a
+//! The invariant: an invitation lets the user in once. It is *spent* when it is accepted or they leave its room, so that only a
 //! new one brings a left room back. The user's devices share which are spent.
 
 use distchat_crdt::{AuthorId, RoomName, Topic, private::Lifetime, team::TeamId};
@@ -8,7 +8,7 @@ use distchat_crdt::{AuthorId, RoomName, Topic, private::Lifetime, team::TeamId};
 use super::{TeamRecord, rooms, unlisted};
 use crate::{
     account::{
-        Account, Step,
+        Account, DAY_MS, Step,
         contacts::{self, ContactInput},
         intents::IntentKind,
         invitations, members,
@@ -19,6 +19,9 @@ use crate::{
     },
     model::{error::RoomError, private::PrivateError, team::TeamError},
 };
+
+/// After how long an unanswered invitation to a group message is repeated. The relay deletes old mail.
+const REPEAT_AFTER_MS: u64 = 7 * DAY_MS;
 
 pub(super) fn create(
     step: &mut Step<'_>,
@@ -46,7 +49,7 @@ pub(super) fn create(
     if Bug::InvitesTeam.is_planted() {
         others = team_of(&step.account, &room)?.team().members.keys().copied().collect();
     }
-    enter(step, &room, observed)?;
+    set_joined(step, &room)?;
     let mut everybody = vec![me];
     everybody.extend(&others);
     intend_adding(step, room, everybody, others);
@@ -73,8 +76,8 @@ pub(in crate::account) fn add(
     Ok(())
 }
 
-/// Invites those members of a group message with whom the user has exchanged no invitation to it. The creator's may
-/// have been lost with a retired key.
+/// Invites those members of a group message who have not been seen there, and have no recent invitation from the user. An
+/// earlier one may have expired at the relay, or have been lost with a retired key.
 pub(super) fn repeat_invitations(
     step: &mut Step<'_>,
     group: &RoomName,
@@ -82,14 +85,17 @@ pub(super) fn repeat_invitations(
     observed: &Observed,
 ) -> Result<(), PrivateError> {
     let entry = step.account.rooms.find(group).cloned().ok_or(PrivateError::NoInvitation)?;
+    let entered = observed.people.in_room(entry.topic());
+    let recent_since_ms = step.context.now_ms.saturating_sub(REPEAT_AFTER_MS);
+    let mut recent: Vec<_> =
+        observed.invitations.iter().filter(|invitation| invitation.content.room == entry.name).collect();
+    recent.retain(|invitation| invitation.key.time.millis() >= recent_since_ms);
     let mut uninvited = Vec::new();
     for &member in &members {
         let conversation = step.account.rooms.conversation_with(member).map(RoomEntry::topic);
-        let is_invited = observed
-            .invitations
-            .iter()
-            .any(|invitation| Some(invitation.room) == conversation && invitation.content.room == entry.name);
-        if member != step.account.me && !is_invited && may_be_added(&step.account, observed, &entry, member) {
+        let is_invited = recent.iter().any(|invitation| Some(invitation.room) == conversation);
+        let has_room = member == step.account.me || entered.contains(&member);
+        if !has_room && !is_invited && may_be_added(&step.account, observed, &entry, member) {
             open_conversation(step, &entry.name, member, observed)?;
             uninvited.push(member);
         }
@@ -163,7 +169,7 @@ pub(in crate::account) fn judge(
     let is_news = account
         .rooms
         .get(room.topic)
-        .is_none_or(|entry| entry.membership == Membership::Left && !entry.dismissed.contains(&invitation.key.id.0));
+        .is_none_or(|entry| entry.membership == Membership::Left && !entry.has_spent(invitation.key.id.0));
     if !is_news || sender == account.me {
         return Verdict::Ignore;
     }
@@ -199,14 +205,30 @@ pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -
     all.sort_by_key(|invitation| invitation.key);
     for invitation in all {
         if matches!(judge(&step.account, observed, invitation), Verdict::Accept) {
-            enter(step, &invitation.content.room, observed)?;
+            let room = &invitation.content.room;
+            enter(step, room)?;
+            // A later invitation stays unspent: it may follow a leave on another device, of which this one has yet to hear.
+            step.edit(room.topic, |entry| entry.spend(invitation.key.id.0));
         }
     }
     Ok(())
 }
 
-/// Joins an unlisted room, which may be new, left or forgotten.
-pub(in crate::account) fn enter(step: &mut Step<'_>, room: &SecretName, observed: &Observed) -> Result<(), TeamError> {
+/// Joins an unlisted room, which may be new, left or forgotten. The user posts an *added* for themselves, because that of
+/// whoever has added them may not count.
+pub(in crate::account) fn enter(step: &mut Step<'_>, room: &SecretName) -> Result<(), TeamError> {
+    let was_joined = step.account.rooms.get(room.topic).is_some_and(RoomEntry::is_joined);
+    // A post would fork the user's log there, since their earlier messages are not back yet.
+    let was_forgotten = team_of(&step.account, room)?.forgotten.contains(&room.topic);
+    set_joined(step, room)?;
+    if !was_joined && !was_forgotten {
+        let me = step.account.me;
+        intend_adding(step, room.clone(), vec![me], Vec::new());
+    }
+    Ok(())
+}
+
+fn set_joined(step: &mut Step<'_>, room: &SecretName) -> Result<(), TeamError> {
     let account = &mut step.account;
     let record = team_of(account, room)?;
     let team = record.id();
@@ -218,7 +240,6 @@ pub(in crate::account) fn enter(step: &mut Step<'_>, room: &SecretName, observed
     account.rooms.set_joined(room.topic, true);
     account.teams.get_or_add(team).forgotten.remove(&room.topic);
     rooms::follow_relays(account);
-    spend_invitations(step, room.topic, observed);
     step.room = Some(room.topic);
     Ok(())
 }
@@ -228,9 +249,8 @@ pub(in crate::account) fn spend_invitations(step: &mut Step<'_>, room: Topic, ob
     let me = step.account.me;
     let Some(entry) = step.account.rooms.get_mut(room).filter(|entry| entry.name.looks_unlisted) else { return };
     for invitation in &observed.invitations {
-        let id = invitation.key.id.0;
-        if invitation.content.room.topic == room && invitation.author != me && !entry.dismissed.contains(&id) {
-            entry.dismissed.push(id);
+        if invitation.content.room.topic == room && invitation.author != me {
+            entry.spend(invitation.key.id.0);
         }
     }
 }

@@ -188,6 +188,7 @@ pub(crate) fn describe_pending(account: &Account, observed: &Observed) -> Vec<pr
             relay: invitation.content.relay.as_ref().map(RelayAddress::place),
             is_team: true,
             obstacle: None,
+            obstacle_code: None,
         })
     };
     pending(account, observed).into_iter().filter_map(describe).collect()

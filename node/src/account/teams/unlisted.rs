@@ -51,7 +51,8 @@ impl Account {
         let Some(entry) = self.rooms.get(room) else { return false };
         let Some(record) = entry.team.and_then(|team| self.teams.get(team)) else { return false };
         let is_received = entry.is_joined() && record.role(self.me).is_some();
-        is_received && self.is_group(room) && check_space(self, record, &entry.name).is_ok()
+        let has_space_for_another = check_space(self, record, &entry.name).is_ok();
+        is_received && self.is_group(room) && has_space_for_another
     }
 
     /// Finds a private room outside of teams by its alias.
@@ -64,7 +65,7 @@ impl Account {
 
     /// Which messages of former members count in `part`, which is `room` itself or one of its periods.
     pub(crate) fn tenure(&self, room: Topic, part: Topic) -> Tenure {
-        if self.is_unlisted(room) { Tenure::UpToDate } else { Tenure::UpToTips(part) }
+        if self.is_unlisted(room) { Tenure::UpToExclusion } else { Tenure::UpToTips(part) }
     }
 
     /// A team's unlisted rooms, also those that the user has left, but not those that they have forgotten.
@@ -129,7 +130,7 @@ pub(super) fn correct_aliases(account: &mut Account, team: TeamId) {
     }
 }
 
-/// Fails if the user is in too many rooms to be in this unlisted one, too.
+/// Fails if the user is in too many rooms for one more unlisted room like this one.
 pub(super) fn check_space(account: &Account, record: &TeamRecord, room: &SecretName) -> Result<(), TeamError> {
     let relay = record.mail.relay.as_ref().map(RelayAddress::key);
     let mut unlisted = 0;

@@ -30,7 +30,8 @@ pub(crate) enum Field {
     /// The name of a device.
     Device(DeviceId),
     /// When the user took a device off the list, in milliseconds since 1970.
-    Unlisted(DeviceId),
+    #[serde(rename = "unlisted")]
+    DeviceUnlisted(DeviceId),
     /// The full name of a private or unlisted room that the user has.
     Room(Topic),
     /// The full name of its successor.
@@ -131,7 +132,7 @@ impl Field {
                 | Self::LeftAt(_)
                 | Self::MovedAt(_)
                 | Self::Continues(..)
-                | Self::Unlisted(_)
+                | Self::DeviceUnlisted(_)
         )
     }
 

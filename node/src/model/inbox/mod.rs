@@ -113,7 +113,8 @@ pub(crate) struct Recipient<'a> {
     pub(crate) nick: &'a str,
     /// `None` if somebody else in the room has it, too.
     pub(crate) first_name: Option<&'a str>,
-    pub(crate) in_conversation: bool,
+    /// Whether the room is a conversation or a group message.
+    pub(crate) is_direct: bool,
     pub(crate) level: NotifyLevel,
 }
 
@@ -145,7 +146,7 @@ impl Recipient<'_> {
     fn concern(&self, line: &Line, has_written_in_thread: bool) -> Option<Concern> {
         if !can_concern(line) {
             None
-        } else if self.in_conversation {
+        } else if self.is_direct {
             Some(Concern::Direct)
         } else if self.is_named_in(line) {
             Some(Concern::Mention)

@@ -85,6 +85,9 @@ pub struct Invitation {
     /// For a team's private room or group message: why the node has not accepted it by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
+    /// The [code](crate::TeamError::code) of `obstacle`, for programs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle_code: Option<String>,
 }
 
 /// A successor that another member has made of a private room. All of this is as that member says.

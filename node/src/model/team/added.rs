@@ -1,6 +1,6 @@
 //! The messages by which somebody is added to an unlisted room.
 
-use distchat_crdt::{AuthorId, Message, kind};
+use distchat_crdt::{AuthorId, Message, kind, private::Invitation};
 
 /// The text that follows the invitation to an unlisted room, because release 0.6 drops that invitation.
 pub(crate) const UPDATE_HINT: &str = "I have added you to a private room of our team. To see it, update the program.";
@@ -8,6 +8,15 @@ pub(crate) const UPDATE_HINT: &str = "I have added you to a private room of our 
 /// Whether a message is the [`UPDATE_HINT`]. In a conversation, that is no line.
 pub(crate) fn is_update_hint(message: &Message) -> bool {
     message.kind() == kind::TEXT && message.body() == UPDATE_HINT.as_bytes()
+}
+
+/// Whether a message is one of those that are sent to add somebody to an unlisted room.
+pub(crate) fn is_silent(message: &Message) -> bool {
+    match message.kind() {
+        kind::NICK => true,
+        kind::INVITATION => Invitation::read_unlisted(message.body()).is_some(),
+        _ => is_update_hint(message),
+    }
 }
 
 /// Encodes an *added*.

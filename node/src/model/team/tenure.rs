@@ -11,7 +11,7 @@ pub(crate) enum Tenure {
     /// Up to the tips that the exclusion has for the room or period with this topic.
     UpToTips(Topic),
     /// Up to the date of the exclusion. It has no tips for an unlisted room, which its author may not know.
-    UpToDate,
+    UpToExclusion,
 }
 
 impl Tenure {

@@ -129,7 +129,7 @@ struct InboxCandidate {
 /// Returns the test for candidates. It must pass every line that concerns the user, and may pass others.
 fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<InboxCandidate> + use<> {
     let nick = room.info().nick.unwrap_or_default();
-    let in_conversation = is_direct(room.name());
+    let is_all_for_user = is_direct(room.name());
     let names = Names::of([(user, &*nick)]);
     let first_name = first_name(&nick).map(str::to_owned);
     let lowercase_start = first_name.as_ref().unwrap_or(&nick).to_lowercase();
@@ -152,7 +152,7 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
         let candidate = InboxCandidate { key, arrived_ms, is_edited: false, may_concern: true };
         match kind {
             kind::TEXT | kind::ACTION => {
-                Some(InboxCandidate { may_concern: in_conversation || names_user(body), ..candidate })
+                Some(InboxCandidate { may_concern: is_all_for_user || names_user(body), ..candidate })
             }
             kind::EDIT => {
                 let (edited_key, text) = body.split_first_chunk::<KEY_LEN>()?;

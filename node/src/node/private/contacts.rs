@@ -112,10 +112,11 @@ impl Node {
     }
 
     /// Opens the envelopes that have arrived, and enters the teams' private rooms to which colleagues have added the user.
-    /// This is for a program that has just started: a running node does the same by itself, a moment later.
+    /// Only for the program's short commands: a running node does the same by itself, a moment later.
     ///
     /// # Errors
     /// If the history cannot be used or the node has shut down.
+    #[doc(hidden)]
     pub async fn receive_invitations(&self) -> Result<(), RoomError> {
         let store = &self.inner.shared.store;
         store.settle().await?;

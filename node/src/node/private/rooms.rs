@@ -209,6 +209,9 @@ impl Node {
         };
         self.inner.shared.check_unretired(room)?;
         self.inner.shared.check_unfrozen(room, topic)?;
+        if let Some(open) = self.room(room) {
+            Box::pin(open.renew_additions()).await.map_err(RoomError::from)?;
+        }
         let observed = self.inner.observer.all().await?;
         self.inner.driver.upkeep.carry_out(AccountInput::Invite { room: topic, to: author, observed }).await.map(drop)
     }

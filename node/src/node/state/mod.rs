@@ -124,6 +124,7 @@ impl UserState {
             if stored.state.joined.contains(room) {
                 return false;
             }
+            // `Left` closes nothing. It only notes the count up to which a conversation has no news.
             let change = StateChange::Left { room: room.clone(), messages };
             // If the state is full, the conversation is listed.
             apply_and_report(stored, change, &self.events).unwrap_or(false)

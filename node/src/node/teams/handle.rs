@@ -320,6 +320,7 @@ impl Teams {
         if lifetime.is_some() {
             self.periods.check_limit()?;
         }
+        self.shared.await_devices().await;
         Box::pin(self.create_unlisted(&record, room.label(), lifetime, with)).await
     }
 
@@ -327,7 +328,7 @@ impl Teams {
     /// that has them all, and prefers a team with a relay.
     ///
     /// # Errors
-    /// If there are fewer than two others, or no team has them all. Otherwise as for [`Teams::create_private_room`].
+    /// If there are fewer than two others, or no team has them all. For a new one, also as for [`Teams::create_private_room`].
     pub async fn group(&self, with: &[AuthorId]) -> Result<Room, PrivateError> {
         let me = self.account.me();
         let mut everybody: BTreeSet<AuthorId> = with.iter().copied().collect();
@@ -336,6 +337,7 @@ impl Teams {
             return Err(TeamError::SmallGroup.into());
         }
 
+        self.shared.await_devices().await;
         let _turn = self.grouping.lock().await;
         // An invitation that has just come may be to this group.
         self.driver.upkeep.refresh().await?;
@@ -347,12 +349,11 @@ impl Teams {
         common.sort_by_key(|record| record.mail.relay.is_none());
         for record in &common {
             let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
-            let rooms = Box::pin(unlisted::read(&self.shared.store, &report)).await.map_err(RoomError::from)?;
+            let rooms = Box::pin(unlisted::read_groups(&self.shared.store, &report)).await.map_err(RoomError::from)?;
             let Some(group) = self.find_group(rooms, &everybody) else { continue };
             let room = Box::pin(self.driver.join(&group.room)).await?;
             self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
-            let has_retired_key = !group.former.is_empty();
-            if has_retired_key && self.account.has_conversations() {
+            if self.account.has_conversations() {
                 let members = everybody.into_iter().collect();
                 let command = TeamCommand::Regroup { group: group.room, members, observed: observed.clone() };
                 self.command(record, command).await?;
@@ -364,7 +365,7 @@ impl Teams {
     }
 
     fn find_group(&self, rooms: Vec<UnlistedRoom>, everybody: &BTreeSet<AuthorId>) -> Option<PrivateTeamRoom> {
-        for room in rooms.into_iter().filter(|room| room.described.is_group) {
+        for room in rooms.into_iter().filter(|room| !room.lacks_members) {
             // A former member reads along again if they return to the team. A retired key never returns.
             let has_other_reader = room.people.difference(everybody).any(|author| !self.retirements.has(author));
             if room.people.is_superset(everybody) && !has_other_reader {

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use distchat_crdt::{AuthorId, RoomName, team::Role};
+use distchat_crdt::{AuthorId, RoomName, Topic, team::Role};
 use tokio::{sync::Notify, time::sleep};
 
-use super::{bookkeeping::Bookkeeper, titles::TitleReader};
+use super::{bookkeeping::Bookkeeper, titles::TitleReader, unlisted};
 use crate::{
     account::{
         Account,
@@ -18,6 +18,7 @@ use crate::{
         update::{EventHub, Update},
     },
     node::{account::Upkeep, account_file::AccountFile, observer::Observer, services::Services, wiring::Wiring},
+    room::RoomContext,
     util::time::now_ms,
 };
 
@@ -42,6 +43,7 @@ pub(super) struct News {
     observer: Arc<Observer>,
     titles: TitleReader,
     events: Arc<EventHub>,
+    shared: Arc<RoomContext>,
     team_news: Arc<Notify>,
 }
 
@@ -54,6 +56,7 @@ impl News {
             observer: wiring.observer.clone(),
             titles: TitleReader::new(wiring),
             events: wiring.shared.events.clone(),
+            shared: wiring.shared.clone(),
             team_news: wiring.team_news.clone(),
         }
     }
@@ -114,9 +117,42 @@ impl News {
             tokio::select! {
                 _ = changes.changed() => {}
                 () = self.team_news.notified() => {}
+                rooms = self.shared.changed_people.take() => self.report_changed_people(&rooms),
                 () = sleep(RETRY), if result.is_err() => {}
             }
         }
+    }
+
+    /// Makes front ends read the teams of these unlisted rooms again, each once.
+    fn report_changed_people(&self, rooms: &BTreeMap<Topic, ()>) {
+        let account = self.account.read();
+        for team in account.teams.iter() {
+            if account.unlisted_rooms(team.id()).any(|entry| rooms.contains_key(&entry.topic())) {
+                self.events.emit(Update::Team { team: team.alias.clone(), event: None });
+            }
+        }
+    }
+
+    /// Returns a warning for each former member who is back in the team, and so in unlisted rooms of the user.
+    async fn return_warnings(&self, before: &TeamRecord, report: &Report<'_>) -> Result<Vec<String>, RoomError> {
+        let mut returned: Vec<AuthorId> = before.team().former.keys().copied().collect();
+        returned.retain(|author| *author != report.account.me && report.record.team().members.contains_key(author));
+        if returned.is_empty() {
+            return Ok(Vec::new());
+        }
+        let rooms = unlisted::read(&self.shared.store, report).await?;
+        let titles = self.titles.read(report.record).await?.titles_with(&rooms);
+        let mut warnings = Vec::new();
+        for author in returned {
+            let theirs = rooms.iter().filter(|room| room.people.contains(&author));
+            let named: Vec<String> = theirs.filter_map(|room| titles.get(&room.described.room)).cloned().collect();
+            if !named.is_empty() {
+                warnings.push(format!(
+"{} is back in the team, and can read these private rooms and group messages again, with all that was written meanwhile: {}",
+report.person(author).nick_or_digits(), named.join("; ")));
+            }
+        }
+        Ok(warnings)
     }
 
     fn warn_if_unusable(&self, team: &TeamRecord) {
@@ -157,14 +193,19 @@ impl News {
         let twins = self.titles.twins(team).await?;
         let account = self.account.read();
         let report_on = |record| Report { account: &account, record, people: &people, now_ms: now_ms() };
-        for event in report_on(team).log(Some(before)) {
+        let report = report_on(team);
+        let returns = self.return_warnings(before, &report).await?;
+        for event in report.log(Some(before)) {
             self.events.emit(Update::Team { team: team.alias.clone(), event: Some(event.into()) });
+        }
+        for warning in returns {
+            self.events.warn("team-alert", format!("{}: {warning}", team.alias));
         }
         for new in twins.iter().filter(|twins| !known_twins.contains(twins)) {
             self.events.warn("team-alert", format!("{}: {new}", team.alias));
         }
         let known_alerts = report_on(before).alerts();
-        for alert in report_on(team).alerts() {
+        for alert in report.alerts() {
             if !known_alerts.contains(&alert) {
                 self.events.warn("team-alert", format!("{}: {alert}", team.alias));
             }

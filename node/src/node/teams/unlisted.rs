@@ -17,11 +17,15 @@ use crate::{
 
 /// How many people the title of a group message names.
 const MAX_NAMED: usize = 6;
+/// The title of a group message whose members are not known.
+const UNKNOWN_GROUP: &str = "group message";
 
 pub(super) struct UnlistedRoom {
     pub(super) described: PrivateTeamRoom,
     /// Everybody who was ever in it, also those whom the roster here lacks so far.
     pub(super) people: BTreeSet<AuthorId>,
+    /// See [`UnlistedFacts::lacks_members`].
+    pub(super) lacks_members: bool,
     /// The title that it has unless that clashes.
     wanted_title: String,
     creator: Option<Person>,
@@ -51,6 +55,8 @@ impl UnlistedRoom {
         };
         let wanted_title = if !facts.title.is_empty() {
             facts.title
+        } else if facts.lacks_members {
+            UNKNOWN_GROUP.to_owned()
         } else if described.is_group {
             group_title(&described, me)
         } else {
@@ -59,13 +65,28 @@ impl UnlistedRoom {
         let creation = facts.additions.first();
         let creator = creation.map(|addition| report.person(addition.by));
         let created = creation.map_or(Timestamp::MAX, |addition| addition.key.time);
-        Self { described, people: facts.people, wanted_title, creator, created }
+        Self { described, people: facts.people, lacks_members: facts.lacks_members, wanted_title, creator, created }
     }
 }
 
 /// Returns a team's unlisted rooms, the oldest first.
 pub(super) async fn read(store: &Store, report: &Report<'_>) -> Result<Vec<UnlistedRoom>, StoreError> {
     let entries: Vec<&RoomEntry> = report.account.unlisted_rooms(report.record.id()).collect();
+    describe(store, report, entries).await
+}
+
+/// Returns a team's group messages, the oldest first. Forgotten ones are among them, since the others go on using them.
+pub(super) async fn read_groups(store: &Store, report: &Report<'_>) -> Result<Vec<UnlistedRoom>, StoreError> {
+    let mut entries: Vec<&RoomEntry> = report.account.rooms.iter().collect();
+    entries.retain(|entry| entry.team == Some(report.record.id()) && report.account.is_group(entry.topic()));
+    describe(store, report, entries).await
+}
+
+async fn describe(
+    store: &Store,
+    report: &Report<'_>,
+    entries: Vec<&RoomEntry>,
+) -> Result<Vec<UnlistedRoom>, StoreError> {
     if entries.is_empty() {
         return Ok(Vec::new());
     }
@@ -87,7 +108,7 @@ fn group_title(group: &PrivateTeamRoom, me: AuthorId) -> String {
     let gone = group.former.iter().filter(|former| group.members.iter().all(|member| member.nick != former.nick));
     let mut names: Vec<String> = others.chain(gone).map(Person::nick_or_digits).collect();
     if names.is_empty() {
-        return "group message".to_owned();
+        return UNKNOWN_GROUP.to_owned();
     }
     names.sort_by_key(|name| name.to_lowercase());
     let unnamed = names.len().saturating_sub(MAX_NAMED);

@@ -14,6 +14,7 @@ use crate::{
     model::{
         inbox::{Recipient, names::Names},
         line::Line,
+        private::Standing,
         team::is_direct,
         text::address::{addressed, first_name},
     },
@@ -49,7 +50,9 @@ pub(super) async fn fold(
     let level = shared.state.read().state.notify_level(&slot.name);
     // A bare first name counts only if it stands for the user among the room's names.
     let first_name = used_first_name.filter(|name| names.reaches(name, author));
-    let user = Recipient { author, nick: &nick, first_name, in_conversation: is_direct(&slot.name), level };
+    let user = Recipient { author, nick: &nick, first_name, is_direct: is_direct(&slot.name), level };
+    let account = shared.account();
+    let is_group = account.is_group(slot.access.lineage.topic);
     let first_own_lines = forest.first_lines(author);
     for line in lines {
         line.mentions = names.mentions(line.text());
@@ -61,6 +64,11 @@ pub(super) async fn fold(
         let follows_own_line = first_own_in_thread.is_some_and(|own| *own < line.key);
         // Sets whether the line concerns the user.
         user.judge(line, follows_own_line);
+        // A group message cannot be left, so it must not be a way around a block.
+        if is_group && account.rooms.standing_of(line.author) == Some(Standing::Blocked) {
+            line.concern = None;
+            line.notifies = false;
+        }
     }
     Ok(())
 }

@@ -1,6 +1,8 @@
 //! Who is in an unlisted room of a team, and since when the user is.
 
-use distchat_crdt::{AuthorId, Message, clock::Clocks, kind, private::Invitation};
+use std::collections::BTreeSet;
+
+use distchat_crdt::{AuthorId, Key, Message, clock::Clocks, kind};
 
 use super::view::View;
 use crate::{
@@ -10,7 +12,7 @@ use crate::{
         team::{TeamEvent, TeamEventKind},
         update::Update,
     },
-    room::{RoomContext, Slot},
+    room::{Room, RoomContext, Slot},
     store::{StoreError, teams::UnlistedFacts},
 };
 
@@ -32,6 +34,18 @@ pub(super) async fn facts(slot: &Slot, shared: &RoomContext) -> Result<Option<Un
     Ok(found.pop())
 }
 
+impl Room {
+    /// Queues the others' additions to an unlisted room for the relay, which may have deleted them. A newcomer needs them to
+    /// see who reads along. The user's own are renewed every day.
+    pub(crate) async fn renew_additions(&self) -> Result<(), StoreError> {
+        let Some(facts) = facts(&self.slot, &self.shared).await? else { return Ok(()) };
+        let me = self.shared.signer.author();
+        let keys: Vec<Key> =
+            facts.additions.iter().filter(|addition| addition.by != me).map(|addition| addition.key).collect();
+        self.shared.store.deposit_again(self.slot.number, keys).await
+    }
+}
+
 /// Returns who has first added the user to an unlisted room, and when.
 pub(in crate::room) async fn admission(
     slot: &Slot,
@@ -41,21 +55,15 @@ pub(in crate::room) async fn admission(
     let me = shared.signer.author();
     let full_name = slot.access.lineage.full_name.expose();
     let stored_ms = shared.store.added_ms(vec![full_name.clone()]).await?;
-    let (by, added_ms) = match facts.first_addition_of(me) {
-        Some(addition) => (addition.by, addition.key.time.millis()),
-        // The room's older messages may arrive before the addition. The invitation was written together with it.
-        None => {
-            let mut invitations = shared.store.account_messages().await?;
-            invitations.retain(|message| message.kind() == kind::INVITATION);
-            invitations.retain(|message| {
-                Invitation::read_unlisted(message.body()).is_some_and(|invitation| invitation.room == *full_name)
-            });
-            match invitations.iter().min_by_key(|message| message.key()) {
-                Some(first) => (first.author(), first.time().millis()),
-                None => (me, stored_ms),
-            }
-        }
-    };
+    let mut first = facts.first_addition_of(me).map(|addition| (addition.by, addition.key.time.millis()));
+    // The colleague's addition may arrive after the user's own, and after older messages. The invitation was written with it.
+    let is_by_colleague = first.is_some_and(|(by, _)| by != me);
+    if !is_by_colleague {
+        let invitations = shared.store.unlisted_invitations(full_name).await?;
+        let invited = invitations.first().map(|(message, _)| (message.author(), message.time().millis()));
+        first = first.into_iter().chain(invited).min_by_key(|(_, at_ms)| *at_ms);
+    }
+    let (by, added_ms) = first.unwrap_or((me, stored_ms));
     // The other's clock may be fast.
     Ok(Some((by, added_ms.min(stored_ms))))
 }
@@ -74,7 +82,8 @@ pub(super) async fn updates(
         return Ok(Vec::new());
     }
     let Some(facts) = facts(slot, shared).await? else { return Ok(Vec::new()) };
-    let mut updates = vec![Update::Team { team: team.to_owned(), event: None }];
+    shared.changed_people.mark(slot.access.lineage.topic, ());
+    let mut updates = Vec::new();
 
     let account = shared.account();
     let Some(roster) = account.teams.state(slot.access.team()) else { return Ok(updates) };
@@ -89,8 +98,9 @@ pub(super) async fn updates(
     let person = |author: AuthorId| Person { author, nick: nicks.get(&author).cloned() };
     let title = if facts.title.is_empty() { slot.access.full_name.expose().label() } else { facts.title.as_str() };
 
-    for addition in facts.additions.iter().rev().take(MAX_REPORTED).rev() {
-        let is_new = messages.iter().any(|message| message.key() == addition.key);
+    let new_keys: BTreeSet<Key> = messages.iter().map(|message| message.key()).collect();
+    for addition in &facts.additions {
+        let is_new = new_keys.contains(&addition.key);
         let is_news = is_new && addition.key >= own_addition.key && addition.by != account.me;
         let others = addition.added.iter().filter(|author| **author != addition.by);
         let people: Vec<Person> = others.map(|author| person(*author)).collect();
@@ -100,5 +110,6 @@ pub(super) async fn updates(
             updates.push(Update::Team { team: team.to_owned(), event: Some(event.into()) });
         }
     }
+    updates.drain(..updates.len().saturating_sub(MAX_REPORTED));
     Ok(updates)
 }

@@ -3,15 +3,14 @@
 use std::sync::atomic::Ordering;
 
 use distchat_crdt::{
-    AuthorId, Message, kind,
-    private::Invitation,
+    AuthorId, Message,
     sync::{Input, Refusal, Request, Response},
 };
 use libp2p::PeerId;
 
 use super::{RoomTask, peer_of, peers::peer_id};
 use crate::{
-    model::{private::Standing, team::added::is_update_hint},
+    model::{private::Standing, team::added::is_silent},
     room::{GreetPartner, RoomFailure},
 };
 
@@ -141,14 +140,5 @@ impl RoomTask {
                 self.shared.network.request(self.slot.handle(), peer, UNTRACKED_REQUEST_ID, offer);
             }
         }
-    }
-}
-
-/// Whether a message is one of those that are sent to add somebody to an unlisted room.
-fn is_silent(message: &Message) -> bool {
-    match message.kind() {
-        kind::NICK => true,
-        kind::INVITATION => Invitation::read_unlisted(message.body()).is_some(),
-        _ => is_update_hint(message),
     }
 }

@@ -6,9 +6,10 @@
 use distchat_crdt::{Key, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
 
-use super::MessageLocation;
+use super::{MessageLocation, enqueue};
 use crate::{
-    store::{RoomNo, Store, error::StoreError, rows::at},
+    model::kinds::{ADDED, TITLE},
+    store::{RoomNo, Store, error::StoreError, layout::IN_KIND_INDEX, rows::at},
     util::time::now_ms,
 };
 
@@ -22,6 +23,20 @@ pub(in crate::store) fn recent_since() -> Timestamp {
 
 pub(in crate::store) fn has_mailbox(conn: &Connection, room: RoomNo) -> Result<bool, StoreError> {
     Ok(conn.prepare_cached("SELECT 1 FROM mailbox WHERE room = ?")?.exists([room.0])?)
+}
+
+/// Puts the user's *added* messages into the outbox, and their newest title. Does nothing in a room without the former.
+fn renew_own_additions(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
+    let own = format!(
+        "SELECT room, time, id FROM message INDEXED BY message_kind WHERE room = ? AND {IN_KIND_INDEX} AND kind = ? AND own"
+    );
+    let has_additions = conn.prepare_cached(&own)?.exists(params![room.0, ADDED])?;
+    if has_additions {
+        let enqueue = format!("INSERT OR IGNORE INTO outbox (room, time, id) {own}");
+        conn.execute(&enqueue, params![room.0, ADDED])?;
+        conn.execute(&format!("{enqueue} ORDER BY time DESC LIMIT 1"), params![room.0, TITLE])?;
+    }
+    Ok(())
 }
 
 /// A room's mailbox, and whether anything waits for it. Every exchange with a relay needs this, so periods cache it.
@@ -79,6 +94,7 @@ impl Store {
             let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
                 INDEXED BY message_own WHERE room = ? AND own = 1 AND (time >= ? OR kind = ?)";
             tx.execute(enqueue, params![room.0, recent_since().0.cast_signed(), kind::NICK])?;
+            renew_own_additions(&tx, room)?;
             Ok(tx.commit()?)
         })
         .await
@@ -99,7 +115,7 @@ impl Store {
     }
 
     /// Puts the newest own nick into the outbox once a day, so that it does not expire at the relay before the lines
-    /// under that name do. Returns whether that was due.
+    /// under that name do. An unlisted room's members and title go with it. Returns whether that was due.
     pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<bool, StoreError> {
         let now = now_ms().cast_signed();
         let mailbox = self.mail_state(room).await?.mailbox;
@@ -111,7 +127,23 @@ impl Store {
             let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
                 INDEXED BY message_own WHERE room = ? AND own = 1 AND kind = ? ORDER BY time DESC LIMIT 1";
             conn.execute(enqueue, params![room.0, kind::NICK])?;
+            renew_own_additions(conn, room)?;
             Ok(conn.execute("UPDATE mailbox SET nick_ms = ? WHERE room = ?", [now, room.0])? > 0)
+        })
+        .await
+    }
+
+    /// Puts messages of any author into the outbox, if their room has a mailbox.
+    pub(crate) async fn deposit_again(&self, room: RoomNo, keys: Vec<Key>) -> Result<(), StoreError> {
+        self.on_writer(move |conn| {
+            if !has_mailbox(conn, room)? {
+                return Ok(());
+            }
+            let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+            for key in keys {
+                enqueue(&tx, "outbox", (room, key))?;
+            }
+            Ok(tx.commit()?)
         })
         .await
     }

@@ -106,6 +106,11 @@ impl Watcher {
         stream::unfold(node.updates(), async |mut updates| Some((updates.next().await?, updates))).fuse().boxed()
     }
 
+    /// Every client since release 0.7 asks for closed rooms.
+    fn is_before_0_7(self) -> bool {
+        !self.closed
+    }
+
     /// Returns an update in the form that the client knows, if there is one.
     pub(super) fn adapt(self, update: Update) -> Option<FromNode> {
         if !self.updates {
@@ -138,7 +143,7 @@ impl Watcher {
             Update::State(StateChange::Closed { .. }) if !self.closed => return None,
             // Release 0.6 cannot decode this event.
             Update::Team { event: Some(event), .. }
-                if !self.closed && matches!(event.kind, TeamEventKind::Added { .. }) =>
+                if self.is_before_0_7() && matches!(event.kind, TeamEventKind::Added { .. }) =>
             {
                 return None;
             }

@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Key, RoomId, RoomName, kind,
+    AuthorId, Key, Message, RoomId, RoomName, kind,
     private::ENVELOPE_CONTENT,
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
@@ -26,6 +26,7 @@ use crate::{
         error::RoomError,
         event::RoomState,
         private::{Contact, PrivateError, Standing},
+        team::added::is_silent,
         update::{EventHub, Update},
     },
     net::Pins,
@@ -44,6 +45,8 @@ use crate::{
 /// For how long the other author must be out of reach before messages are sealed. While they are connected, however
 /// slowly, an envelope would be no faster.
 const OVERDUE_AFTER: Duration = Duration::from_secs(2);
+/// How far an outbox is searched for what the user has written. Adding somebody to a room takes two messages.
+const MAX_SEARCHED: usize = 4096;
 
 /// Since when messages have been waiting for each author who is out of reach.
 #[derive(Default)]
@@ -160,7 +163,10 @@ impl Outbox {
 
     async fn work_on(&self, conversation: &Undelivered, urgency: &mut Urgency<'_>) -> Result<(), PrivateError> {
         let author = conversation.contact.author;
-        if conversation.contact.standing == Standing::Request {
+        let is_request = conversation.contact.standing == Standing::Request;
+        // A colleague's conversation becomes a request when they are removed from the team.
+        let is_withdrawn = is_request && self.only_adds_to_rooms(conversation).await?;
+        if is_request && !is_withdrawn {
             // The user has written in the conversation, which accepts the request.
             self.contacts.change_author(author, ContactInput::Allow).await?;
         }
@@ -189,11 +195,23 @@ impl Outbox {
         {
             self.note_delivered(conversation, &room).await?;
         }
-        if is_due && self.sends_envelopes {
+        if is_due && self.sends_envelopes && !is_withdrawn {
             let may_open = matches!(urgency, Urgency::OpeningRooms);
             self.seal(conversation, may_open).await?;
         }
         Ok(self.note_carried(conversation).await?)
+    }
+
+    /// Whether the outbox has invitations to unlisted rooms, and nothing that the user has written.
+    async fn only_adds_to_rooms(&self, conversation: &Undelivered) -> Result<bool, RoomError> {
+        let letters = self.store.outbox(conversation.number, Stage::Waiting..=Stage::Carried, MAX_SEARCHED).await?;
+        let keys: Vec<Key> = letters.iter().rev().map(|letter| letter.key).collect();
+        let mut messages = Vec::new();
+        for (_, bytes) in self.store.read(conversation.number, keys, MAX_PAGE).await? {
+            messages.extend(Message::decode_all(&bytes).unwrap_or_default());
+        }
+        let has_only_names = messages.iter().all(|message| message.kind() == kind::NICK);
+        Ok(!has_only_names && messages.iter().all(is_silent))
     }
 
     /// Returns the oldest messages up to a stage, as many as peers are asked about at once.

@@ -31,7 +31,7 @@ use crate::{
         Network,
         relay::{LinkStatus, Links, peer_id},
     },
-    node::{account::Upkeep, account_file::AccountFile, services::Services, wiring::Wiring},
+    node::{account::Upkeep, account_file::AccountFile, observer::Observer, services::Services, wiring::Wiring},
 };
 
 /// How long a caller waits for DNS, which gives each of up to three name servers 5 s.
@@ -45,6 +45,7 @@ pub(in crate::node) struct Relays {
     rounds: Arc<MailRounds>,
     rosters: Arc<RosterMail>,
     courier: Arc<Courier>,
+    observer: Arc<Observer>,
     upkeep: Arc<Upkeep>,
     account: Arc<AccountFile>,
     network: Network,
@@ -58,6 +59,7 @@ impl Relays {
             rounds: Arc::new(MailRounds::new(wiring, &rosters)),
             rosters,
             courier: courier.clone(),
+            observer: wiring.observer.clone(),
             upkeep: upkeep.clone(),
             account: wiring.account.clone(),
             network: wiring.shared.network.clone(),
@@ -179,7 +181,8 @@ impl Relays {
         if self.account.read().teams.is_empty() {
             return;
         }
-        if let Err(error) = self.upkeep.refresh().await {
+        let is_invited = self.observer.messages().await.is_ok_and(|observed| observed.has_unlisted_invitation());
+        if is_invited && let Err(error) = self.upkeep.refresh().await {
             tracing::debug!(%error, "invitations are accepted later");
         }
         let account = self.account.read();

@@ -11,7 +11,7 @@ use super::super::{
 use super::{colleagues, network, profile::SimProfile};
 use crate::{
     account::{
-        AccountInput,
+        AccountInput, DAY_MS,
         contacts::ContactInput,
         invitations,
         names::Label,
@@ -19,8 +19,9 @@ use crate::{
     },
     model::{
         error::RoomError,
+        kinds::ADDED,
         private::PrivateError,
-        team::{GROUP_LABEL, MAX_UNLISTED, TeamChange, TeamError, is_direct},
+        team::{GROUP_LABEL, MAX_UNLISTED, TeamChange, TeamError, added, is_direct},
     },
 };
 
@@ -304,4 +305,52 @@ fn room_that_the_roster_names_is_not_private() {
         assert!(!is_direct(&name), "{name}");
         assert_eq!(ana.account().private_room(&name), Err(TeamError::TeamRoom(name.clone()).into()));
     }
+}
+
+/// Whom each of an author's *added* messages in a room names.
+fn additions_by(profile: &SimProfile, room: Topic, author: AuthorId) -> Vec<Vec<AuthorId>> {
+    let posts = profile.posts(room).filter(|post| post.message.kind() == ADDED && post.message.author() == author);
+    posts.map(|post| added::read(post.message.body()).unwrap()).collect()
+}
+
+#[test]
+fn newcomer_is_listed_without_the_help_of_their_adder() {
+    let [mut ana, mut bo, _] = three_colleagues();
+    let room = create(&mut ana, "deal", &[bo.me()]).unwrap();
+    meet(&mut ana, &mut bo);
+    assert_eq!(additions_by(&ana, room, bo.me()), [vec![bo.me()]]);
+}
+
+#[test]
+fn old_group_invitation_is_repeated_and_names_blocked_members() {
+    let [mut ana, bo, cy] = three_colleagues();
+    let group = create(&mut ana, GROUP_LABEL, &[bo.me(), cy.me()]).unwrap();
+    ana.upkeep().unwrap();
+    let block = ContactInput::Block(cy.me(), ana.observed.people.clone());
+    ana.device.commit(AccountInput::Contact(block)).unwrap();
+
+    ana.device.now_ms += 8 * DAY_MS;
+    let name = ana.account().rooms.get(group).unwrap().alias.name();
+    let members = vec![ana.me(), bo.me(), cy.me()];
+    let command = TeamCommand::Regroup { group: name, members: members.clone(), observed: ana.observed.clone() };
+    run(&mut ana, command).unwrap();
+    assert_eq!(ana.account().intents[0].invitees(group), [bo.me()]);
+    ana.upkeep().unwrap();
+    assert_eq!(additions_by(&ana, group, ana.me()), vec![members; 2]);
+}
+
+#[test]
+fn device_that_missed_a_leave_keeps_the_later_invitation() {
+    let [mut ana, mut bo, _] = three_colleagues();
+    let mut linked = bo.link(DeviceId([1; 16])).unwrap();
+    meet(&mut linked, &mut bo);
+    let room = create(&mut ana, "deal", &[bo.me()]).unwrap();
+    meet(&mut ana, &mut bo);
+    bo.leave(room).unwrap();
+    bo.upkeep().unwrap();
+
+    add(&mut ana, room, bo.me()).unwrap();
+    meet(&mut ana, &mut linked);
+    meet(&mut linked, &mut bo);
+    assert_eq!([bo.is_in(room), linked.is_in(room)], [true, true]);
 }
