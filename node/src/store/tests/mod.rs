@@ -14,6 +14,7 @@ mod search_damage;
 mod search_faults;
 mod search_scripts;
 mod shown;
+mod unlisted;
 
 use std::sync::Arc;
 
