@@ -19,7 +19,7 @@ async fn group_lacks_members_until_an_invitation_names_them() {
     let group = team.unlisted_room(&name(GROUP_LABEL), None, &[3; 14]).unwrap();
     let room = store.room(&group).await.unwrap();
     save(&store, room, vec![message(1, 0, 10, kind::TEXT, b"lunch?")]).await.unwrap();
-    let read = || store.unlisted_facts(vec![group.clone()], Roster::new(team), Timestamp::MAX);
+    let read = || store.unlisted_facts(vec![group.clone()], Roster::empty(team), Timestamp::MAX);
     assert!(read().await.unwrap()[0].lacks_members);
 
     let invited = (0..4).map(|author| keypair(author).author()).collect();
