@@ -38,7 +38,8 @@ pub(super) async fn delete_room(run: &mut Run) -> Result<(), Problem> {
     run.notice(format!("{room} is deleted from this profile")).await;
     // This fails if the team was forgotten with its last room.
     let remaining = PrivateRoom::find(&node, &room).await.unwrap_or(None);
-    if remaining.is_some() {
+    let stays_in_group = remaining.is_some_and(|private| private.details.is_group);
+    if stays_in_group {
         run.notice(
             "you stay in this group message: its members send its history again, and their next message reopens it"
                 .to_owned(),

@@ -24,7 +24,7 @@ use super::{
     reach::{Audience, Reach},
     tips::TipReader,
     titles::TitleReader,
-    unlisted::{self, UnlistedRoom},
+    unlisted,
 };
 use crate::{
     account::{
@@ -343,14 +343,10 @@ impl Teams {
         self.driver.upkeep.refresh().await?;
         let observed = self.observer.all().await?;
         let account = self.account.read();
-        let mut common: Vec<&TeamRecord> = account.teams.iter().collect();
-        common.retain(|record| record.role(me).is_some());
-        common.retain(|record| everybody.iter().all(|author| record.team().members.contains_key(author)));
-        common.sort_by_key(|record| record.mail.relay.is_none());
+        let common = common_teams(&account, &everybody);
         for record in &common {
             let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
-            let rooms = Box::pin(unlisted::read_groups(&self.shared.store, &report)).await.map_err(RoomError::from)?;
-            let Some(group) = self.find_group(rooms, &everybody) else { continue };
+            let Some(group) = self.find_group(&report, &everybody).await? else { continue };
             let room = Box::pin(self.driver.join(&group.room)).await?;
             self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
             if self.account.has_conversations() {
@@ -364,15 +360,38 @@ impl Teams {
         Box::pin(self.create_unlisted(record, GROUP_LABEL, None, with)).await
     }
 
-    fn find_group(&self, rooms: Vec<UnlistedRoom>, everybody: &BTreeSet<AuthorId>) -> Option<PrivateTeamRoom> {
+    /// Returns the group message that [`Teams::group`] would use again. This creates and opens nothing.
+    ///
+    /// # Errors
+    /// If the history cannot be read.
+    pub async fn existing_group(&self, with: &[AuthorId]) -> Result<Option<RoomName>, PrivateError> {
+        let mut everybody: BTreeSet<AuthorId> = with.iter().copied().collect();
+        everybody.insert(self.account.me());
+        let observed = self.observer.all().await?;
+        let account = self.account.read();
+        for record in common_teams(&account, &everybody) {
+            let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
+            if let Some(group) = self.find_group(&report, &everybody).await? {
+                return Ok(Some(group.room));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn find_group(
+        &self,
+        report: &Report<'_>,
+        everybody: &BTreeSet<AuthorId>,
+    ) -> Result<Option<PrivateTeamRoom>, PrivateError> {
+        let rooms = Box::pin(unlisted::read_groups(&self.shared.store, report)).await.map_err(RoomError::from)?;
         for room in rooms.into_iter().filter(|room| !room.lacks_members) {
             // A former member reads along again if they return to the team. A retired key never returns.
             let has_other_reader = room.people.difference(everybody).any(|author| !self.retirements.has(author));
             if room.people.is_superset(everybody) && !has_other_reader {
-                return Some(room.described);
+                return Ok(Some(room.described));
             }
         }
-        None
+        Ok(None)
     }
 
     async fn create_unlisted(
@@ -701,4 +720,13 @@ impl Teams {
         let entry = entry.ok_or(RoomError::Closed)?;
         Ok(self.driver.resolver.open_room(entry.name.expose()).await?)
     }
+}
+
+/// Returns the user's teams that have all these people, those with a relay first.
+fn common_teams<'a>(account: &'a Account, everybody: &BTreeSet<AuthorId>) -> Vec<&'a TeamRecord> {
+    let mut common: Vec<&TeamRecord> = account.teams.iter().collect();
+    common.retain(|record| record.role(account.me).is_some());
+    common.retain(|record| everybody.iter().all(|author| record.team().members.contains_key(author)));
+    common.sort_by_key(|record| record.mail.relay.is_none());
+    common
 }
