@@ -140,7 +140,7 @@ impl Store {
                 return Ok(());
             }
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
-            for key in &keys {
+            for &key in &keys {
                 enqueue(&tx, "outbox", (room, key))?;
             }
             Ok(tx.commit()?)
