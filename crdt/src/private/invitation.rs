@@ -40,7 +40,7 @@ impl Invitation {
 
     /// Like [`Invitation::read`], for the invitation to an [unlisted](crate::team::is_unlisted) room of a team.
     pub fn read_unlisted(body: &[u8]) -> Option<Self> {
-        Self::read_with(body, |name| RoomName::parse(name).ok().filter(crate::team::is_unlisted))
+        Self::read_with(body, |name| RoomName::parse(name).ok().filter(super::is_unlisted))
     }
 
     fn read_with(body: &[u8], read_name: fn(&str) -> Option<RoomName>) -> Option<Self> {

@@ -21,6 +21,8 @@ pub use successor::{Moved, SUCCESSOR_RANDOM_LEN, may_follow, moves_between, succ
 pub const MAX_LABEL: usize = 31;
 /// The length of a secret, in bytes.
 pub const SECRET_LEN: usize = 17;
+/// How the secret of a team's unlisted room ends.
+pub(crate) const UNLISTED_SUFFIX: &[u8] = b"unl";
 /// How many digits of base 32 a secret and its checksum have.
 const SECRET_DIGITS: usize = 32;
 /// The label of all conversations.
@@ -56,8 +58,9 @@ pub fn lifetime(name: &RoomName) -> Option<Lifetime> {
     PrivateName::of(name)?.lifetime
 }
 
-pub(crate) fn secret_of(name: &RoomName) -> Option<[u8; SECRET_LEN]> {
-    PrivateName::of(name).map(|parts| parts.secret)
+/// See [`crate::team::is_unlisted`].
+pub(crate) fn is_unlisted(name: &RoomName) -> bool {
+    name.team_id().is_some() && PrivateName::of(name).is_some_and(|parts| parts.secret.ends_with(UNLISTED_SUFFIX))
 }
 
 /// What the name of a private room consists of.

@@ -25,7 +25,7 @@ use crate::{
     RoomName,
     id::{Tag, sha256},
     name::PRIVATE_PREFIX,
-    private::{self, Lifetime, SECRET_LEN},
+    private::{self, Lifetime, SECRET_LEN, UNLISTED_SUFFIX},
     sync::Proof,
 };
 
@@ -35,7 +35,6 @@ const ID_DIGITS: usize = 52;
 const MAX_PREFIX: usize = private::MAX_LABEL + 4;
 /// How many bytes of an unlisted room's secret are random. The rest is the same in all.
 const UNLISTED_RANDOM_LEN: usize = SECRET_LEN - UNLISTED_SUFFIX.len();
-const UNLISTED_SUFFIX: &[u8] = b"unl";
 
 impl TeamId {
     pub(crate) fn digits(&self) -> String {
@@ -79,7 +78,7 @@ impl TeamId {
 ///
 /// The name tells, because a roster that lacks a room may merely be out of date.
 pub fn is_unlisted(name: &RoomName) -> bool {
-    name.team_id().is_some() && private::secret_of(name).is_some_and(|secret| secret.ends_with(UNLISTED_SUFFIX))
+    private::is_unlisted(name)
 }
 
 /// Whether a team can be called so.
