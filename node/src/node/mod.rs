@@ -281,7 +281,8 @@ impl Node {
 
     /// Leaves a room, and removes it from the [joined rooms](crate::ProfileState::joined). The node does not open it by
     /// itself until it is [joined](Node::join) again. Its history stays on disk. A group message is only
-    /// [closed](crate::ProfileState::is_closed), and comes back with its next message.
+    /// [closed](crate::ProfileState::is_closed), and comes back when the [inbox](crate::Inbox::start_notifications) finds
+    /// its next message.
     ///
     /// The node no longer serves a left room, so wait until what was written there is [delivered](Room::delivered).
     ///

@@ -174,6 +174,8 @@ async fn left_or_forgotten_group_returns_with_its_next_message() {
     let bob = colleague(&ann, "bob").await;
     let group = ann.teams().group(&[bob.author(), cyd.author()]).await.unwrap();
     copy_at(&bob, &group).await;
+    // As in every front end, the inbox follows what arrives. It is what brings a closed room back.
+    bob.inbox().start_notifications();
     let is_closed = || bob.state().is_closed(group.name());
 
     bob.leave_room(group.name()).await.unwrap();

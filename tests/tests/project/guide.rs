@@ -82,6 +82,11 @@ impl Computer {
         succeeds(self.start(command))
     }
 
+    /// Runs a command as a job of its shell. That is how the program tells a person from a script.
+    fn run_as_person(&self, command: &str) -> Terminal {
+        self.run(&format!("set -m; {command}\nexit $?"))
+    }
+
     fn has(&self, room: &str, text: &str) -> bool {
         self.launch(&format!("distchat tail {room}")).run(b"").stdout.iter().any(|line| line.contains(text))
     }
@@ -156,7 +161,7 @@ fn first_commands_of_each_page_work() {
     });
 
     for command in commands::<5>("private.md") {
-        ana.run(&command);
+        ana.run_as_person(&command);
     }
     bo.gets("dm/ana", "lunch at noon?");
     cy.gets("@ana,@bo", "coffee at three?");

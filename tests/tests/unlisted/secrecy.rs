@@ -256,8 +256,10 @@ fn both_hold_through_a_mailbox_with_a_bot_a_device_backups_and_a_new_key() {
     lose_and_restore(bot.launch());
     let mut tail = follow(bot.launch(), &rooms.plain);
     rooms.wait(bot.launch(), "without eve");
-    // A bot would skip them if they counted as written after the removal.
-    tail.wait_text("her last words");
+    let last_words = wait_line(bot.launch(), &rooms.plain, "her last words");
+    assert!(last_words["after_removal"].is_null(), "{last_words}");
+    // As in a listed room, `tail` passes on only what present members have written.
+    tail.wait_text(&text_for(&rooms.plain, "without eve"));
     tail.stop();
     // The laptop hears of the removal only from the mailbox, just before it deposits.
     rooms.post(laptop.launch(), "from the laptop");
