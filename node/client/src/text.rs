@@ -6,6 +6,7 @@ pub mod inbox;
 mod network;
 pub(crate) mod plural;
 pub mod route;
+pub mod unlisted;
 mod usage;
 mod wording;
 
@@ -20,13 +21,13 @@ use distchat_node::{
 };
 
 use self::fold::{FutureLines, RecentlyShown, name};
+use self::unlisted::PrivateTitles;
 use super::clock::{self, Clock};
 use super::report::{self, BackupReport, OutputLine, Report, Row};
 use super::rpc::VerifiedRoom;
 use super::slash::COMMANDS;
 use crate::escape::visible;
 use crate::policy::{CHAT_PREFIX, SHELL_PREFIX};
-use crate::team::rooms::TeamRooms;
 
 /// How many authors' nicks are remembered for the notices.
 const MAX_NICKS: usize = 4096;
@@ -53,7 +54,7 @@ pub struct TextView {
     /// The earlier room in which the last line of a history was written.
     earlier: Option<RoomName>,
     /// `None` for a script, which needs the local names of private rooms.
-    teams: Option<TeamRooms>,
+    teams: Option<Box<dyn PrivateTitles>>,
 }
 
 impl TextView {
@@ -80,26 +81,24 @@ impl TextView {
     }
 
     /// Lets the teams' private rooms go by their titles from now on, except in a pipe.
-    pub fn set_teams(&mut self, teams: TeamRooms) {
+    pub fn set_teams(&mut self, teams: impl PrivateTitles + 'static) {
         if self.wording == Wording::Plain {
-            self.teams = Some(teams);
+            self.teams = Some(Box::new(teams));
         }
     }
 
-    /// See [`TeamRooms::with_titles`].
+    /// See [`PrivateTitles::reword`].
     pub(crate) fn with_titles(&self, text: &str) -> String {
         match &self.teams {
-            Some(teams) => teams.with_titles(text),
+            Some(teams) => teams.reword(text),
             None => text.to_owned(),
         }
     }
 
     /// Returns what the reader calls a room. Not yet escaped.
     fn place<'a>(&'a self, room: &'a RoomName) -> &'a str {
-        match &self.teams {
-            Some(teams) if teams.is_unlisted(room) => teams.shown(room),
-            _ => room.as_str(),
-        }
+        let title = self.teams.as_ref().and_then(|teams| teams.title(room));
+        title.unwrap_or(room.as_str())
     }
 
     /// Whether [`TextView::tick`] has something to do.

@@ -17,8 +17,9 @@ use crate::private::via::report::RelayReport;
 use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
 use crate::session::{self, Keeper};
-use crate::team::private::{PrivateRoom, may_be_private};
+use crate::team::private::PrivateRoom;
 use crate::team::{TeamReport, newcomers};
+use crate::text::unlisted::may_be_private;
 
 pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(), Problem> {
     let room = run.room()?;

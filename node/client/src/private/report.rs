@@ -12,6 +12,7 @@ use crate::escape::visible;
 use crate::policy::CHAT_PREFIX;
 use crate::text::Wording;
 use crate::text::fold::name;
+use crate::text::unlisted::{is_to_group, may_be_private};
 
 /// How many invited members a notice names.
 const MAX_NAMED: usize = 30;
@@ -153,7 +154,7 @@ impl PrivateReport {
 
     fn notice(&self, prefix: &str) -> Option<String> {
         Some(match self {
-            Self::Joined(room) if crate::team::private::may_be_private(room) => {
+            Self::Joined(room) if may_be_private(room) => {
                 format!("you are in {room}; `{prefix}team` shows who can read it")
             }
             Self::Joined(room) if room.team().is_some() => {
@@ -526,11 +527,6 @@ fn namesakes(contact: &Contact) -> String {
         return String::new();
     }
     format!("; another key goes by the same name: {}", list(contact.namesakes.iter().map(AuthorId::short)))
-}
-
-/// Only the invitation to a team's private room has an obstacle. Outside of teams, the label is not reserved.
-pub(crate) fn is_to_group(invitation: &Invitation) -> bool {
-    invitation.obstacle.is_some() && invitation.label == crate::team::private::GROUP_LABEL
 }
 
 /// Returns what an invitation is to. Not yet escaped.

@@ -17,8 +17,8 @@ use distchat_node::{RoomName, RoomRef};
 
 use super::rpc::Client;
 use crate::command::Command;
-use crate::team::private::may_be_private;
 use crate::team::rooms::TeamRooms;
+use crate::text::unlisted::may_be_private;
 
 /// A question. It can always be cancelled, which does nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,8 +9,8 @@ use super::{Question, audience};
 use crate::command::Command;
 use crate::private::secret;
 use crate::slash::{self, Slash};
-use crate::team::private::may_be_private;
 use crate::team::rooms::TeamRooms;
+use crate::text::unlisted::may_be_private;
 
 /// Where lines come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,10 +8,10 @@ use std::time::Duration;
 use distchat_node::{PrivateTeamRoom, RoomName, Team};
 use tokio::time::{Instant, timeout_at};
 
-use super::private::may_be_private;
 use super::report::names;
 use super::{groups, sync, titles};
 use crate::rpc::{Client, Problem};
+use crate::text::unlisted::may_be_private;
 
 /// How long an invitation may take to arrive from a colleague who is online.
 const INVITATION_WAIT: Duration = Duration::from_secs(8);

@@ -7,11 +7,7 @@ use distchat_node::{AuthorId, Person, PrivateTeamRoom, RoomName, Team};
 use super::report::name;
 use crate::private::{invitees, people};
 use crate::rpc::{Client, Problem};
-
-/// With how many hexadecimal digits the local name of a private room ends, at least.
-const NAME_DIGITS: usize = 6;
-/// The label that the node gives every group message.
-pub(crate) const GROUP_LABEL: &str = "dm-group";
+use crate::text::unlisted::may_be_private;
 
 /// A private room or a group message, with its team.
 pub(crate) struct PrivateRoom {
@@ -70,17 +66,6 @@ pub(crate) fn return_warnings(team: &Team, invited: &[AuthorId]) -> Vec<String> 
         }
     }
     warnings
-}
-
-/// Whether a name has the form of a private room's. An open room may be named like that, too: only the node knows.
-pub(crate) fn may_be_private(room: &RoomName) -> bool {
-    let Some((_, ending)) = room.label().rsplit_once('-') else { return false };
-    let ends_in_digits = ending.len() >= NAME_DIGITS && ending.bytes().all(|byte| byte.is_ascii_hexdigit());
-    room.team().is_some() && ends_in_digits
-}
-
-pub(crate) fn is_group_name(room: &RoomName) -> bool {
-    may_be_private(room) && room.label().rsplit_once('-').is_some_and(|(label, _)| label == GROUP_LABEL)
 }
 
 pub(crate) fn require_capability(node: &Client) -> Result<(), Problem> {

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_node::{PrivateTeamRoom, RoomName, Team, TeamStanding};
 
 use super::lookup::{self, Clash};
-use super::private::{is_group_name, may_be_private};
 use super::titles::Titles;
 use crate::escape::visible;
 use crate::rpc::Client;
+use crate::text::unlisted::{PrivateTitles, is_group_name, may_be_private};
 
 /// With one of these, a notice begins to quote a user's text, or names its sender.
 const QUOTATION_STARTS: [char; 3] = ['"', '“', '<'];
@@ -165,6 +165,16 @@ impl TeamRooms {
 
     pub(crate) fn is_read_only(&self, team: &str) -> bool {
         self.read_only_teams.iter().any(|name| name == team)
+    }
+}
+
+impl PrivateTitles for TeamRooms {
+    fn title<'a>(&'a self, room: &'a RoomName) -> Option<&'a str> {
+        self.is_unlisted(room).then(|| self.shown(room))
+    }
+
+    fn reword(&self, notice: &str) -> String {
+        self.with_titles(notice)
     }
 }
 

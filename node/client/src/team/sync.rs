@@ -6,9 +6,10 @@ use distchat_node::{RoomInfo, RoomName, SyncState, Team, TeamEventKind, TeamStan
 use futures::future::try_join_all;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{TeamAction, TeamReport, private::may_be_private, report::names};
+use super::{TeamAction, TeamReport, report::names};
 use crate::private::via::mailbox;
 use crate::rpc::{Client, Problem};
+use crate::text::unlisted::may_be_private;
 
 const POLL: Duration = Duration::from_millis(40);
 /// How long to wait for further members after the first. They are found at about the same time, and may know more.

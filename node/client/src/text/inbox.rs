@@ -2,11 +2,10 @@
 
 use distchat_node::{Concern, Contact, InboxItem, Invitation, Line, NotifyLevel, RoomName, Thread};
 
+use super::unlisted::{is_group_name, is_to_group};
 use super::{TextView, data, name, notice};
 use crate::escape::visible;
-use crate::private::report::is_to_group;
 use crate::report::{InboxReport, OutputLine};
-use crate::team::private::is_group_name;
 
 pub(crate) const EMPTY: &str = "your inbox is empty";
 pub const NO_ROOT: &str = "the first message is not available";

@@ -1,0 +1,34 @@
+//! The names of a team's private rooms and group messages: how to recognise them, and what people read instead.
+
+use distchat_node::{Invitation, RoomName};
+
+/// With how many hexadecimal digits the local name of a private room ends, at least.
+const NAME_DIGITS: usize = 6;
+/// The label that the node gives every group message.
+const GROUP_LABEL: &str = "dm-group";
+
+/// Knows what people call the private rooms of their teams.
+pub trait PrivateTitles: Send + Sync {
+    /// Returns `None` for any other room. Not yet escaped.
+    fn title<'a>(&'a self, room: &'a RoomName) -> Option<&'a str>;
+
+    /// Replaces the local names of these rooms in a notice.
+    fn reword(&self, notice: &str) -> String;
+}
+
+/// Whether a name has the form of a private room's. An open room may be named like that, too: only the node knows.
+pub(crate) fn may_be_private(room: &RoomName) -> bool {
+    let Some((_, ending)) = room.label().rsplit_once('-') else { return false };
+    let ends_in_digits = ending.len() >= NAME_DIGITS && ending.bytes().all(|byte| byte.is_ascii_hexdigit());
+    room.team().is_some() && ends_in_digits
+}
+
+pub(crate) fn is_group_name(room: &RoomName) -> bool {
+    may_be_private(room) && room.label().rsplit_once('-').is_some_and(|(label, _)| label == GROUP_LABEL)
+}
+
+/// Only the invitation to a team's private room has an obstacle. Outside of teams, the label is not reserved.
+pub(crate) fn is_to_group(invitation: &Invitation) -> bool {
+    invitation.obstacle.is_some() && invitation.label == GROUP_LABEL
+}
+
