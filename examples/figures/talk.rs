@@ -145,10 +145,22 @@ pub(crate) async fn talk(nodes: &[Member], count: usize) -> Result<()> {
             ensure!(Instant::now() < until, "{} has {} of {expect} messages", node.profile(), room.info().messages);
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
-        // This is answered only once the messages are on disk.
-        room.fingerprint().await?;
+    }
+    // The names may have made up the count while the last lines are still on their way.
+    while !have_same_history(nodes).await? {
+        ensure!(Instant::now() < until, "the nodes' histories differ");
+        tokio::time::sleep(Duration::from_millis(1)).await;
     }
     Ok(())
+}
+
+async fn have_same_history(nodes: &[Member]) -> Result<bool> {
+    let mut fingerprints = Vec::new();
+    for Member { room, .. } in nodes {
+        // This is answered only once the messages are on disk.
+        fingerprints.push(room.fingerprint().await?);
+    }
+    Ok(fingerprints.windows(2).all(|pair| pair.first() == pair.last()))
 }
 
 /// Posts real chat lines.
