@@ -31,4 +31,3 @@ pub(crate) fn is_group_name(room: &RoomName) -> bool {
 pub(crate) fn is_to_group(invitation: &Invitation) -> bool {
     invitation.obstacle.is_some() && invitation.label == GROUP_LABEL
 }
-
