@@ -34,7 +34,7 @@ const ID_DIGITS: usize = 52;
 /// The longest local name of a team, in characters: its label, and a number.
 const MAX_PREFIX: usize = private::MAX_LABEL + 4;
 /// How many bytes of an unlisted room's secret are random. The rest is the same in all.
-const UNLISTED_RANDOM_LEN: usize = SECRET_LEN - UNLISTED_SUFFIX.len();
+pub const UNLISTED_RANDOM_LEN: usize = SECRET_LEN - UNLISTED_SUFFIX.len();
 
 impl TeamId {
     pub(crate) fn digits(&self) -> String {

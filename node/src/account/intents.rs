@@ -46,7 +46,8 @@ pub(crate) enum IntentKind {
         room: SecretName,
         /// The room that `room` succeeds.
         replaces: Option<Mark>,
-        /// Whom the invitation lists as members. For an unlisted room, whom the *added* names.
+        /// Whom the invitation lists as members. For an unlisted room, whom the *added* names: see also
+        /// [`Intent::is_entering`].
         invited: Vec<AuthorId>,
         /// Who gets the invitation.
         to: Vec<AuthorId>,
@@ -91,6 +92,12 @@ impl Intent {
         }
     }
 
+    /// Whether this is the *added* by which the user lists themselves in an unlisted room that they enter. It waits for the
+    /// room's history, which may have messages from before a restore: a post without these would fork the user's log.
+    pub(crate) fn is_entering(&self) -> bool {
+        matches!(&self.task, IntentKind::Invite { room, invited, .. } if room.looks_unlisted && invited.is_empty())
+    }
+
     pub(super) fn invitees(&self, of: Topic) -> &[AuthorId] {
         match &self.task {
             IntentKind::Invite { room, to, .. } if room.topic == of => to,
@@ -120,13 +127,14 @@ impl Intent {
             }
             (IntentKind::Invite { room, invited, to, .. }, Some(entry)) if room.looks_unlisted => {
                 let may_be_added = |author: &AuthorId| adding::may_be_added(account, observed, entry, *author);
-                let mut named = invited.clone();
+                let mut named = if self.is_entering() { vec![account.me] } else { invited.clone() };
                 let is_group = account.is_group(room.topic);
                 // A shorter list would make a group message pass for a smaller one.
                 if !is_group {
                     named.retain(|author| *author == account.me || may_be_added(author));
                 }
-                let is_outdated = to.is_empty() && !entry.is_joined();
+                let adds_only_user = to.is_empty();
+                let is_outdated = adds_only_user && !entry.is_joined();
                 if !named.is_empty() && !is_outdated {
                     post(room, ADDED, added::body(&named));
                 }

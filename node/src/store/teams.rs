@@ -169,6 +169,22 @@ impl Store {
         Ok(all)
     }
 
+    /// Whether any message of a room is stored.
+    pub(crate) async fn has_history(&self, full_name: &RoomName) -> Result<bool, StoreError> {
+        let Some(room) = self.find_room(full_name).await? else { return Ok(false) };
+        let query = "SELECT 1 FROM author WHERE room = ?";
+        self.on_reader(move |conn| Ok(conn.prepare_cached(query)?.exists([room.0])?)).await
+    }
+
+    /// Whether an *added* by the user is stored in an unlisted room.
+    pub(crate) async fn has_own_addition(&self, full_name: &RoomName) -> Result<bool, StoreError> {
+        let Some(room) = self.find_room(full_name).await? else { return Ok(false) };
+        let query = format!(
+            "SELECT 1 FROM message INDEXED BY message_kind WHERE room = ? AND {IN_KIND_INDEX} AND kind = ? AND own"
+        );
+        self.on_reader(move |conn| Ok(conn.prepare_cached(&query)?.exists(params![room.0, ADDED])?)).await
+    }
+
     async fn stored_facts(
         &self,
         full_names: Vec<RoomName>,

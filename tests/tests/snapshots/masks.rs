@@ -24,6 +24,7 @@ const MASKS: &[(&str, &str)] = &[
     (r"\b[0-9a-f]{4}( [0-9a-f]{4}){3,}\b", "<fingerprint>"),
     (r"\b[0-9a-f]{16,}\b", "<hex>"),
     (r"\b[0-9a-f]{8}\b", "<8 hex>"),
+    (r"\b(acme/[a-z-]+)-[0-9a-f]{6}\b", "$1-<6 hex>"),
     // The size of a backup follows the database's.
     (r"\d+ kB, with", "<size>, with"),
     (r#""bytes":\d{6}"#, r#""bytes":<size>"#),

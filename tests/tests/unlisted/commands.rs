@@ -110,6 +110,9 @@ fn group_message_is_used_again_and_keeps_its_members() {
     ann.send("/msg bob,cyd lopez the salary");
     ann.wait_for("the refusal", PATIENCE, |event| event["code"] == "ambiguous-person");
     assert!(!is_on_disk(ann.launch(), "the salary"));
+
+    run(ann.launch(), &["team", "remove", "acme", "bob", "--yes"]);
+    assert_eq!(texts(ann.launch(), "dm/bob,cyd"), texts(ann.launch(), &group));
 }
 
 #[test]
@@ -132,7 +135,7 @@ fn new_room_without_a_member_begins_empty_and_the_old_one_stays() {
     let name = full_name(ann.launch(), &new);
     assert_eq!(name.label(), "deal");
     assert_eq!(name.lifetime(), Some("30d".parse().unwrap()));
-    assert_refused(ann.launch(), &["history", "acme/deal"], "give the whole name");
+    assert_refused(ann.launch(), &["history", "acme/deal"], "`acme/deal-without-cyd` (ann, bob)");
 
     post(ann.launch(), &old, "still for three");
     wait_line(cyd.launch(), &old, "still for three");

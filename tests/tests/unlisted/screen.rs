@@ -45,9 +45,11 @@ fn chat_shows_private_rooms_and_group_messages_by_their_titles() {
     bob.wait("the group message", |screen| screen.row(0).contains("dm/ann, cyd") && screen.contains("lunch at noon?"));
 
     // Names at the start of a text make a group only if the writer says so.
-    for (line, choice, text) in
-        [("/msg ann, cyd is fired", "to ann: cyd is fired", "cyd is fired"), ("/msg ann cyd", "to ann: cyd", "cyd")]
-    {
+    for (line, choice, text) in [
+        ("/msg ann, cyd is fired", "to ann: cyd is fired", "cyd is fired"),
+        ("/msg ann cyd", "to ann: cyd", "cyd"),
+        ("/msg ann, are you there?", "to ann: are you there?", "are you there?"),
+    ] {
         enter(&bob, line);
         answer(&bob, choice);
         wait_line(&ann, "dm/bob", text);

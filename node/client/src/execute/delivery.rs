@@ -162,7 +162,11 @@ async fn warn_if_private_and_undelivered(run: &mut Run, room: &Room) -> Result<(
     let node = room.client();
     let Some(private) = PrivateRoom::find(node, room.name()).await? else { return Ok(()) };
     let others = private.others(node.author());
-    let is_on_its_way = node.is_attached() && newcomers::out_of_reach(node, &private.team, &others).await != others;
+    let mut is_on_its_way = false;
+    if node.is_attached() {
+        let unreachable = newcomers::out_of_reach(node, &private.team, &others).await;
+        is_on_its_way = others.iter().any(|person| !unreachable.contains(person));
+    }
     if others.is_empty() || is_on_its_way || room.delivered().await? {
         return Ok(());
     }

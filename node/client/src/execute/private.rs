@@ -108,7 +108,7 @@ async fn point_to_team(run: &Run, label: &RoomName, lifetime: Option<Lifetime>) 
     let way = if run.policy().has_buttons() {
         "create a room in the team, for only the people you choose".to_owned()
     } else {
-        let keep = if lifetime.is_some() { " --keep TIME" } else { "" };
+        let keep = lifetime.map(|lifetime| format!(" --keep {lifetime}")).unwrap_or_default();
         format!("use `{}team room {name}/{} --private{keep}`", run.policy().prefix(), label.label())
     };
     Some(format!(

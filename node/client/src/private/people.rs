@@ -100,7 +100,7 @@ fn matching<'a>(people: impl Iterator<Item = (AuthorId, Option<&'a str>)>, who: 
 }
 
 /// Whether a typed name is this nick. Case does not matter, and `-` stands for a space.
-fn goes_by(nick: Option<&str>, who: &str) -> bool {
+pub(crate) fn goes_by(nick: Option<&str>, who: &str) -> bool {
     let folded = |name: &str| name.to_lowercase().replace(' ', "-");
     nick.is_some_and(|nick| folded(nick) == folded(bare(who)))
 }

@@ -79,16 +79,25 @@ pub(crate) async fn about_group(
     text: &str,
     group: &GroupMessage,
 ) -> Result<Question, Problem> {
-    let everybody = groups::colleagues(node, &group.names).await?;
-    let fewer: Vec<Person> = everybody.iter().take(groups::split(first).len()).cloned().collect();
+    let fewer = groups::colleagues(node, &groups::split(first)).await?;
+    let ask = |doubt: String| Question::new("who gets this?", doubt).holding(format!("/msg {first} {text}"));
+    let everybody = match groups::colleagues(node, &group.names).await {
+        Ok(everybody) => everybody,
+        Err(problem) if problem.code == "unknown-person" => {
+            let who = names(&fewer);
+            let doubt =
+                format!("What follows the comma is no list of colleagues. Leave the comma out to write to {who}.");
+            return offer_message(ask(doubt), &fewer, text);
+        }
+        Err(problem) => return Err(problem),
+    };
     let doubt = format!(
         "This may be for {} alone, or for a group.\n`/msg {}` without a text opens the group, and `/msg {}` the other.",
         names(&fewer),
         group.names.join(","),
         first.trim_end_matches(',')
     );
-    let question = Question::new("who gets this?", doubt).holding(format!("/msg {first} {text}"));
-    let question = offer_message(question, &fewer, text)?;
+    let question = offer_message(ask(doubt), &fewer, text)?;
     offer_message(question, &everybody, &group.text)
 }
 

@@ -34,9 +34,10 @@ impl Addressees {
         let first = to.label();
         let guess = GroupMessage::guess(first, is_marked, text);
 
-        // `bo, cy`. If a later name is wrong, the error is about that name.
+        // `bo, cy`, or `bo, hello`
         if begins_list(node, first).await {
-            let is_in_doubt = is_person && !guess.text.is_empty();
+            let has_only_names = guess.text.is_empty() && colleagues(node, &guess.names).await.is_ok();
+            let is_in_doubt = is_person && !has_only_names;
             return if is_in_doubt { Self::PerhapsGroup(guess) } else { Self::Group(guess) };
         }
 
@@ -146,6 +147,23 @@ pub(super) async fn find(node: &Client, names: &[String]) -> Result<RoomName, Pr
     found.ok_or_else(|| Problem::new("no-such-room", why))
 }
 
+/// Finds the only group message with these names, of whom some have left the team. It is not for writing.
+pub(super) async fn find_with_former(node: &Client, names: &[String]) -> Option<RoomName> {
+    let is_called = |person: &Person, name: &str| people::goes_by(person.nick.as_deref(), name);
+    let teams = node.teams().await.ok()?;
+    let mut fitting = Vec::new();
+    for private in teams.iter().flat_map(|team| &team.private_rooms) {
+        let mut others: Vec<&Person> = private.members.iter().chain(&private.former).collect();
+        others.retain(|person| person.author != node.author());
+        let are_all_named = others.iter().all(|person| names.iter().any(|name| is_called(person, name)));
+        let are_all_in_it = names.iter().all(|name| others.iter().any(|person| is_called(person, name)));
+        if private.is_group && !private.former.is_empty() && are_all_named && are_all_in_it {
+            fitting.push(private.room.clone());
+        }
+    }
+    if fitting.len() == 1 { fitting.pop() } else { None }
+}
+
 /// Returns the key of each of these colleagues once. The user is left out.
 async fn others(node: &Client, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
     let found = colleagues(node, names).await?;
@@ -182,6 +200,7 @@ async fn find_colleague(node: &Client, teams: &[Team], name: &str) -> Result<Per
         return Err(people::ambiguous(node, name, fitting.into_keys().collect()).await);
     }
     fitting.into_values().next().ok_or_else(|| {
+        let name = name.trim_start_matches('@');
         let why = format!("a group message is for members of your team, and none is called {}", secret::hide(name));
         Problem::new("unknown-person", why)
     })

@@ -54,7 +54,8 @@ impl Clash {
         if fitting.is_empty() || !team.rooms.contains(room) {
             return None;
         }
-        let warning = format!("the whole team can read {room}; your private room is {}", describe(&fitting));
+        let described = describe(team, &fitting, Purpose::ScriptWrites);
+        let warning = format!("the whole team can read {room}; your private room is {described}");
         Some(Self { warning, private_rooms: fitting.iter().map(|private| private.room.clone()).collect() })
     }
 }
@@ -74,7 +75,7 @@ pub(crate) async fn resolve(node: &Client, typed: &RoomName, purpose: Purpose) -
             "a script must call this private room {}, because anybody in the team can create an open room {typed}",
             only.room
         ),
-        several => format!("{typed} may mean {}: give the whole name", describe(several)),
+        several => format!("{typed} may mean {}: give the whole name", describe(&team, several, purpose)),
     };
     Err(Problem::new("bad-room", why))
 }
@@ -161,7 +162,12 @@ async fn resolve_group(
         sync::catch_up_all(node, patience).await?;
     }
     match if_no_group {
-        IfNoGroup::Fail => groups::find(node, people).await,
+        IfNoGroup::Fail => match groups::find(node, people).await {
+            Err(problem) if problem.code != "ambiguous-person" => {
+                groups::find_with_former(node, people).await.ok_or(problem)
+            }
+            found => found,
+        },
         IfNoGroup::Create => groups::open(node, people).await,
     }
 }
@@ -199,11 +205,11 @@ pub(crate) fn fitting<'a>(team: &'a Team, short_name: &RoomName) -> Vec<&'a Priv
     fitting
 }
 
-/// Whether a room was begun as the other one without somebody.
+/// Whether a room's title says that it is the other one without somebody. Renaming either of them tells them apart.
 fn replaces(team: &Team, new: &PrivateTeamRoom, old: &PrivateTeamRoom) -> bool {
     let Some(new_title) = team.titles.get(&new.room) else { return false };
     let Some(old_title) = team.titles.get(&old.room) else { return false };
-    new.label == old.label && new_title.starts_with(&titles::without(old_title, ""))
+    new.label == old.label && titles::is_without_somebody(new_title, old_title)
 }
 
 /// Returns the name that a person types for a private room. It has digits only if its title fits another room, too.
@@ -215,8 +221,12 @@ pub fn name_to_type(team: &Team, private: &PrivateTeamRoom) -> RoomName {
     short_name.filter(is_unambiguous).unwrap_or_else(|| private.room.clone())
 }
 
-fn describe(rooms: &[&PrivateTeamRoom]) -> String {
-    let described: Vec<String> =
-        rooms.iter().map(|private| format!("`{}` ({})", private.room, names(&private.members))).collect();
+/// Lists rooms with their members, under names that work for this purpose.
+fn describe(team: &Team, rooms: &[&PrivateTeamRoom], purpose: Purpose) -> String {
+    let mut described = Vec::new();
+    for private in rooms {
+        let name = if purpose == Purpose::ScriptWrites { private.room.clone() } else { name_to_type(team, private) };
+        described.push(format!("`{name}` ({})", names(&private.members)));
+    }
     described.join(" or ")
 }

@@ -59,7 +59,20 @@ impl Titles {
 pub(crate) fn without(old_title: &str, left_out: &str) -> String {
     /// The node refuses a longer title.
     const MAX_CHARS: usize = 64;
-    format!("{old_title} without {left_out}").chars().take(MAX_CHARS).collect()
+    format!("{} without {left_out}", shared_part(old_title)).chars().take(MAX_CHARS).collect()
+}
+
+/// Whether [`without`] makes this title of the old one.
+pub(super) fn is_without_somebody(title: &str, old_title: &str) -> bool {
+    let up_to_names = without(old_title, "");
+    title.starts_with(&up_to_names)
+}
+
+/// Takes off what tells a title from another on this computer only: `(private)`, `(by Ana)` or `(2)`.
+fn shared_part(title: &str) -> &str {
+    let Some((shared, suffix)) = title.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")) else { return title };
+    let is_local = suffix == "private" || suffix.starts_with("by ") || suffix.parse::<u8>().is_ok();
+    if is_local { shared } else { title }
 }
 
 /// Whether a title and a name differ only in case, spaces and punctuation.

@@ -3,7 +3,9 @@
 //! The invariant: an invitation lets the user in once. It is *spent* when it is accepted or they leave its room, so that only a
 //! new one brings a left room back. The user's devices share which are spent.
 
-use distchat_crdt::{AuthorId, RoomName, Topic, private::Lifetime, team::TeamId};
+use std::collections::BTreeMap;
+
+use distchat_crdt::{AuthorId, Key, RoomName, Topic, private::Lifetime, team::TeamId};
 
 use super::{TeamRecord, rooms, unlisted};
 use crate::{
@@ -150,6 +152,24 @@ pub(in crate::account) fn may_be_added(
     (is_colleague || Bug::AddsRemoved.is_planted()) && members::may_be_invited(account, observed, author)
 }
 
+impl Account {
+    /// The user's invitations to unlisted rooms whose addressees have not been seen there, each with its addressee.
+    pub(crate) fn unanswered_invitations(&self, observed: &Observed) -> BTreeMap<Key, AuthorId> {
+        let mut unanswered = BTreeMap::new();
+        for invitation in observed.invitations.iter().filter(|invitation| invitation.author == self.me) {
+            let Some(room) = self.rooms.get(invitation.content.room.topic) else { continue };
+            let Some(conversation) = self.rooms.get(invitation.room) else { continue };
+            let Some(partner) = &conversation.partner else { continue };
+            let is_in_use = room.is_joined() && self.is_unlisted(room.topic());
+            let has_entered = observed.people.rooms_of(partner.author).contains(&room.topic());
+            if is_in_use && !has_entered && may_be_added(self, observed, room, partner.author) {
+                unanswered.insert(invitation.key, partner.author);
+            }
+        }
+        unanswered
+    }
+}
+
 /// What becomes of an invitation to an unlisted room.
 pub(in crate::account) enum Verdict {
     Accept,
@@ -218,12 +238,10 @@ pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -
 /// whoever has added them may not count.
 pub(in crate::account) fn enter(step: &mut Step<'_>, room: &SecretName) -> Result<(), TeamError> {
     let was_joined = step.account.rooms.get(room.topic).is_some_and(RoomEntry::is_joined);
-    // A post would fork the user's log there, since their earlier messages are not back yet.
-    let was_forgotten = team_of(&step.account, room)?.forgotten.contains(&room.topic);
     set_joined(step, room)?;
-    if !was_joined && !was_forgotten {
-        let me = step.account.me;
-        intend_adding(step, room.clone(), vec![me], Vec::new());
+    if !was_joined {
+        // Without names, this is the intent that `Intent::is_entering` describes.
+        intend_adding(step, room.clone(), Vec::new(), Vec::new());
     }
     Ok(())
 }

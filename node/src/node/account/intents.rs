@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use distchat_crdt::{RoomName, Timestamp, clock::FUTURE_LIMIT_MS, kind, private::Invitation};
+use distchat_crdt::{RoomName, Timestamp, clock::FUTURE_LIMIT_MS, kind, private::Invitation, sync::SyncState};
 
 use super::Resolver;
 use crate::{
@@ -64,8 +64,13 @@ impl Poster {
     /// drops it. With a retired key, all count as done. The caller holds the upkeep's lock.
     pub(super) async fn post(&self, is_due: impl Fn(&Intent) -> bool) -> Result<(), RoomError> {
         let account = self.account.read();
-        let mut due: Vec<&Intent> = account.intents.iter().collect();
-        due.retain(|intent| !matches!(intent.task, IntentKind::Erase { .. }) && is_due(intent));
+        let mut due: Vec<&Intent> = Vec::new();
+        for intent in &account.intents {
+            let is_wanted = !matches!(intent.task, IntentKind::Erase { .. }) && is_due(intent);
+            if is_wanted && !Box::pin(self.awaits_history(intent)).await? {
+                due.push(intent);
+            }
+        }
         if due.is_empty() {
             return Ok(());
         }
@@ -87,6 +92,24 @@ impl Poster {
         }
         let noted = self.account.note(AccountInput::Finished(done)).await;
         result.and(noted)
+    }
+
+    /// See [`Intent::is_entering`]. The room's first messages wake the upkeep.
+    async fn awaits_history(&self, intent: &Intent) -> Result<bool, RoomError> {
+        if !intent.is_entering() {
+            return Ok(false);
+        }
+        let name = intent.room().expose();
+        if !self.shared.store.has_history(name).await? {
+            return Ok(true);
+        }
+        let sync = self.rooms.get(name).map(|room| room.info().sync);
+        let is_syncing = matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }));
+        if is_syncing {
+            // The end of a sync wakes nobody, so the upkeep takes another round.
+            self.shared.observed.notify_one();
+        }
+        Ok(is_syncing)
     }
 
     /// Gives up a task that its room refuses, with a warning. Returns the error if the task is to be tried again.
@@ -235,6 +258,9 @@ impl IntentBatch<'_> {
 
     /// Posts the messages that the account makes for an intent. One conversation's failure does not hold up the others.
     async fn post_prepared(&mut self, intent: &Intent) -> Result<(), RoomError> {
+        if intent.is_entering() && self.poster.shared.store.has_own_addition(intent.room().expose()).await? {
+            return Ok(());
+        }
         let mut result = Ok(());
         for post in intent.posts(self.account, self.observed) {
             let posted = match self.open(&post.room).await {

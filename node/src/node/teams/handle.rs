@@ -320,7 +320,6 @@ impl Teams {
         if lifetime.is_some() {
             self.periods.check_limit()?;
         }
-        self.shared.await_devices().await;
         Box::pin(self.create_unlisted(&record, room.label(), lifetime, with)).await
     }
 
@@ -337,7 +336,6 @@ impl Teams {
             return Err(TeamError::SmallGroup.into());
         }
 
-        self.shared.await_devices().await;
         let _turn = self.grouping.lock().await;
         // An invitation that has just come may be to this group.
         self.driver.upkeep.refresh().await?;
@@ -349,7 +347,10 @@ impl Teams {
             let Some(group) = self.find_group(&report, &everybody).await? else { continue };
             let room = Box::pin(self.driver.join(&group.room)).await?;
             self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
-            if self.account.has_conversations() {
+            // Until the history is back after `forget`, everybody seems absent, and a post would fork the user's log.
+            let full_name = room.slot().access.lineage.full_name.expose().clone();
+            let has_own_log = self.shared.store.has_own_addition(&full_name).await.map_err(RoomError::from)?;
+            if has_own_log && self.account.has_conversations() {
                 let members = everybody.into_iter().collect();
                 let command = TeamCommand::Regroup { group: group.room, members, observed: observed.clone() };
                 self.command(record, command).await?;
@@ -402,6 +403,10 @@ impl Teams {
         with: &[AuthorId],
     ) -> Result<Room, PrivateError> {
         let label = RoomName::parse(label).map_err(|_| PrivateError::Label)?;
+        // Only a user who may remove members can have done so on another device.
+        if has_admin_rights(record.role(self.account.me())) {
+            self.shared.await_devices().await;
+        }
         let observed = self.observer.all().await?;
         let command = TeamCommand::Unlisted { label, lifetime, with: with.to_vec(), observed };
         let entry = self.command(record, command).await?;

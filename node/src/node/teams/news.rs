@@ -1,6 +1,10 @@
 //! The task that tells users what has changed in their teams, and does the bookkeeping that can wait a moment.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use distchat_crdt::{AuthorId, RoomName, Topic, team::Role};
 use tokio::{sync::Notify, time::sleep};
@@ -14,7 +18,7 @@ use crate::{
     model::{
         error::RoomError,
         line::Change,
-        team::TeamStanding,
+        team::{TeamEventKind, TeamStanding},
         update::{EventHub, Update},
     },
     node::{account::Upkeep, account_file::AccountFile, observer::Observer, services::Services, wiring::Wiring},
@@ -135,7 +139,12 @@ impl News {
 
     /// Returns a warning for each former member who is back in the team, and so in unlisted rooms of the user.
     async fn return_warnings(&self, before: &TeamRecord, report: &Report<'_>) -> Result<Vec<String>, RoomError> {
-        let mut returned: Vec<AuthorId> = before.team().former.keys().copied().collect();
+        // The removal may have come together with the return, so `before` need not have them as former.
+        let mut joins = report.log(Some(before));
+        joins.retain(|event| event.kind == TeamEventKind::Joined);
+        let mut returned: BTreeSet<AuthorId> = joins.iter().map(|event| event.by.author).collect();
+        returned.extend(before.team().former.keys().copied());
+        returned.retain(|author| before.team().nicks.contains_key(author));
         returned.retain(|author| *author != report.account.me && report.record.team().members.contains_key(author));
         if returned.is_empty() {
             return Ok(Vec::new());
@@ -147,9 +156,12 @@ impl News {
             let theirs = rooms.iter().filter(|room| room.people.contains(&author));
             let named: Vec<String> = theirs.filter_map(|room| titles.get(&room.described.room)).cloned().collect();
             if !named.is_empty() {
+                let who = report.person(author).nick_or_digits();
+                let list = named.join("; ");
                 warnings.push(format!(
-"{} is back in the team, and can read these private rooms and group messages again, with all that was written meanwhile: {}",
-report.person(author).nick_or_digits(), named.join("; ")));
+                    "{who} is back in the team, and can read these private rooms and group messages again, with all \
+                     that was written meanwhile: {list}"
+                ));
             }
         }
         Ok(warnings)

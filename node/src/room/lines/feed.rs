@@ -227,7 +227,10 @@ impl CommitReport {
             matches!(message.kind(), kind::INVITATION | kind::MOVED | kind::VIA | kind::NICK) || is_by_new_author
         };
         let is_private_without_team = slot.name.is_alias() && slot.access.team().is_none();
-        if self.retires_key || (is_private_without_team && messages.iter().any(may_change_plan)) {
+        let topic = slot.access.lineage.topic;
+        let is_entering =
+            shared.account().intents.iter().any(|intent| intent.is_entering() && intent.room().topic == topic);
+        if self.retires_key || is_entering || (is_private_without_team && messages.iter().any(may_change_plan)) {
             shared.observed.notify_one();
         }
         if slot.access.is_own_room() {

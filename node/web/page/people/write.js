@@ -24,7 +24,7 @@ export async function showWrite(chat) {
     const authors = picker.chosen;
     const [author] = authors;
     if (!author) throw new Error("Choose somebody.");
-    return dialog.run(authors.length === 1 ? { do: "message", author } : { do: "message_group", authors });
+    return dialog.run(authors.length === 1 ? { do: "message", author } : { do: "open_group", authors });
   };
   const note = h("small", {}, "Choose one person, or several people of one team for a group message.");
   const nobody = h("p", {}, "Nobody else is in your rooms or teams yet.");

@@ -33,7 +33,7 @@ pub(crate) enum Button {
     Message {
         author: AuthorId,
     },
-    MessageGroup {
+    OpenGroup {
         authors: Vec<AuthorId>,
     },
     Verify {
@@ -186,7 +186,7 @@ impl Button {
             Self::ShowTyping { on } => Command::Typing(Some(on)),
 
             Self::Message { author } => Command::Join(RoomName::direct(&author.to_string()).map_err(usage)?),
-            Self::MessageGroup { authors } => Command::OpenGroup(keys(&authors)),
+            Self::OpenGroup { authors } => Command::OpenGroup(keys(&authors)),
             Self::Verify { author } => PrivateAction::Verify(author.to_string(), None).into(),
             Self::Mute { author, muted: true } => Command::Mute(Some(author.to_string())),
             Self::Mute { author, muted: false } => Command::Unmute(author.to_string()),

@@ -7,6 +7,7 @@
 //! has fetched.
 
 use std::{
+    collections::BTreeSet,
     sync::{Arc, OnceLock},
     time::{Duration, Instant},
 };
@@ -32,7 +33,7 @@ use crate::{
             wire::{Item, Refusal, Request, Response},
         },
     },
-    node::{account_file::AccountFile, registry::OpenRooms, wiring::Wiring},
+    node::{account_file::AccountFile, observer::Observer, registry::OpenRooms, wiring::Wiring},
     room::Slot,
     store::{Stage, StoreError},
     util::time::now_ms,
@@ -101,6 +102,7 @@ struct Skipped {
 /// What the exchanges of all rooms share.
 pub(super) struct MailboxClient {
     account: Arc<AccountFile>,
+    observer: Arc<Observer>,
     plan: watch::Receiver<Arc<AccessPlan>>,
     rosters: Arc<RosterMail>,
     rooms: OpenRooms,
@@ -113,6 +115,7 @@ impl MailboxClient {
     pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>) -> Self {
         Self {
             account: wiring.account.clone(),
+            observer: wiring.observer.clone(),
             plan: wiring.shared.plan.subscribe(),
             rosters: rosters.clone(),
             rooms: wiring.rooms.clone(),
@@ -264,9 +267,10 @@ impl RemoteMailbox {
         let store = &self.slot.store;
         let room = self.slot.number;
         let is_nick_renewed = store.renew_nick(room).await?;
-        // The relay deletes old items, so the user's nick is deposited again once a day, and the move with it.
+        // The relay deletes old items, so the user's nick is deposited again once a day, with moves and invitations.
         if is_nick_renewed {
             self.renew_move().await?;
+            Box::pin(self.renew_invitations()).await?;
         }
         let topic = self.slot.id.topic();
         let account = self.client.account.read();
@@ -324,6 +328,28 @@ impl RemoteMailbox {
             conversations.get_or_init(derive).iter().any(|conversation| conversation.open(envelope).is_some())
         };
         self.slot.store.renew_move(self.slot.number, since, is_awaited).await
+    }
+
+    /// Like [`Self::renew_move`], for the envelopes in a team's room that invite to an unlisted room.
+    async fn renew_invitations(&self) -> Result<(), RoomError> {
+        if self.slot.access.team().is_none() || self.slot.access.period.is_some() {
+            return Ok(());
+        }
+        let observed = self.client.observer.recent().await?;
+        let unanswered = self.client.account.read().unanswered_invitations(&observed);
+        let Some(oldest_ms) = unanswered.keys().map(|key| key.time.millis()).min() else { return Ok(()) };
+        let since = Timestamp::from_millis(oldest_ms.saturating_sub(DAY_MS));
+        let key = self.client.account.key().clone();
+        let awaited: BTreeSet<_> = unanswered.values().copied().collect();
+        let conversations = OnceLock::<Vec<_>>::new();
+        let is_unanswered = move |envelope: &[u8]| {
+            let derive = || awaited.iter().filter_map(|author| key.conversation(*author)).collect();
+            let content = conversations.get_or_init(derive).iter().find_map(|conversation| conversation.open(envelope));
+            let Some(content) = content else { return false };
+            let messages = Message::decode_all(&content).unwrap_or_default();
+            messages.iter().any(|message| unanswered.contains_key(&message.key()))
+        };
+        Ok(self.slot.store.renew_move(self.slot.number, since, is_unanswered).await?)
     }
 
     /// Deposits concatenated messages. Those of a period are kept until the `newest` one expires.

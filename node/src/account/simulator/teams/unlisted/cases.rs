@@ -322,6 +322,33 @@ fn newcomer_is_listed_without_the_help_of_their_adder() {
 }
 
 #[test]
+fn restored_backup_does_not_list_the_user_again() {
+    let [mut ana, mut bo, _] = three_colleagues();
+    let mut restored = bo.clone();
+    restored.device.now_ms += DAY_MS;
+    let room = create(&mut ana, "deal", &[bo.me()]).unwrap();
+    meet(&mut ana, &mut bo);
+    meet(&mut ana, &mut restored);
+    assert!(restored.is_in(room));
+    assert_eq!(additions_by(&restored, room, bo.me()), [vec![bo.me()]]);
+}
+
+#[test]
+fn invitation_is_renewed_until_its_addressee_enters_or_is_removed() {
+    for label in ["deal", GROUP_LABEL] {
+        let [mut ana, bo, cy] = three_colleagues();
+        let room = create(&mut ana, label, &[bo.me(), cy.me()]).unwrap();
+        ana.upkeep().unwrap();
+        let name = ana.account().rooms.get(room).unwrap().name.clone();
+        Arc::make_mut(&mut ana.observed).people.add(&name, [(bo.me(), b"bo".as_slice())]);
+        let awaited: Vec<AuthorId> = ana.account().unanswered_invitations(&ana.observed).into_values().collect();
+        assert_eq!(awaited, [cy.me()]);
+        remove(&mut ana, cy.me());
+        assert!(ana.account().unanswered_invitations(&ana.observed).is_empty());
+    }
+}
+
+#[test]
 fn old_group_invitation_is_repeated_and_names_blocked_members() {
     let [mut ana, bo, cy] = three_colleagues();
     let group = create(&mut ana, GROUP_LABEL, &[bo.me(), cy.me()]).unwrap();

@@ -21,7 +21,10 @@ use crate::{
         simulator::Stop,
         teams::{TeamInput, commands::TeamCommand, retiring},
     },
-    model::devices::{Retirement, decision::Decision, ledger::Ledger},
+    model::{
+        devices::{Retirement, decision::Decision, ledger::Ledger},
+        kinds::ADDED,
+    },
 };
 
 pub(super) struct SimPost {
@@ -189,7 +192,13 @@ impl SimProfile {
 
     fn carry_out_intents(&mut self) -> Result<(), Stop> {
         for intent in self.account().intents.clone() {
-            for post in intent.posts(self.account(), &self.observed) {
+            let room = intent.room().topic;
+            if intent.is_entering() && self.posts(room).next().is_none() {
+                continue;
+            }
+            let is_needless = intent.is_entering() && self.has_own_addition(room);
+            let posts = if is_needless { Vec::new() } else { intent.posts(self.account(), &self.observed) };
+            for post in posts {
                 self.device.count_write()?;
                 let is_new = self.tokens.insert((post.room.topic, post.token.0));
                 if is_new {
@@ -199,6 +208,10 @@ impl SimProfile {
             self.device.commit(AccountInput::Finished(vec![intent.token]))?;
         }
         Ok(())
+    }
+
+    fn has_own_addition(&self, room: Topic) -> bool {
+        self.posts(room).any(|post| post.message.kind() == ADDED && post.message.author() == self.me())
     }
 
     fn copy_retirements(&mut self) -> Result<(), Stop> {
