@@ -93,6 +93,8 @@ fn group_message_is_used_again_and_keeps_its_members() {
     let forgetting = attempt(ann.launch(), &["forget", "dm/bob,dan", "--yes"]);
     assert_has(&forgetting.stderr.concat(), "you have no group message");
     assert_eq!(texts(ann.launch(), "dm/bob,cyd"), texts(ann.launch(), &group));
+    assert_eq!(texts(ann.launch(), "dm/bob, cyd"), texts(ann.launch(), &group));
+    assert_has(&attempt(ann.launch(), &["send", "dm/bob,", "cyd", "hi"]).stderr.concat(), "without spaces");
     let larger = room_in(&run(ann.launch(), &["send", "@bob,@cyd,@dan", "lunch for four?"]));
     assert_ne!(larger, group);
     wait_line(dan.launch(), &larger, "lunch for four?");
@@ -113,6 +115,9 @@ fn group_message_is_used_again_and_keeps_its_members() {
 
     run(ann.launch(), &["team", "remove", "acme", "bob", "--yes"]);
     assert_eq!(texts(ann.launch(), "dm/bob,cyd"), texts(ann.launch(), &group));
+    assert_has(&attempt(ann.launch(), &["send", "dm/bob,cyd", "hi"]).stderr.concat(), "no longer in the team");
+    ask_until(&bob, "/team", "teams", |list| list["teams"][0]["role"].is_null());
+    wait_line(bob.launch(), "dm/ann,cyd", "at noon");
 }
 
 #[test]
@@ -136,6 +141,8 @@ fn new_room_without_a_member_begins_empty_and_the_old_one_stays() {
     assert_eq!(name.label(), "deal");
     assert_eq!(name.lifetime(), Some("30d".parse().unwrap()));
     assert_refused(ann.launch(), &["history", "acme/deal"], "`acme/deal-without-cyd` (ann, bob)");
+    assert_refused(ann.launch(), &["history", "acme/deal-with-bob"], "`acme/deal-with-cyd` (ann, bob, cyd)");
+    assert_eq!(texts(ann.launch(), "acme/deal-with-cyd"), ["for all three"]);
 
     post(ann.launch(), &old, "still for three");
     wait_line(cyd.launch(), &old, "still for three");
@@ -169,7 +176,12 @@ fn neither_a_refused_command_nor_a_short_name_gives_the_room_away() {
     assert_eq!(dan.ask("/team room acme/deal", "joined")["room"], "acme/deal");
     dan.say("an open deal");
     wait_line(ann, "acme/deal", "an open deal");
-    decline(ann, &["send", "acme/deal", "by mistake"], "post for the whole team?");
+    let unanswered = ["acme/deal", "deal"].map(|name| type_command(ann, &["send", name, "by mistake"]));
+    for mut terminal in unanswered {
+        terminal.wait_text("so nothing is sent");
+        assert_eq!(terminal.wait_exit(), Some(2));
+    }
+    assert!(!is_on_disk(ann, "by mistake"));
     decline(ann, &["team", "rename", "acme/deal", "A secret title"], "rename the open room?");
     assert!(!is_on_disk(ann, "A secret title"));
     assert_has(&run_plain(ann, &["send", "acme/deal", "with a warning"], "", 0), "the whole team can read");

@@ -57,7 +57,7 @@ pub(crate) struct Args {
 
     /// Room to open; may be repeated, and what you type goes to the first; without it, the full-screen chat opens the
     /// rooms that you were in
-    #[arg(long = "room", value_name = "NAME", default_value = "lobby", value_parser = RoomName::parse_local)]
+    #[arg(long = "room", value_name = "NAME", default_value = "lobby", value_parser = room_name::parse)]
     pub(crate) rooms: Vec<RoomName>,
 
     /// Whether a flag, the environment or the file has given the rooms.

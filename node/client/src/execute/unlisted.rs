@@ -170,7 +170,8 @@ async fn deliver(run: &mut Run, target: &PrivateRoom, added: &[Person]) -> Resul
     };
     if !waiting.is_empty() {
         let text = format!(
-            "{} has not reached {} yet: they get it once they are online while distchat runs here",
+            "{} has not reached {} yet: they get it once they are online with release 0.7 or later, while \
+             distchat runs here",
             target.shown(),
             names(&waiting)
         );

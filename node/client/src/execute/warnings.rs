@@ -12,7 +12,7 @@ use crate::private::via::report::RelayReport;
 use crate::private::{retired_reader, secret, via};
 use crate::question::switch;
 use crate::rpc::{Client, Problem};
-use crate::team::{groups, titles};
+use crate::team::{groups, lookup, titles};
 use crate::text::Wording;
 
 /// A public room whose name suggests other readers.
@@ -22,6 +22,8 @@ pub struct Lookalike {
     pub is_new: bool,
     /// Whether it is named like a group message. That is a likely slip, even if the room has messages.
     pub is_like_group: bool,
+    /// Whether its name fits a private room or a group message that the user has in a team.
+    pub fits_unlisted: bool,
 }
 
 /// Finds the public rooms whose name looks like one of these:
@@ -55,7 +57,8 @@ pub async fn lookalikes(node: &Client, mut rooms: Vec<RoomName>) -> Result<Vec<L
         };
         if let Some(hint) = hint {
             let warning = format!("{room} is a public room, which anybody on the network can read; {hint}");
-            found.push(Lookalike { warning, is_new, is_like_group });
+            let fits_unlisted = Box::pin(lookup::fits_unlisted(node, &room)).await;
+            found.push(Lookalike { warning, is_new, is_like_group, fits_unlisted });
         }
     }
     Ok(found)

@@ -7,6 +7,13 @@ use crate::private::secret;
 use crate::slash::{self, Slash};
 use crate::units;
 
+/// Reads a room on the command line. A group message may be written as it is shown: `dm/Bo, Cy Lopez`.
+pub fn parse(text: &str) -> Result<RoomName, String> {
+    let is_group = text.starts_with("dm/") && text.contains(',');
+    let name = if is_group { text.trim().replace(", ", ",").replace(' ', "-") } else { text.to_owned() };
+    RoomName::parse_local(&name).map_err(|error| error.to_string())
+}
+
 /// Returns the name that is probably meant, unless the text is that name already. It keeps `p/` or `TEAM/`.
 pub fn suggest(text: &str) -> Option<String> {
     let text = text.trim().to_lowercase();

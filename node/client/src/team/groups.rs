@@ -52,7 +52,7 @@ impl Addressees {
     }
 }
 
-async fn begins_list(node: &Client, word: &str) -> bool {
+pub(super) async fn begins_list(node: &Client, word: &str) -> bool {
     word.ends_with(',') && !is_somebody(node, word).await && colleagues(node, &split(word)).await.is_ok()
 }
 
@@ -134,8 +134,16 @@ pub(crate) async fn resembles_list(node: &Client, room: &RoomName) -> bool {
 /// Returns the group message with these people, which is created if there is none.
 pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Problem> {
     require_capability(node)?;
-    let with = others(node, names).await?;
-    node.open_group(with).await
+    let mut problem = match others(node, names).await {
+        Ok(with) => return node.open_group(with).await,
+        Err(problem) => problem,
+    };
+    if problem.code == "unknown-person" && Box::pin(find_with_former(node, names)).await.is_some() {
+        let list = names.join(",");
+        problem.message =
+            format!("one of you is no longer in the team: `distchat history dm/{list}` shows your messages");
+    }
+    Err(problem)
 }
 
 /// Like [`open`], but creates nothing.
@@ -147,17 +155,20 @@ pub(super) async fn find(node: &Client, names: &[String]) -> Result<RoomName, Pr
     found.ok_or_else(|| Problem::new("no-such-room", why))
 }
 
-/// Finds the only group message with these names, of whom some have left the team. It is not for writing.
+/// Finds the only group message with these names, even if they or the user have left the team. It is not for writing.
 pub(super) async fn find_with_former(node: &Client, names: &[String]) -> Option<RoomName> {
     let is_called = |person: &Person, name: &str| people::goes_by(person.nick.as_deref(), name);
     let teams = node.teams().await.ok()?;
     let mut fitting = Vec::new();
     for private in teams.iter().flat_map(|team| &team.private_rooms) {
-        let mut others: Vec<&Person> = private.members.iter().chain(&private.former).collect();
+        // Whoever has replaced their key is in both lists, and that may be the user.
+        let gone =
+            private.former.iter().filter(|former| private.members.iter().all(|member| member.nick != former.nick));
+        let mut others: Vec<&Person> = private.members.iter().chain(gone).collect();
         others.retain(|person| person.author != node.author());
         let are_all_named = others.iter().all(|person| names.iter().any(|name| is_called(person, name)));
         let are_all_in_it = names.iter().all(|name| others.iter().any(|person| is_called(person, name)));
-        if private.is_group && !private.former.is_empty() && are_all_named && are_all_in_it {
+        if private.is_group && are_all_named && are_all_in_it {
             fitting.push(private.room.clone());
         }
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use distchat_node::{PrivateTeamRoom, RoomName, Team};
 use tokio::time::{Instant, timeout_at};
 
-use super::report::names;
+use super::report::{self, names};
 use super::{groups, sync, titles};
 use crate::rpc::{Client, Problem};
 use crate::text::unlisted::may_be_private;
@@ -105,6 +105,10 @@ pub async fn resolve_argument(
     if let Some(people) = groups::listed_in(node, typed).await {
         return resolve_group(node, &people, if_no_group, patience).await;
     }
+    if typed.is_conversation() && Box::pin(groups::begins_list(node, typed.label())).await {
+        let why = format!("the list of people ends in a comma: write it without spaces, as in {typed}WHO");
+        return Err(Problem::new("unknown-person", why));
+    }
     let mut found = resolve(node, typed, purpose).await;
     let Some(team) = typed.team() else { return found };
     let is_short_name = found.as_ref().is_ok_and(|room| room != typed && may_be_private(room));
@@ -178,14 +182,37 @@ pub async fn clash_warning(node: &Client, room: &RoomName) -> Option<String> {
     Clash::of(&team, room).map(|clash| clash.warning)
 }
 
+/// Whether a public room is named like one of the user's private rooms or group messages.
+pub(crate) async fn fits_unlisted(node: &Client, room: &RoomName) -> bool {
+    let teams = node.teams().await.unwrap_or_default();
+    let fits_room = teams.iter().any(|team| !fitting(team, room).is_empty());
+    let people = groups::split(room.label());
+    fits_room || groups::find_with_former(node, &people).await.is_some()
+}
+
 async fn team_with(node: &Client, room: &RoomName) -> Option<Team> {
     let name = room.team()?.to_owned();
     node.team(name).await.ok()
 }
 
-/// Returns the private rooms with this label or title. One that was left counts only if no other fits.
+/// Returns the private rooms that a name may mean. Of several rooms `deal`, `deal-with-cy` means those with Cy.
 pub(crate) fn fitting<'a>(team: &'a Team, short_name: &RoomName) -> Vec<&'a PrivateTeamRoom> {
-    let label = short_name.label();
+    let exact = called(team, short_name.label());
+    let Some((label, who)) = short_name.label().rsplit_once("-with-") else { return exact };
+    let mut namesakes = called(team, label);
+    if !exact.is_empty() || namesakes.len() < 2 {
+        return exact;
+    }
+    namesakes.retain(|private| names_in(private).iter().any(|name| titles::is_alike(name, who)));
+    namesakes
+}
+
+fn names_in(private: &PrivateTeamRoom) -> Vec<String> {
+    private.members.iter().chain(&private.former).map(report::name).collect()
+}
+
+/// Returns the private rooms with this label or title. One that was left counts only if no other fits.
+fn called<'a>(team: &'a Team, label: &str) -> Vec<&'a PrivateTeamRoom> {
     let mut fitting = Vec::new();
     for private in &team.private_rooms {
         let has_title = team.titles.get(&private.room).is_some_and(|title| titles::is_alike(title, label));
@@ -212,13 +239,20 @@ fn replaces(team: &Team, new: &PrivateTeamRoom, old: &PrivateTeamRoom) -> bool {
     new.label == old.label && titles::is_without_somebody(new_title, old_title)
 }
 
-/// Returns the name that a person types for a private room. It has digits only if its title fits another room, too.
+/// Returns the name that a person types for a private room. It has digits only if neither its title nor a member sets
+/// it apart.
 pub fn name_to_type(team: &Team, private: &PrivateTeamRoom) -> RoomName {
     let title = team.titles.get(&private.room).unwrap_or(&private.label);
-    let words: Vec<&str> = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
-    let short_name = RoomName::parse_local(&format!("{}/{}", team.name, words.join("-"))).ok();
+    let mut candidates = vec![title.clone()];
+    candidates.extend(names_in(private).iter().map(|name| format!("{title} with {name}")));
+    let mut short_names = candidates.iter().filter_map(|candidate| hyphenated(team, candidate));
     let is_unambiguous = |name: &RoomName| !team.rooms.contains(name) && fitting(team, name) == [private];
-    short_name.filter(is_unambiguous).unwrap_or_else(|| private.room.clone())
+    short_names.find(is_unambiguous).unwrap_or_else(|| private.room.clone())
+}
+
+fn hyphenated(team: &Team, title: &str) -> Option<RoomName> {
+    let words: Vec<&str> = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    RoomName::parse_local(&format!("{}/{}", team.name, words.join("-"))).ok()
 }
 
 /// Lists rooms with their members, under names that work for this purpose.

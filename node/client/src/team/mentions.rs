@@ -6,7 +6,7 @@ use distchat_node::{Key, RoomName};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
-use crate::private::report::person;
+use super::report::name;
 use crate::rpc::Client;
 
 /// Returns a notice for each colleague who misses a mention in the user's lines from `first` to `last`.
@@ -22,7 +22,7 @@ pub async fn check(node: Client, room: RoomName, first: Key, last: Key) -> Vec<S
             return Vec::new();
         }
     };
-    let names = unreached.iter().map(person);
+    let names = unreached.iter().map(name);
     names.map(|name| format!("{name} does not receive {room}, and was not notified; send a direct message")).collect()
 }
 

@@ -22,6 +22,9 @@ use crate::cli::terminal::answers::Answers;
 /// By how many reports a command may be ahead of the reader of its output.
 const MAX_QUEUED_REPORTS: usize = 64;
 
+/// Silence must not publish what may be meant for a team's private room.
+const NOT_SENT: Consent = Consent::Withheld { fallback: "nothing is sent" };
+
 /// What [`Context::warn_of_rooms`] does after its warning, if the room does not exist here yet, or is named like a group.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum IfNewRoom {
@@ -213,7 +216,8 @@ impl Context {
         for lookalike in warnings::lookalikes(&self.client, rooms).await? {
             self.notice(lookalike.warning).await?;
             if if_new == IfNewRoom::Ask && (lookalike.is_new || lookalike.is_like_group) {
-                let consent = Consent::Assumed { fallback: "it is posted there" };
+                let is_withheld = lookalike.fits_unlisted && self.has_person();
+                let consent = if is_withheld { NOT_SENT } else { Consent::Assumed { fallback: "it is posted there" } };
                 let question = Question::yes_or_no("post in the public room anyway?", consent).without_yes_flag();
                 self.confirm(&question.unchanged("nothing was sent")).await?;
             }
@@ -229,9 +233,8 @@ impl Context {
         };
         let Some(warning) = warning else { return Ok(()) };
         self.notice(warning).await?;
-        if may_ask {
-            let consent = Consent::Assumed { fallback: "it is posted there" };
-            let question = Question::yes_or_no("post for the whole team?", consent).without_yes_flag();
+        if may_ask && self.has_person() {
+            let question = Question::yes_or_no("post for the whole team?", NOT_SENT).without_yes_flag();
             self.confirm(&question.unchanged("nothing was sent")).await?;
         }
         Ok(())

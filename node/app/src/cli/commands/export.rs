@@ -10,6 +10,7 @@ use distchat_client::command::Command;
 use distchat_client::counts;
 use distchat_client::exit::Failure;
 use distchat_client::private::roll;
+use distchat_client::question::room_name;
 use distchat_client::report::Report;
 use distchat_client::rpc::Room;
 use distchat_client::stdio::output::OutputClosed;
@@ -25,7 +26,7 @@ use super::progress::ProgressDisplay;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Export {
     /// The room to export
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
     /// Write to this file instead of stdout; an existing file is replaced once everything is written

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use distchat_client::command::Command;
+use distchat_client::question::room_name;
 use distchat_node::RoomName;
 
 /// Delete a room from this computer, and free its space.
@@ -10,7 +11,7 @@ use distchat_node::RoomName;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Forget {
     /// The room to delete
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
     /// Delete only this person's messages, in an old room that `move` or `remove` has replaced; a name or a key

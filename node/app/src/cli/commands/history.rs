@@ -2,6 +2,7 @@
 
 use clap::Args;
 use distchat_client::command::{self, Command, Listing};
+use distchat_client::question::room_name;
 use distchat_client::units::Moment;
 use distchat_node::RoomName;
 
@@ -11,7 +12,7 @@ use super::catch_up::CatchUp;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct History {
     /// The room to read
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
     /// Print only the newest N messages (default: 50)

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use distchat_client::command::{Command, KEY_CHOSEN_LATER, Listing};
+use distchat_client::question::room_name;
 use distchat_client::units;
 use distchat_node::{Post, RoomName};
 
@@ -36,7 +37,7 @@ pub(crate) enum LineVerb {
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Selector {
     /// The room with the message
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     target: RoomName,
 
     /// Use this message instead of the latest: its id as --json prints it, or at least the first 8 digits
@@ -47,7 +48,7 @@ pub(crate) struct Selector {
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pins {
     /// The room to read
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     target: RoomName,
 
     #[command(flatten)]

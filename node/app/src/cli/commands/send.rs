@@ -7,6 +7,7 @@ use distchat_client::command::{Command, DeliveryWait};
 use distchat_client::execute;
 use distchat_client::exit::Failure;
 use distchat_client::outbox::{Finished, Outbox};
+use distchat_client::question::room_name;
 use distchat_client::report::Report;
 use distchat_client::stdio::input::{ENDLESS, LONGEST, StdinEvent};
 use distchat_client::units;
@@ -22,7 +23,7 @@ use crate::cli::terminal::stdin;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Send {
     /// The room: a name, TEAM/ROOM, p/LABEL for a private room, dm/WHO for a person, or dm/WHO,WHO for colleagues
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
     /// The message, after `--` if it begins with a dash; without it, all of stdin is one message

@@ -250,8 +250,8 @@ async fn verify_history(job: &BackupJob, node: &Node, trial: &mut TrialResult) -
                 trial.is_fine &= problems.is_empty();
                 trial.problems.extend(problems);
             }
-            Step::Progress { room, done, of } => {
-                progress.get_or_insert_with(|| ProgressDisplay::new(room.as_str(), of)).set(done, of);
+            Step::Progress { done, of, .. } => {
+                progress.get_or_insert_with(|| ProgressDisplay::new("checking", of)).set(done, of);
             }
             Step::Room(judged) => {
                 progress = None;

@@ -11,6 +11,7 @@ use distchat_client::files::find::{self, RequestedFiles};
 use distchat_client::files::get::SaveTarget;
 use distchat_client::files::report::FileReport;
 use distchat_client::files::{TransferProgress, blocking};
+use distchat_client::question::room_name;
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::units;
 use distchat_node::{FileState, RoomName, SharedFile, SyncState};
@@ -31,7 +32,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Get {
     /// The room with the files
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(in crate::cli::commands) target: RoomName,
 
     /// A file's name, a pattern such as '*.jpg', or at least 8 digits of an id; without any, the newest file

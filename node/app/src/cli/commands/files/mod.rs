@@ -8,6 +8,7 @@ use distchat_client::command::{Command, Listing};
 use distchat_client::escape::visible_start;
 use distchat_client::exit::Failure;
 use distchat_client::files::report::FileReport;
+use distchat_client::question::room_name;
 use distchat_client::report::Report;
 use distchat_node::RoomName;
 
@@ -21,7 +22,7 @@ use super::progress::ProgressDisplay;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct List {
     /// The room whose files are listed
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
     /// How many of the newest files are listed

@@ -12,6 +12,7 @@ use distchat_client::files::report::FileReport;
 use distchat_client::files::selection::{self, Notes, ShareFilter};
 use distchat_client::files::source::ShareSource;
 use distchat_client::files::{blocking, join_first, share};
+use distchat_client::question::room_name;
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::session::Keeper;
@@ -34,7 +35,7 @@ const MAX_NAMED_FILES: usize = 20;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Share {
     /// The room: a name, TEAM/ROOM, p/LABEL for a private room, or dm/WHO for a person
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(in crate::cli::commands) target: RoomName,
 
     /// A file, a folder (shared as one tar archive), or `-` for stdin

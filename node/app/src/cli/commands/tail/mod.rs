@@ -15,6 +15,7 @@ use std::sync::Arc;
 use clap::Args;
 use distchat_client::command::Listing;
 use distchat_client::exit::Failure;
+use distchat_client::question::room_name;
 use distchat_client::report::Report;
 use distchat_client::rpc::{Notification, Problem, Room};
 use distchat_client::stdio::output;
@@ -42,7 +43,7 @@ const MISSED_NOTICE: &str =
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Tail {
     /// The room to read
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
     /// Start with the newest N messages
