@@ -174,6 +174,9 @@ impl TextView {
             Report::Team(team) => lines.extend(with_notice(team.text(self.prefix, &self.clock, self.wording))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
+            Report::Catalogue { rooms } if self.wording == Wording::Plain => {
+                lines.extend(network::catalogue(rooms).iter().map(|line| OutputLine::Data(visible(line).into_owned())));
+            }
             Report::Catalogue { rooms } => {
                 lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row, self.wording))))
             }
@@ -287,8 +290,12 @@ impl TextView {
             Report::Rooms { rooms, .. } if rooms.is_empty() => lines.push(notice("no room is open")),
             Report::Rooms { rooms, current, private_titles } => {
                 for info in rooms {
-                    let mark = if current.as_ref() == Some(&info.name) { '>' } else { ' ' };
+                    let is_current = current.as_ref() == Some(&info.name);
+                    let mark = if is_current { '>' } else { ' ' };
                     let listed = Row { private_title: private_titles.get(&info.name).cloned(), ..Row::from(info) };
+                    if self.wording == Wording::Plain && !is_current && network::is_empty_conversation(&listed) {
+                        continue;
+                    }
                     lines.push(OutputLine::Data(format!("{mark} {}", row(&listed, self.wording))));
                 }
             }

@@ -115,7 +115,7 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
             obstacle: invitation.obstacle.as_deref().map(escaped),
         });
     }
-    for contact in private::requests(node).await? {
+    for contact in private::waiting_requests(node).await? {
         let namesake = if contact.namesakes.is_empty() { None } else { Some(nick(&contact).to_owned()) };
         waiting.push(Waiting {
             room: contact.room,

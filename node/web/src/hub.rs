@@ -232,7 +232,8 @@ impl UpdateBatch {
             Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_)) => load_profile_state(web).await,
             Update::Team { team, event } => {
                 let event = event.filter(|event| event.by.author != web.node.author());
-                let news = event.map(|event| escaped(&format!("{team}: {event}")));
+                let news = event
+                    .map(|event| escaped(&distchat_client::text::unlisted::news(&team, *event, web.node.author())));
                 web.hub.push(Audience::Owner, &Push::Teams { news });
             }
             Update::Presence { room, typing } => {

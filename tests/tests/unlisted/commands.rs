@@ -147,6 +147,10 @@ fn new_room_without_a_member_begins_empty_and_the_old_one_stays() {
     post(ann.launch(), &old, "still for three");
     wait_line(cyd.launch(), &old, "still for three");
     assert_never_learned(ann.launch(), cyd.launch(), &new, "for the two of us");
+
+    // Their conversation has only carried the invitation.
+    run(ann.launch(), &["team", "remove", "acme", "cyd", "--yes"]);
+    assert_eq!(ann.ask("/inbox", "inbox")["requests"], 0);
 }
 
 #[test]

@@ -4,6 +4,7 @@ use distchat_node::{Key, Line, NotifyLevel, Page, Standing, StateChange, Thread}
 
 use super::run::Run;
 use super::target::LOOK_BACK;
+use crate::private::waiting_requests;
 use crate::report::{InboxReport, Report};
 use crate::rpc::{Client, Problem, Room};
 
@@ -22,10 +23,10 @@ pub async fn list(node: &Client, wanted: usize) -> Result<InboxReport, Problem> 
         }
     }
     let invitations = node.invitations().await?;
-    let mut requests = node.contacts().await?;
+    let mut requests = waiting_requests(node).await?;
     requests.retain(|contact| {
         let is_listed_as_invitation = invitations.iter().any(|invitation| invitation.via == contact.room);
-        contact.standing == Standing::Request && !is_listed_as_invitation
+        !is_listed_as_invitation
     });
     Ok(InboxReport { items, invitations, requests })
 }

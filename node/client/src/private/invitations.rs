@@ -160,7 +160,7 @@ async fn select(
     which: Option<&Secret<String>>,
 ) -> Result<(Vec<Invitation>, Vec<Contact>), Problem> {
     let mut invitations = node.invitations().await?;
-    let mut requests = requests(node).await?;
+    let mut requests = if which.is_some() { requests(node).await? } else { super::waiting_requests(node).await? };
     let conversation = match which.map(|which| which.expose().trim()) {
         None => current.filter(|room| room.is_conversation()).cloned(),
         Some(which) if invitations.iter().any(|invitation| replaces(invitation, which)) => {

@@ -255,9 +255,38 @@ pub async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
     Ok(requests)
 }
 
+/// Returns the [`requests`] that the user is asked to answer.
+///
+/// A colleague's conversation becomes a request when their key leaves the team. If it has no lines, as when it has only
+/// carried invitations to the team's private rooms, nobody is asking for anything.
+pub async fn waiting_requests(node: &Client) -> Result<Vec<Contact>, Problem> {
+    let requests = requests(node).await?;
+    if requests.is_empty() {
+        return Ok(requests);
+    }
+    let former_colleagues = former::list(node, None).await;
+    // An older node knows no retirements.
+    let retirements = node.retirements().await.unwrap_or_default();
+    let mut waiting = Vec::new();
+    for request in requests {
+        let is_former = former_colleagues.iter().any(|known| known.person.author == request.author);
+        let is_retired = retirements.iter().any(|retirement| retirement.author == request.author);
+        let is_left_over = (is_former || is_retired) && has_no_lines(node, &request.room).await;
+        if !is_left_over {
+            waiting.push(request);
+        }
+    }
+    Ok(waiting)
+}
+
+async fn has_no_lines(node: &Client, room: &RoomName) -> bool {
+    let counts = node.line_counts(Some(room.clone())).await;
+    counts.is_ok_and(|counts| counts.iter().all(|count| count.lines == 0))
+}
+
 /// Returns the requests, moves, proposals and recent invitations that wait for the user. A node of release 0.4 has none.
 pub async fn waiting(node: &Client) -> Vec<PrivateReport> {
-    let requests = requests(node).await.unwrap_or_default().into_iter().map(PrivateReport::Request);
+    let requests = waiting_requests(node).await.unwrap_or_default().into_iter().map(PrivateReport::Request);
     let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(needs_reminder);
     let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| PrivateReport::MovedOn(moved.into()));
     let proposals = via::open_proposals(node).await.into_iter().map(|proposal| RelayReport::Proposed(proposal.into()));

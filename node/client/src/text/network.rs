@@ -2,16 +2,33 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use distchat_node::Multiaddr;
+use distchat_node::{Multiaddr, RoomName};
 use libp2p::multiaddr::Protocol;
 
 use super::count;
 use crate::report::Row;
 
+const OTHER_ROOMS: &str = "others are online in rooms that you are not in";
+
+/// Lists rooms. Those whose names the user does not know share one line.
+pub(super) fn catalogue(rows: &[Row]) -> Vec<String> {
+    let listed = rows.iter().filter(|row| row.room.is_some() && !is_empty_conversation(row));
+    let mut lines: Vec<String> = listed.map(room).collect();
+    if rows.iter().any(|row| row.room.is_none()) {
+        lines.push(OTHER_ROOMS.to_owned());
+    }
+    lines
+}
+
+/// The node opens such a conversation by itself, for example to add a colleague to a private room.
+pub(super) fn is_empty_conversation(row: &Row) -> bool {
+    row.messages == 0 && row.room.as_ref().is_some_and(RoomName::is_conversation)
+}
+
 /// Describes a room. People would take the states "open" and "closed" for who may enter, so these are left out,
 /// and the kind of room is named.
 pub(super) fn room(row: &Row) -> String {
-    let Some(name) = &row.room else { return format!("a room that you are not in: {} online", row.peers) };
+    let Some(name) = &row.room else { return OTHER_ROOMS.to_owned() };
     let readers = match name.team() {
         Some(_) if row.private_title.is_some() => "private",
         Some(_) => "team",

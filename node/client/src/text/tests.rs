@@ -202,13 +202,17 @@ fn people_see_who_can_read_a_room_and_one_line_of_addresses() {
             Row { room, topic: None, messages: 1, peers: 2, state, private_title: None }
         },
     );
+    let unknown = rooms[3].clone();
+    let empty_conversation = Row { room: Some(RoomName::direct("bob").unwrap()), messages: 0, ..unknown.clone() };
+    let mut rooms = rooms.to_vec();
+    rooms.extend([unknown, empty_conversation]);
     assert_eq!(
-        shown(&mut view, Report::Catalogue { rooms: rooms.into() }),
+        shown(&mut view, Report::Catalogue { rooms }),
         [
             "p/x: 1 message, 2 others online, private",
             "acme/dev: 1 message, 2 others online, team",
             "x: 1 message, 2 others online, public, paused",
-            "a room that you are not in: 2 online"
+            "others are online in rooms that you are not in"
         ]
     );
     let listen = ["/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.2/udp/1/quic-v1", "/ip4/10.0.0.2/tcp/1", "/ip6/fd00::2/tcp/1"];

@@ -1,6 +1,6 @@
 //! The names of a team's private rooms and group messages: how to recognise them, and what people read instead.
 
-use distchat_node::{Invitation, RoomName};
+use distchat_node::{AuthorId, Invitation, RoomName, TeamEvent, TeamEventKind};
 
 /// With how many hexadecimal digits the local name of a private room ends, at least.
 const NAME_DIGITS: usize = 6;
@@ -14,6 +14,16 @@ pub trait PrivateTitles: Send + Sync {
 
     /// Replaces the local names of these rooms in a notice.
     fn reword(&self, notice: &str) -> String;
+}
+
+/// Words a team's event for `reader`, who is "you" among those added to a private room. Not yet escaped.
+pub fn news(team: &str, mut event: TeamEvent, reader: AuthorId) -> String {
+    if let TeamEventKind::Added { people, .. } = &mut event.kind
+        && let Some(person) = people.iter_mut().find(|person| person.author == reader)
+    {
+        person.nick = Some("you".to_owned());
+    }
+    format!("{team}: {event}")
 }
 
 /// Whether a name has the form of a private room's. An open room may be named like that, too: only the node knows.

@@ -6,6 +6,7 @@ use distchat_client::escape::visible_start;
 use distchat_client::private::report::PrivateReport;
 use distchat_client::question::{Question, audience};
 use distchat_client::report::{self, Report};
+use distchat_client::text::unlisted;
 use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, TeamEventKind, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
@@ -27,7 +28,7 @@ impl App {
             Update::Line { room, change } => return self.lines_changed(&room, change),
             Update::Presence { room, typing } => return self.presence_changed(room, &typing),
             Update::Team { team, event: Some(event) } if matches!(event.kind, TeamEventKind::Added { .. }) => {
-                return self.notice(&format!("{team}: {event}"));
+                return self.notice(&unlisted::news(&team, *event, self.own));
             }
             update => Report::of(update),
         };

@@ -255,6 +255,9 @@ impl App {
         let mut likely_index = 0;
         let mut due = Vec::new();
         for info in infos {
+            if self.is_listed_without_news(&info) {
+                self.unlist_room(&info.name);
+            }
             let Some(index) = self.find_or_list(&info, likely_index) else { continue };
             likely_index = index + 1;
             let is_current = self.rooms.is_current(&info.name);
@@ -277,6 +280,16 @@ impl App {
             self.switch_to(0);
         }
         self.read_shown();
+    }
+
+    /// A conversation's count and the mark that hides it arrive separately, so it may have been listed in between.
+    fn is_listed_without_news(&self, info: &RoomInfo) -> bool {
+        let is_hidden = info.name.is_conversation() && info.messages > 0 && self.node.state.is_hidden(info);
+        if !is_hidden || self.rooms.is_current(&info.name) {
+            return false;
+        }
+        let Some(room) = self.rooms.iter().find(|room| room.name == info.name) else { return false };
+        !room.has_news() && room.draft.is_empty() && room.transcript.entries().is_empty()
     }
 
     /// Returns the index of an open room, and lists it if another program has opened it. Returns `None` for a room that

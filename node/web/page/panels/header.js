@@ -38,7 +38,10 @@ function progress({ sync, state }) {
 /** @type {(room: Room) => string} */
 function audience({ name, kind }) {
   if (awaitsTitle(name)) return "";
-  if (isGroup(name)) return "Group message";
+  if (isGroup(name)) {
+    const former = privateRooms.get(name)?.former ?? [];
+    return former.length > 0 ? `Group message, no longer reaches ${former.join(", ")}` : "Group message";
+  }
   if (privateRooms.has(name)) return "Only people who were added";
   return teamNameOf(name) ? "The whole team" : AUDIENCE[kind];
 }

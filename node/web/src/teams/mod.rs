@@ -54,10 +54,14 @@ struct PrivateTeamRoom {
     group: bool,
     left: bool,
     members: Vec<AuthorId>,
+    /// The names of those who were in it, and are out of the team.
+    former: Vec<String>,
 }
 
 impl PrivateTeamRoom {
     fn new(team: &distchat_node::Team, room: &distchat_node::PrivateTeamRoom) -> Self {
+        // Somebody who has replaced their key is in both lists.
+        let gone = room.former.iter().filter(|former| room.members.iter().all(|member| member.nick != former.nick));
         Self {
             name: room.room.clone(),
             typed: escaped(lookup::name_to_type(team, room).as_str()),
@@ -65,6 +69,7 @@ impl PrivateTeamRoom {
             group: room.is_group,
             left: room.is_left,
             members: room.members.iter().map(|member| member.author).collect(),
+            former: gone.map(|person| escaped(&name(person))).collect(),
         }
     }
 }
