@@ -10,10 +10,10 @@ use crate::idle::WakeUps;
 
 const HOSTS: usize = 3;
 const ROOMS: usize = 100;
-/// After this time, the hosts have met, and have compared all their rooms.
-const SETTLE: Duration = Duration::from_secs(45);
-/// Twice as long as discovery and pings take to repeat themselves.
-const MEASURE: Duration = Duration::from_secs(120);
+/// After this time, the hosts have met, and gossip rests: it beats every second until 90 s after a mesh last changed.
+const SETTLE: Duration = Duration::from_secs(135);
+/// Twice as long as pings take to repeat themselves.
+const MEASURE: Duration = Duration::from_secs(180);
 
 #[derive(Clone, Copy)]
 enum RoomKind {
