@@ -111,7 +111,7 @@ fn secret_of(member: &Launch, room: &str) -> String {
 
 /// Checks that a room's secret and a text of it are in a member's files, and in none of an outsider's.
 #[track_caller]
-fn assert_never_learned(member: &Launch, outsider: &Launch, room: &str, text: &str) {
+pub(crate) fn assert_never_learned(member: &Launch, outsider: &Launch, room: &str, text: &str) {
     assert_withheld(member, outsider, &secret_of(member, room));
     assert_withheld(member, outsider, text);
 }

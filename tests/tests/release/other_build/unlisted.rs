@@ -4,12 +4,12 @@ use distchat_tests::{Launch, Machine};
 
 use super::{has_command, other, succeeds};
 use crate::{
-    common::run,
+    common::{ask_until, run},
     devices::link,
     private::texts,
     team::{GENERAL, create_team},
-    unlisted::{create_room, wait_line},
-    via::{assert_has, first_of_kind},
+    unlisted::{assert_never_learned, create_room, wait_line},
+    via::{Relay, assert_has, first_of_kind},
     years::{attempt, is_on_disk},
 };
 
@@ -87,4 +87,58 @@ fn released_member_and_device_have_the_room_after_updating() {
     let refused = attempt(&other(machine.chat("bob")).plain(), &["team"]);
     assert_eq!(refused.code, Some(5), "{refused:?}");
     assert_has(&refused.stderr.concat(), "newer version");
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn released_member_and_device_get_the_room_from_the_mailbox_after_updating() {
+    let [anns_home, bobs_home, dans_home, eves_home] = std::array::from_fn(|_| Machine::loopback());
+    let bob = bobs_home.chat("bob");
+    let laptop = bobs_home.chat("laptop");
+    let dan = dans_home.chat("dan");
+    let eve = eves_home.chat("eve");
+    let released = |launch: &Launch| other(launch.clone());
+    if !has_only_open_team_rooms(&released(&bob)) {
+        return;
+    }
+    let relay = Relay::start();
+    let ann = anns_home.chat("ann");
+    let mut chats = [ann.clone(), released(&bob), released(&dan), released(&eve)].map(Launch::start);
+    create_team(&chats.each_ref(), &format!("--via {}", relay.address));
+    link(&released(&bob), &released(&laptop));
+    let mut linked = released(&laptop).start();
+    ask_until(&linked, "/team", "teams", |list| list["teams"][0]["standing"] == "member");
+    linked.stop();
+    for chat in &mut chats {
+        chat.stop();
+    }
+
+    // From here on, only one profile runs at a time.
+    let receive = |reader: &Launch, room: &str, text: &str| {
+        let mut chat = reader.clone().start();
+        wait_line(reader, room, text);
+        chat.stop();
+    };
+    let room = create_room(&ann, "acme/deal", &["bob", "eve"]);
+    run(&ann, &["send", &room, "at first"]);
+    for member in [&bob, &laptop, &eve] {
+        receive(&released(member), "dm/ann", UPDATE_HINT);
+    }
+    receive(&eve, &room, "at first");
+
+    run(&ann, &["team", "remove", "acme", "eve", "--yes"]);
+    run(&ann, &["send", &room, "swordfish"]);
+    run(&ann, &["send", GENERAL, "for everybody"]);
+    for member in [&bob, &laptop] {
+        receive(member, &room, "at first");
+        receive(member, &room, "swordfish");
+    }
+    receive(&released(&dan), GENERAL, "for everybody");
+    assert_never_learned(&ann, &dan, &room, "swordfish");
+
+    let mut removed = eve.clone().start();
+    ask_until(&removed, "/team", "teams", |list| list["teams"][0]["standing"] == "removed");
+    attempt(&eve, &["history", &room, "--sync", "--linger", "0"]);
+    removed.stop();
+    assert!(!is_on_disk(&eve, "swordfish"));
 }
