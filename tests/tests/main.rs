@@ -4,6 +4,7 @@
 //! | folder | what it tests |
 //! | --- | --- |
 //! | `account` | removals, devices, relays and backups in combination |
+//! | `apart` | people who are never online together: files at the relay, joining by mail, missing days |
 //! | `bots` | cursors, ids, the daemon's restart, the guide's bots, and how a bot's message is shown |
 //! | `cli` | the program without a terminal: commands, options, lines and JSON |
 //! | `devices` | one person with several devices: linking, clones, retiring a key |
@@ -55,6 +56,8 @@ macro_rules! skipped {
 
 #[cfg(target_os = "linux")]
 mod account;
+#[cfg(target_os = "linux")]
+mod apart;
 #[cfg(target_os = "linux")]
 mod bots;
 mod budget;
@@ -108,4 +111,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, tenure, unlisted, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, apart, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, tenure, unlisted, via, web, years);

@@ -1,6 +1,8 @@
 //! This build beside another one, which `DISTCHAT_OTHER_BIN` names: a release, or the Windows build under Wine.
 
 #[cfg(target_os = "linux")]
+mod apart;
+#[cfg(target_os = "linux")]
 mod unlisted;
 
 use distchat_tests::{
