@@ -13,14 +13,13 @@ use distchat_crdt::{
     relay::RelayAddress,
     team::{Invitation, Role, TeamId},
 };
-use tokio::{
-    sync::Mutex,
-    time::{Instant, sleep, timeout},
-};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     TeamDriver,
+    commander::Commander,
     links::Links,
+    private_rooms::PrivateTeamRooms,
     reach::{Audience, Reach},
     tips::TipReader,
     titles::TitleReader,
@@ -30,7 +29,6 @@ use crate::{
     account::{
         Account, AccountInput,
         observed::People,
-        rooms::RoomEntry,
         teams::{
             Founding, TeamInput, TeamRecord,
             commands::{self, TeamCommand},
@@ -45,8 +43,7 @@ use crate::{
         kinds::TITLE,
         private::{Person, PrivateError},
         secret::Secret,
-        state::StateChange,
-        team::{GROUP_LABEL, OutdatedTeam, PrivateTeamRoom, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
+        team::{OutdatedTeam, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
     },
     node::{
         Node,
@@ -65,8 +62,6 @@ use crate::{
     util::time::now_ms,
 };
 
-/// How many people a group message has at least, with the user.
-const MIN_GROUP: usize = 3;
 /// How long a newcomer waits for a member.
 const JOIN_WAIT: Duration = Duration::from_secs(15);
 /// How often [`Teams::outdated`] looks whether a member has confirmed the roster. No event reports that.
@@ -94,8 +89,8 @@ const WITNESS_POLL: Duration = Duration::from_millis(40);
 /// ```
 #[derive(Clone)]
 pub struct Teams {
-    /// Held while a group message is looked for and created, so that two calls give the same one.
-    grouping: Arc<Mutex<()>>,
+    commander: Commander,
+    private_rooms: Arc<PrivateTeamRooms>,
     links: Arc<Links>,
     tips: Arc<TipReader>,
     reach: Reach,
@@ -130,7 +125,8 @@ impl Teams {
         periods: &Arc<Periods>,
     ) -> Self {
         Self {
-            grouping: Arc::default(),
+            commander: Commander::new(wiring, driver),
+            private_rooms: Arc::new(PrivateTeamRooms::new(wiring, driver, periods)),
             links: teams.links.clone(),
             tips: teams.tips.clone(),
             reach: Reach::new(wiring),
@@ -262,8 +258,8 @@ impl Teams {
         self.check_source(from).await?;
         let nick = self.own_nick().await?;
         let founding = Founding { name: name.to_owned(), nick, relay, from: from.cloned() };
-        let entry = self.carry_out(AccountInput::Found(founding)).await?;
-        self.open(entry).await
+        let entry = self.commander.carry_out(AccountInput::Found(founding)).await?;
+        self.commander.open(entry).await
     }
 
     /// Creates the room `TEAM/ROOM`, which every member gets.
@@ -295,8 +291,8 @@ impl Teams {
             self.periods.check_limit()?;
         }
         self.check_source(from).await?;
-        let entry = self.command(&record, TeamCommand::Room { label, lifetime, from: from.cloned() }).await?;
-        self.open(entry).await
+        let entry = self.commander.command(&record, TeamCommand::Room { label, lifetime, from: from.cloned() }).await?;
+        self.commander.open(entry).await
     }
 
     /// Creates a private room of a team, for the user and the members `with`. [`Node::invite`] adds more.
@@ -312,15 +308,7 @@ impl Teams {
         lifetime: Option<Lifetime>,
         with: &[AuthorId],
     ) -> Result<Room, PrivateError> {
-        let team = room.team().ok_or_else(|| TeamError::NotTeamRoom(room.clone()))?;
-        let record = self.record(team)?;
-        if room.label() == GROUP_LABEL {
-            return Err(TeamError::ReservedLabel.into());
-        }
-        if lifetime.is_some() {
-            self.periods.check_limit()?;
-        }
-        Box::pin(self.create_unlisted(&record, room.label(), lifetime, with)).await
+        Box::pin(self.private_rooms.create(room, lifetime, with)).await
     }
 
     /// Opens the oldest group message of the user with exactly these people. If there is none, creates one in a team
@@ -329,36 +317,7 @@ impl Teams {
     /// # Errors
     /// If there are fewer than two others, or no team has them all. For a new one, also as for [`Teams::create_private_room`].
     pub async fn group(&self, with: &[AuthorId]) -> Result<Room, PrivateError> {
-        let me = self.account.me();
-        let mut everybody: BTreeSet<AuthorId> = with.iter().copied().collect();
-        everybody.insert(me);
-        if everybody.len() < MIN_GROUP {
-            return Err(TeamError::SmallGroup.into());
-        }
-
-        let _turn = self.grouping.lock().await;
-        // An invitation that has just come may be to this group.
-        self.driver.upkeep.refresh().await?;
-        let observed = self.observer.all().await?;
-        let account = self.account.read();
-        let common = common_teams(&account, &everybody);
-        for record in &common {
-            let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
-            let Some(group) = self.find_group(&report, &everybody).await? else { continue };
-            let room = Box::pin(self.driver.join(&group.room)).await?;
-            self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
-            // Until the history is back after `forget`, everybody seems absent, and a post would fork the user's log.
-            let full_name = room.slot().access.lineage.full_name.expose().clone();
-            let has_own_log = self.shared.store.has_own_addition(&full_name).await.map_err(RoomError::from)?;
-            if has_own_log && self.account.has_conversations() {
-                let members = everybody.into_iter().collect();
-                let command = TeamCommand::Regroup { group: group.room, members, observed: observed.clone() };
-                self.command(record, command).await?;
-            }
-            return Ok(room);
-        }
-        let record = common.first().ok_or(TeamError::NoCommonTeam)?;
-        Box::pin(self.create_unlisted(record, GROUP_LABEL, None, with)).await
+        Box::pin(self.private_rooms.group(with)).await
     }
 
     /// Returns the group message that [`Teams::group`] would use again. This creates and opens nothing.
@@ -366,51 +325,7 @@ impl Teams {
     /// # Errors
     /// If the history cannot be read.
     pub async fn existing_group(&self, with: &[AuthorId]) -> Result<Option<RoomName>, PrivateError> {
-        let mut everybody: BTreeSet<AuthorId> = with.iter().copied().collect();
-        everybody.insert(self.account.me());
-        let observed = self.observer.all().await?;
-        let account = self.account.read();
-        for record in common_teams(&account, &everybody) {
-            let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
-            if let Some(group) = self.find_group(&report, &everybody).await? {
-                return Ok(Some(group.room));
-            }
-        }
-        Ok(None)
-    }
-
-    async fn find_group(
-        &self,
-        report: &Report<'_>,
-        everybody: &BTreeSet<AuthorId>,
-    ) -> Result<Option<PrivateTeamRoom>, PrivateError> {
-        let rooms = Box::pin(unlisted::read_groups(&self.shared.store, report)).await.map_err(RoomError::from)?;
-        for room in rooms.into_iter().filter(|room| !room.lacks_members) {
-            // A former member reads along again if they return to the team. A retired key never returns.
-            let has_other_reader = room.people.difference(everybody).any(|author| !self.retirements.has(author));
-            if room.people.is_superset(everybody) && !has_other_reader {
-                return Ok(Some(room.described));
-            }
-        }
-        Ok(None)
-    }
-
-    async fn create_unlisted(
-        &self,
-        record: &TeamRecord,
-        label: &str,
-        lifetime: Option<Lifetime>,
-        with: &[AuthorId],
-    ) -> Result<Room, PrivateError> {
-        let label = RoomName::parse(label).map_err(|_| PrivateError::Label)?;
-        // Only a user who may remove members can have done so on another device.
-        if has_admin_rights(record.role(self.account.me())) {
-            self.shared.await_devices().await;
-        }
-        let observed = self.observer.all().await?;
-        let command = TeamCommand::Unlisted { label, lifetime, with: with.to_vec(), observed };
-        let entry = self.command(record, command).await?;
-        self.open(entry).await
+        self.private_rooms.existing_group(with).await
     }
 
     /// Gives an open room a title for everybody, or takes its title away. Any member may. The room's name stays as it is.
@@ -467,7 +382,7 @@ impl Teams {
         let invitation = invitations::new(&record, rand::random());
         let text = invitation.expose().into();
         let observed = self.observer.all().await?;
-        self.command(&record, TeamCommand::Invite { invitation, to, observed }).await?;
+        self.commander.command(&record, TeamCommand::Invite { invitation, to, observed }).await?;
         Ok(text)
     }
 
@@ -539,7 +454,7 @@ impl Teams {
             _ => Vec::new(),
         };
         let tips = self.tips.read(&record, &departing, Timestamp::MAX).await?;
-        self.command(&record, TeamCommand::Change(change, tips)).await?;
+        self.commander.command(&record, TeamCommand::Change(change, tips)).await?;
         drop(trial);
         Ok(())
     }
@@ -629,7 +544,7 @@ impl Teams {
         let key = invitation.key();
         self.relays.check(None, invitation.relay.as_ref())?;
         let nick = self.own_nick().await?;
-        self.carry_out(AccountInput::JoinTeam(invitation, nick)).await?;
+        self.commander.carry_out(AccountInput::JoinTeam(invitation, nick)).await?;
         if self.is_online {
             self.await_answer(id).await;
         }
@@ -703,35 +618,9 @@ impl Teams {
         Ok(())
     }
 
-    async fn command(&self, team: &TeamRecord, command: TeamCommand) -> Result<Option<RoomEntry>, PrivateError> {
-        self.carry_out(AccountInput::Team(team.id(), TeamInput::Command(command))).await
-    }
-
-    async fn carry_out(&self, input: AccountInput) -> Result<Option<RoomEntry>, PrivateError> {
-        let me = self.account.me();
-        if self.retirements.has(&me) {
-            return Err(PrivateError::Retired(me));
-        }
-        self.driver.upkeep.carry_out(input).await
-    }
-
-    /// Unlike [`Self::carry_out`], this posts nothing, and works with a retired key.
+    /// Unlike [`Commander::carry_out`], this posts nothing, and works with a retired key.
     async fn commit(&self, team: TeamId, input: TeamInput) -> Result<(), PrivateError> {
         self.driver.committer.commit(AccountInput::Team(team, input)).await?;
         Ok(())
     }
-
-    async fn open(&self, entry: Option<RoomEntry>) -> Result<Room, PrivateError> {
-        let entry = entry.ok_or(RoomError::Closed)?;
-        Ok(self.driver.resolver.open_room(entry.name.expose()).await?)
-    }
-}
-
-/// Returns the user's teams that have all these people, those with a relay first.
-fn common_teams<'a>(account: &'a Account, everybody: &BTreeSet<AuthorId>) -> Vec<&'a TeamRecord> {
-    let mut common: Vec<&TeamRecord> = account.teams.iter().collect();
-    common.retain(|record| record.role(account.me).is_some());
-    common.retain(|record| everybody.iter().all(|author| record.team().members.contains_key(author)));
-    common.sort_by_key(|record| record.mail.relay.is_none());
-    common
 }

@@ -4,10 +4,12 @@
 //! and does the [`bookkeeping`]. The task of relays carries the rosters by mail.
 
 mod bookkeeping;
+mod commander;
 mod exchange;
 mod handle;
 mod links;
 mod news;
+mod private_rooms;
 mod reach;
 mod tips;
 mod titles;

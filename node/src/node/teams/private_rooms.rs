@@ -1,0 +1,164 @@
+//! Creates a team's private rooms, and finds or creates group messages.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use distchat_crdt::{AuthorId, RoomName, private::Lifetime};
+use tokio::sync::Mutex;
+
+use super::{commander::Commander, unlisted};
+use crate::{
+    account::{
+        Account,
+        teams::{TeamRecord, commands::TeamCommand, has_admin_rights, report::Report},
+    },
+    model::{
+        error::RoomError,
+        private::PrivateError,
+        state::StateChange,
+        team::{GROUP_LABEL, PrivateTeamRoom, TeamError},
+    },
+    node::{
+        account::AccountDriver, account_file::AccountFile, observer::Observer, opening::Periods, state::UserState,
+        wiring::Wiring,
+    },
+    room::{Room, RoomContext},
+    util::time::now_ms,
+};
+
+/// How many people a group message has at least, with the user.
+const MIN_GROUP: usize = 3;
+
+/// The part of [`super::Teams`] for unlisted rooms. The methods are documented there.
+pub(super) struct PrivateTeamRooms {
+    /// Held while a group message is looked for and created, so that two calls give the same one.
+    grouping: Mutex<()>,
+    commander: Commander,
+    account: Arc<AccountFile>,
+    driver: Arc<AccountDriver>,
+    observer: Arc<Observer>,
+    periods: Arc<Periods>,
+    shared: Arc<RoomContext>,
+    state: Arc<UserState>,
+}
+
+impl PrivateTeamRooms {
+    pub(super) fn new(wiring: &Wiring, driver: &Arc<AccountDriver>, periods: &Arc<Periods>) -> Self {
+        Self {
+            grouping: Mutex::default(),
+            commander: Commander::new(wiring, driver),
+            account: wiring.account.clone(),
+            driver: driver.clone(),
+            observer: wiring.observer.clone(),
+            periods: periods.clone(),
+            shared: wiring.shared.clone(),
+            state: wiring.state.clone(),
+        }
+    }
+
+    pub(super) async fn create(
+        &self,
+        room: &RoomName,
+        lifetime: Option<Lifetime>,
+        with: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        let team = room.team().ok_or_else(|| TeamError::NotTeamRoom(room.clone()))?;
+        let record = self.account.read().teams.find(team).cloned()?;
+        if room.label() == GROUP_LABEL {
+            return Err(TeamError::ReservedLabel.into());
+        }
+        if lifetime.is_some() {
+            self.periods.check_limit()?;
+        }
+        Box::pin(self.create_unlisted(&record, room.label(), lifetime, with)).await
+    }
+
+    pub(super) async fn group(&self, with: &[AuthorId]) -> Result<Room, PrivateError> {
+        let me = self.account.me();
+        let mut everybody: BTreeSet<AuthorId> = with.iter().copied().collect();
+        everybody.insert(me);
+        if everybody.len() < MIN_GROUP {
+            return Err(TeamError::SmallGroup.into());
+        }
+
+        let _turn = self.grouping.lock().await;
+        // An invitation that has just come may be to this group.
+        self.driver.upkeep.refresh().await?;
+        let observed = self.observer.all().await?;
+        let account = self.account.read();
+        let common = common_teams(&account, &everybody);
+        for record in &common {
+            let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
+            let Some(group) = self.find_group(&report, &everybody).await? else { continue };
+            let room = Box::pin(self.driver.join(&group.room)).await?;
+            self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
+            // Until the history is back after `forget`, everybody seems absent, and a post would fork the user's log.
+            let full_name = room.slot().access.lineage.full_name.expose().clone();
+            let has_own_log = self.shared.store.has_own_addition(&full_name).await.map_err(RoomError::from)?;
+            if has_own_log && self.account.has_conversations() {
+                let members = everybody.into_iter().collect();
+                let command = TeamCommand::Regroup { group: group.room, members, observed: observed.clone() };
+                self.commander.command(record, command).await?;
+            }
+            return Ok(room);
+        }
+        let record = common.first().ok_or(TeamError::NoCommonTeam)?;
+        Box::pin(self.create_unlisted(record, GROUP_LABEL, None, with)).await
+    }
+
+    pub(super) async fn existing_group(&self, with: &[AuthorId]) -> Result<Option<RoomName>, PrivateError> {
+        let mut everybody: BTreeSet<AuthorId> = with.iter().copied().collect();
+        everybody.insert(self.account.me());
+        let observed = self.observer.all().await?;
+        let account = self.account.read();
+        for record in common_teams(&account, &everybody) {
+            let report = Report { account: &account, record, people: &observed.people, now_ms: now_ms() };
+            if let Some(group) = self.find_group(&report, &everybody).await? {
+                return Ok(Some(group.room));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn find_group(
+        &self,
+        report: &Report<'_>,
+        everybody: &BTreeSet<AuthorId>,
+    ) -> Result<Option<PrivateTeamRoom>, PrivateError> {
+        let rooms = Box::pin(unlisted::read_groups(&self.shared.store, report)).await.map_err(RoomError::from)?;
+        for room in rooms.into_iter().filter(|room| !room.lacks_members) {
+            // A former member reads along again if they return to the team. A retired key never returns.
+            let has_other_reader = room.people.difference(everybody).any(|author| !self.shared.retirements.has(author));
+            if room.people.is_superset(everybody) && !has_other_reader {
+                return Ok(Some(room.described));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn create_unlisted(
+        &self,
+        record: &TeamRecord,
+        label: &str,
+        lifetime: Option<Lifetime>,
+        with: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        let label = RoomName::parse(label).map_err(|_| PrivateError::Label)?;
+        // Only a user who may remove members can have done so on another device.
+        if has_admin_rights(record.role(self.account.me())) {
+            self.shared.await_devices().await;
+        }
+        let observed = self.observer.all().await?;
+        let command = TeamCommand::Unlisted { label, lifetime, with: with.to_vec(), observed };
+        let entry = self.commander.command(record, command).await?;
+        self.commander.open(entry).await
+    }
+}
+
+/// Returns the user's teams that have all these people, those with a relay first.
+fn common_teams<'a>(account: &'a Account, everybody: &BTreeSet<AuthorId>) -> Vec<&'a TeamRecord> {
+    let mut common: Vec<&TeamRecord> = account.teams.iter().collect();
+    common.retain(|record| record.role(account.me).is_some());
+    common.retain(|record| everybody.iter().all(|author| record.team().members.contains_key(author)));
+    common.sort_by_key(|record| record.mail.relay.is_none());
+    common
+}
