@@ -103,13 +103,23 @@ impl Poster {
         if !self.shared.store.has_history(name).await? {
             return Ok(true);
         }
-        let sync = self.rooms.get(name).map(|room| room.info().sync);
-        let is_syncing = matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }));
-        if is_syncing {
-            // The end of a sync wakes nobody, so the upkeep takes another round.
-            self.shared.observed.notify_one();
+        Ok(self.is_syncing(name))
+    }
+
+    /// Whether an intent is left that only a sync can hold up. The end of a sync wakes nobody, so the upkeep looks again.
+    pub(super) async fn awaits_sync(&self) -> Result<bool, RoomError> {
+        let account = self.account.read();
+        for intent in &account.intents {
+            if intent.is_entering() && self.shared.store.has_history(intent.room().expose()).await? {
+                return Ok(true);
+            }
         }
-        Ok(is_syncing)
+        Ok(false)
+    }
+
+    fn is_syncing(&self, room: &RoomName) -> bool {
+        let sync = self.rooms.get(room).map(|room| room.info().sync);
+        matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }))
     }
 
     /// Gives up a task that its room refuses, with a warning. Returns the error if the task is to be tried again.

@@ -117,9 +117,11 @@ impl Upkeep {
                 Ok(()) => self.note_told().await,
                 Err(error) => Err(error),
             };
-            let result = posted.and(in_transit);
+            let awaits_sync = Box::pin(self.poster.awaits_sync()).await;
+            let is_sync_awaited = awaits_sync == Ok(true);
+            let result = posted.and(awaits_sync).and(in_transit);
             let is_move_in_transit = result == Ok(true);
-            let work_waits = result.is_err() || is_move_in_transit;
+            let work_waits = result.is_err() || is_move_in_transit || is_sync_awaited;
             let error = result.err();
             if error != last_error
                 && let Some(error) = &error
