@@ -35,8 +35,10 @@ use crate::model::private::{
 pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
 /// How long the first attempt takes at most to *punch* a direct connection through two routers.
 const FIRST_PUNCH_TIME: Duration = Duration::from_secs(5);
-/// How many requests may be open on a link.
-const MAX_REQUESTS: usize = 16;
+/// How many requests for files may be open on a link. The network task lets further ones wait for their turn.
+pub(crate) const MAX_FILE_REQUESTS: usize = 32;
+/// How many requests may be open on a link. Files leave room for all others.
+const MAX_REQUESTS: usize = MAX_FILE_REQUESTS + 32;
 
 pub(crate) type Requests = request_response::Behaviour<ShortFrames<wire::Request, wire::Response, { wire::MAX_FRAME }>>;
 
@@ -78,6 +80,10 @@ pub(crate) struct LinkStatus {
     pub(crate) is_resolved: bool,
     /// Set while the relay serves this node: the token that it has accepted, and the id of its mailbox.
     pub(crate) welcome: Option<(Token, u64)>,
+    /// For how long the relay keeps an item or a file. `None` without a welcome, or if the relay is too old to say.
+    pub(crate) keep: Option<Duration>,
+    /// The size of the largest file that the relay takes. `None` without a welcome, or if the relay takes no files.
+    pub(crate) max_file: Option<u64>,
     /// For each tag, a number that changes whenever there may be new items.
     pub(crate) mail: BTreeMap<Tag, u64>,
     /// How many other nodes the relay lists for this node's tags.

@@ -1,6 +1,10 @@
 //! The frames between a node and a relay. PROTOCOL.md specifies their bytes.
 //!
 //! The *token* is here the secret in a relay's address. A *position* is an item's place in the relay's mailbox.
+//!
+//! A file travels as numbered *parts*. Its requests are variants of their own, and no fields of `Deposit` and `Fetch`: a relay
+//! of release 0.6 would skip such fields, and fill its mailbox with the parts. The network task sends them only to a relay whose
+//! welcome has `max_file`.
 
 use distchat_crdt::{
     relay::{Tag, Token},
@@ -18,9 +22,27 @@ pub(crate) const PAGE_ITEMS: usize = 1024;
 pub(crate) const PAGE_BYTES: usize = 256 * 1024;
 /// A full page, with a few bytes of CBOR around each item.
 pub(crate) const MAX_FRAME: usize = PAGE_BYTES + 8 * PAGE_ITEMS;
+/// How many bytes of a file are in each part but the last, before sealing.
+pub(crate) const PART_LEN: usize = 64 * 1024;
 
 /// Sealed messages of one room.
 pub(crate) type Item = Blob<{ MAX_GOSSIP + SEAL_LEN }>;
+/// A sealed part of a file.
+pub(crate) type Part = Blob<{ PART_LEN + SEAL_LEN }>;
+
+/// How many parts a file of `size` bytes has. An empty file has one.
+pub(crate) fn part_count(size: u64) -> u64 {
+    size.div_ceil(PART_LEN as u64).max(1)
+}
+
+/// How many bytes of the file are in a part, before sealing. Returns `None` if the file has no such part.
+pub(crate) fn part_len(size: u64, number: u64) -> Option<usize> {
+    if number >= part_count(size) {
+        return None;
+    }
+    let rest = size - number * PART_LEN as u64;
+    Some(rest.min(PART_LEN as u64) as usize)
+}
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -43,6 +65,25 @@ pub(crate) enum Request {
         tag: Tag,
         after: u64,
     },
+    /// A relay knows a file by its tag together with its `size`, which is in bytes before sealing.
+    File {
+        tag: Tag,
+        size: u64,
+        request: FileRequest,
+    },
+}
+
+/// Parts are numbered from 0. Requests may come in any order, and may be repeated.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FileRequest {
+    /// Is answered by [`Response::Stored`].
+    Status,
+    /// Is answered by [`Response::Stored`]. `part` has [`part_len`] + [`SEAL_LEN`] bytes. A part that is there already stays as it
+    /// is. `keep` is as for an item, and counts from the first part that arrives.
+    Deposit { number: u64, keep: Option<u32>, part: Part },
+    /// Is answered by [`Response::Part`], also while the file is not whole.
+    Fetch { number: u64 },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -51,6 +92,12 @@ pub(crate) enum Response {
     /// `mailbox` is a random id. Positions mean something only in one mailbox.
     Welcome {
         mailbox: u64,
+        /// For how many seconds the relay keeps an item or a file at most.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        keep: Option<u32>,
+        /// The size of the largest file that the relay takes. Without it, the relay takes none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        max_file: Option<u64>,
     },
     News(News),
     /// The item is on disk.
@@ -61,6 +108,14 @@ pub(crate) enum Response {
         last: u64,
         more: bool,
     },
+    /// The relay has the file's first `parts` parts, and lacks the next one. The number falls if the file is evicted, or the
+    /// relay loses power. If the file is `whole`, all of it is on disk.
+    Stored {
+        parts: u64,
+        whole: bool,
+    },
+    /// `None` if the relay lacks the part.
+    Part(Option<Part>),
     Refused(Refusal),
 }
 
@@ -72,7 +127,7 @@ pub(crate) struct News {
     pub(crate) keeps_port: Option<bool>,
     /// All nodes with a tag in common, if they have changed.
     pub(crate) peers: Option<List<Listed, MAX_PEERS>>,
-    /// The tags with new items.
+    /// The tags with new items, or with a file that has become whole.
     pub(crate) mail: List<Tag, MAX_TAGS>,
     /// The relay's clock, in milliseconds since 1970.
     pub(crate) time: Option<u64>,
@@ -106,4 +161,12 @@ pub(crate) enum Refusal {
     StoredPerTag,
     #[error("its disk is full, fails, or is too slow")]
     Disk,
+    /// This and the following ones answer only [`Request::File`], because release 0.6 cannot decode them.
+    #[error("the file is larger than its --max-file or --max-stored-files allows")]
+    FileSize,
+    #[error("a part of the file has a wrong number or length")]
+    Part,
+    /// The request may succeed a little later.
+    #[error("it is busy with other files")]
+    Busy,
 }

@@ -421,9 +421,11 @@ impl RelayLink {
         }
         match (hello, response) {
             (None, Some(Response::News(news))) => return self.on_news(io, news),
-            (Some(hello), Some(Response::Welcome { mailbox })) => {
+            (Some(hello), Some(Response::Welcome { mailbox, keep, max_file })) => {
                 self.status.round_trip = Some(hello.sent.elapsed());
                 self.status.welcome = session.tokens.first().map(|token| (*token, mailbox));
+                self.status.keep = keep.map(|seconds| Duration::from_secs(seconds.into()));
+                self.status.max_file = max_file;
                 self.on_welcome(io, &hello.wanted);
             }
             // Another room may know the relay by a token that is still valid.
