@@ -68,7 +68,7 @@
 //! ## Files
 //!
 //! * **Share and fetch:** [`Files`], [`Upload`], [`SharedFile`], [`FileRoot`], [`FileStatus`], [`FileState`],
-//!   [`FileError`]
+//!   [`FileDeposit`], [`FileError`]
 //! * **Read a copy from another process:** [`CopyOnDisk`], [`CopyReader`]
 //! * **Check and show sizes:** [`MAX_FILE`], [`MAX_READ`], [`AUTO_FETCH`], [`ByteSize`]
 //!
@@ -149,7 +149,7 @@ pub use model::event::{
     Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
     Statistics,
 };
-pub use model::file::{ByteSize, FileError, FileState, FileStatus, SharedFile};
+pub use model::file::{ByteSize, FileDeposit, FileError, FileState, FileStatus, SharedFile};
 pub use model::guest::GuestId;
 pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
 pub use model::inbox::{Concern, InboxItem, Mention, NotifyLevel, Thread};

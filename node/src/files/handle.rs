@@ -276,6 +276,7 @@ impl Files {
             state: self.service.state(self.room.slot(), &file),
             file,
             earlier,
+            relay: None,
         };
         files.into_iter().map(status).collect()
     }

@@ -83,6 +83,31 @@ pub enum FileState {
     },
 }
 
+/// Whether others can get one of the user's files from the room's relay, while the user is offline.
+///
+/// Another variant is reported as a [change of the file's line](crate::Change::Changed). The progress in between is not.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FileDeposit {
+    /// The relay has not been reached yet, or other files go first. After a start, this holds until the relay has been asked.
+    Waiting,
+    /// It is on its way to the relay.
+    Depositing {
+        /// How many bytes the relay has.
+        done: u64,
+    },
+    /// The relay has the content and the line on its disk.
+    Deposited,
+    /// The relay does not keep it. Others get it only while somebody who has it is online.
+    NotKept {
+        /// `too-large`, `old-relay`, `conversation`, `refused` or `expired`. Later releases may add others.
+        code: String,
+        /// Why, as a clause without advice: "the relay keeps only files of up to 25 MB".
+        message: String,
+    },
+}
+
 /// A shared file, and its state on this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -96,6 +121,9 @@ pub struct FileStatus {
     /// In a list of files: the room in which it was shared, if that is an earlier room of the listed one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<RoomName>,
+    /// For a file of the user whose content is here: whether the relay has it. `None` where no relay is used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub relay: Option<FileDeposit>,
 }
 
 /// Why a file could not be shared, fetched or read.

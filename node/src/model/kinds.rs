@@ -197,7 +197,7 @@ fn text(body: &[u8]) -> Option<String> {
 
 fn file(key: Key, author: AuthorId, body: &[u8]) -> Option<Body> {
     let file = SharedFile::new(key, author, Manifest::read(body)?);
-    Some(Body::File(FileStatus { file, state: FileState::Remote, earlier: None }.into()))
+    Some(Body::File(FileStatus { file, state: FileState::Remote, earlier: None, relay: None }.into()))
 }
 
 pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Revision) {
