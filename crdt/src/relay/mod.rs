@@ -1,8 +1,12 @@
 //! What a private room shares with a relay: its address, a tag in place of the room's name, and sealed messages.
 
 mod address;
+mod file;
 
-pub use self::address::{RelayAddress, RelayAddressError};
+pub use self::{
+    address::{RelayAddress, RelayAddressError},
+    file::FileSecret,
+};
 pub use crate::id::{Tag, Token};
 use crate::{RoomId, RoomName, id::sha256, private::Invitation, sync::GossipKey};
 

@@ -39,6 +39,11 @@ impl GossipKey {
         if frame.len() > MAX_GOSSIP {
             return None;
         }
+        self.seal_unlimited(frame)
+    }
+
+    /// Like [`Self::seal`], for data whose length the caller limits.
+    pub(crate) fn seal_unlimited(&self, frame: &[u8]) -> Option<Vec<u8>> {
         let hash = sha256(&[b"distchat/1/nonce\0", &self.0, frame]);
         let (nonce, _) = hash.split_first_chunk::<NONCE_LEN>()?;
         // Encryption fails only for lengths far beyond the limit.
@@ -52,6 +57,11 @@ impl GossipKey {
         if sealed.len() > MAX_GOSSIP + SEAL_LEN {
             return None;
         }
+        self.open_unlimited(sealed)
+    }
+
+    /// Like [`Self::open`], for data whose length the caller limits.
+    pub(crate) fn open_unlimited(&self, sealed: &[u8]) -> Option<Vec<u8>> {
         let (nonce, encrypted) = sealed.split_first_chunk::<NONCE_LEN>()?;
         self.cipher().decrypt(&XNonce::from(*nonce), encrypted).ok()
     }

@@ -4,9 +4,10 @@ use std::fmt;
 
 use super::{MAX_ENTRY, TeamId, entry::is_signed};
 use crate::{
-    AuthorId, Keypair, RoomId, Signature, Signer,
+    AuthorId, Key, Keypair, RoomId, Signature, Signer,
     id::sha256,
     private::Conversation,
+    relay::FileSecret,
     sync::{GossipKey, MAX_GOSSIP, SEAL_LEN},
 };
 
@@ -26,6 +27,11 @@ impl MailboxKey {
     /// Returns the key of one room's items.
     pub fn of_room(&self, room: &RoomId) -> GossipKey {
         GossipKey::from_secret(&sha256(&[b"distchat/1/team-mailbox\0", &self.0, &room.0]))
+    }
+
+    /// Returns the secret of the file that the message `line` shares in one of the team's rooms.
+    pub fn of_file(&self, room: &RoomId, line: Key) -> FileSecret {
+        FileSecret(sha256(&[b"distchat/1/team-file\0", &self.0, &room.0, &line.to_bytes()]))
     }
 }
 
