@@ -50,8 +50,13 @@ pub struct Limits {
     pub stored: u64,
     /// How many bytes the mailbox holds for one tag.
     pub stored_per_tag: u64,
-    /// For how long the mailbox keeps an item.
+    /// For how long it keeps an item or a file.
     pub keep: Duration,
+    /// The size of the largest file that it keeps, in bytes. With 0, it keeps none.
+    pub file: u64,
+    /// How many bytes of files it holds beside the mailbox. With `None`, files get what the mailbox leaves of
+    /// [`Limits::stored`]. The oldest files make room.
+    pub stored_files: Option<u64>,
 }
 
 impl Default for Limits {
@@ -64,6 +69,8 @@ impl Default for Limits {
             stored: 4_000_000_000,
             stored_per_tag: 500_000_000,
             keep: Duration::from_secs(30 * 24 * 3600),
+            file: 25_000_000,
+            stored_files: None,
         }
     }
 }
@@ -85,6 +92,9 @@ impl Limits {
             return invalid(
                 "a limit of the mailbox is in bytes, and must be 0 or at least 10 kB: give a unit, as in 4G",
             );
+        }
+        if too_small.contains(&self.file) || self.stored_files.is_some_and(|bytes| too_small.contains(&bytes)) {
+            return invalid("a limit of files is in bytes, and must be 0 or at least 10 kB: give a unit, as in 25M");
         }
         if self.keep.as_secs() == 0 {
             return invalid("items must be kept for at least a second");

@@ -1,7 +1,7 @@
 //! A relay, through which the members of private rooms reach each other across the internet.
 //!
 //! It is in no room, and can read nothing. It tells nodes which others have named the same tag, carries circuits between
-//! them until they connect directly by hole punching, and keeps sealed messages for those who are away. It serves only nodes
+//! them until they connect directly by hole punching, and keeps sealed messages and files for those who are away. It serves only nodes
 //! that show its *token*, a secret in its address.
 //!
 //! ```
@@ -25,6 +25,7 @@
 //! ```
 
 mod config;
+mod files;
 mod identity;
 mod mailbox;
 mod rendezvous;
@@ -47,7 +48,7 @@ use tokio::{sync::watch, task::spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 pub use self::config::{Config, DEFAULT_PORT, Limits, RelayError};
-use self::{config::Endpoints, identity::Identity, mailbox::Mailbox, server::Server};
+use self::{config::Endpoints, files::Files, identity::Identity, mailbox::Mailbox, server::Server};
 use crate::{net::Bandwidth, util::restart};
 
 /// How often a relay looks for a new token, and tells nodes of new items. Connected members do not wait for that,
@@ -92,6 +93,16 @@ pub struct Metrics {
     pub refused_tags: u64,
     /// The refusals by a quota of the mailbox, or by its disk.
     pub refused_deposits: u64,
+    /// The files that it holds, whole or in part.
+    pub stored_files: u64,
+    /// What they count for in [`Limits::stored_files`].
+    pub stored_file_bytes: u64,
+    /// The files that have become whole.
+    pub file_deposits: u64,
+    /// The files that were deleted before their time, to make room.
+    pub evicted_files: u64,
+    /// The requests for files that were refused, other than for lack of the token.
+    pub refused_files: u64,
 }
 
 /// What outlives a crash of the relay's task.
@@ -100,6 +111,7 @@ struct Shared {
     listen: Vec<SocketAddr>,
     identity: Identity,
     mailbox: Mailbox,
+    files: Files,
     address: watch::Sender<RelayAddress>,
     metrics: watch::Sender<Metrics>,
     bandwidth: Bandwidth,
@@ -115,10 +127,11 @@ impl Shared {
         let _lock = identity::lock(&config.directory)?;
         let identity = Identity::at(known, &host, port)?;
         let metrics = watch::Sender::default();
+        let files = Files::open(&config.directory, config.limits, metrics.clone());
         let mailbox = Mailbox::open(&config.directory, config.limits, metrics.clone())?;
         let address = watch::Sender::new(identity.address.clone());
         let bandwidth = Bandwidth::new(config.limits.bandwidth);
-        Ok(Self { config, listen, identity, mailbox, address, metrics, bandwidth, _lock })
+        Ok(Self { config, listen, identity, mailbox, files, address, metrics, bandwidth, _lock })
     }
 }
 
@@ -163,6 +176,7 @@ impl Relay {
             };
             restart::supervise("the relay", run).await;
             shared.mailbox.wait_until_idle().await;
+            shared.files.wait_until_idle().await;
             // The directory must be free by the time that the end is reported.
             drop(shared);
             drop(ended);

@@ -24,6 +24,7 @@ use tracing::warn;
 
 use super::{
     RelayError, Shared, TICK,
+    files::{FileStore, max_file},
     mailbox::Items,
     rendezvous::{Connection, Rendezvous},
     swarm::{self, ProtocolsEvent, RelaySwarm},
@@ -33,16 +34,18 @@ use crate::{
         Teardown,
         relay::{
             LONGEST_WAIT,
-            wire::{Refusal, Request, Response},
+            wire::{FileRequest, Refusal, Request, Response},
         },
         tcp,
     },
     util::time::ticker,
 };
 
-/// How many requests may wait for the disk.
+/// How many requests for mail may wait for the disk.
 const MAX_DISK_JOBS: usize = 1024;
-/// How often expired items are deleted. The same trouble is logged only once in this time.
+/// The same for files. Each request may hold a part in memory.
+const MAX_FILE_JOBS: usize = 512;
+/// How often expired items and files are deleted. The same trouble is logged only once in this time.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 
 type Channel = ResponseChannel<Response>;
@@ -50,7 +53,9 @@ type Channel = ResponseChannel<Response>;
 /// The result of work on the disk.
 enum DiskResult {
     Mail { channel: Channel, tag: Tag, result: Result<Response, String> },
+    File { channel: Channel, tag: Tag, is_deposit: bool, result: Result<Response, String> },
     Expired(Result<(), String>),
+    FilesCleaned(Result<(), String>),
     Address(Result<RelayAddress, String>),
 }
 
@@ -67,6 +72,10 @@ pub(super) struct Server {
     /// The number of circuits from one node to another. It keeps the metrics right if libp2p reports an end twice.
     circuits: BTreeMap<(PeerId, PeerId), u64>,
     disk_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
+    file_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
+    /// Whether files may have expired, or may hold space that new mail needs.
+    files_need_cleaning: bool,
+    is_cleaning_files: bool,
     /// What was logged in this [`CLEANUP_INTERVAL`].
     logged: BTreeSet<String>,
 }
@@ -120,6 +129,9 @@ impl Server {
             waiting: BTreeMap::new(),
             circuits: BTreeMap::new(),
             disk_jobs: FuturesUnordered::new(),
+            file_jobs: FuturesUnordered::new(),
+            files_need_cleaning: false,
+            is_cleaning_files: false,
             logged: BTreeSet::new(),
         })
     }
@@ -132,6 +144,7 @@ impl Server {
             tokio::select! {
                 event = self.swarm.select_next_some() => self.on_event(event),
                 Some(done) = self.disk_jobs.next() => self.on_disk_result(done),
+                Some(done) = self.file_jobs.next() => self.on_disk_result(done),
                 _ = tick.tick() => self.on_tick(Instant::now()),
             }
         }
@@ -141,6 +154,13 @@ impl Server {
         let mailbox = self.shared.mailbox.clone();
         let expiring = sleep(pause).then(|()| mailbox.with(Items::expire));
         self.disk_jobs.push(expiring.map(DiskResult::Expired).boxed());
+    }
+
+    fn clean_files(&mut self) {
+        self.files_need_cleaning = false;
+        self.is_cleaning_files = true;
+        let cleaning = self.shared.files.clone().with(FileStore::clean);
+        self.file_jobs.push(cleaning.map(DiskResult::FilesCleaned).boxed());
     }
 
     /// Reads the saved address after a tick, since another process may replace its token.
@@ -161,6 +181,7 @@ impl Server {
                 if response == Response::Deposited {
                     self.rendezvous.deposited(tag);
                     self.shared.metrics.send_modify(|metrics| metrics.deposits += 1);
+                    self.files_need_cleaning = true;
                 }
                 self.respond(channel, response);
             }
@@ -168,7 +189,24 @@ impl Server {
                 self.log_once(format!("the mailbox fails: {error}"));
                 self.respond(channel, Response::Refused(Refusal::Disk));
             }
+            DiskResult::File { channel, tag, is_deposit, result: Ok(response) } => {
+                if is_deposit && matches!(response, Response::Stored { whole: true, .. }) {
+                    self.rendezvous.deposited(tag);
+                }
+                self.respond_for_file(channel, response);
+            }
+            DiskResult::File { channel, result: Err(error), .. } => {
+                self.log_once(error);
+                self.respond_for_file(channel, Response::Refused(Refusal::Disk));
+            }
+            DiskResult::FilesCleaned(result) => {
+                self.is_cleaning_files = false;
+                if let Err(error) = result {
+                    self.log_once(error);
+                }
+            }
             DiskResult::Expired(result) => {
+                self.files_need_cleaning = true;
                 self.logged.clear();
                 if let Err(error) = result {
                     self.log_once(format!("expired items cannot be deleted: {error}"));
@@ -191,6 +229,9 @@ impl Server {
     }
 
     fn on_tick(&mut self, now: Instant) {
+        if self.files_need_cleaning && !self.is_cleaning_files {
+            self.clean_files();
+        }
         self.disconnect(self.rendezvous.overdue(now));
         let mut due = Vec::new();
         for (peer, (since, _)) in &self.waiting {
@@ -311,6 +352,7 @@ impl Server {
                     self.send_news(&peer);
                 }
             }
+            Request::File { tag, size, request } => self.on_file_request(tag, size, request, channel),
             _ if self.disk_jobs.len() >= MAX_DISK_JOBS => self.respond(channel, Response::Refused(Refusal::Disk)),
             Request::Deposit { tag, keep, item } => {
                 let work = mailbox.with(move |items, now_ms| items.deposit(now_ms, tag, keep, &item));
@@ -321,6 +363,15 @@ impl Server {
                 self.disk_jobs.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
             }
         }
+    }
+
+    fn on_file_request(&mut self, tag: Tag, size: u64, request: FileRequest, channel: Channel) {
+        if self.file_jobs.len() >= MAX_FILE_JOBS {
+            return self.respond_for_file(channel, Response::Refused(Refusal::Busy));
+        }
+        let is_deposit = matches!(request, FileRequest::Deposit { .. });
+        let work = self.shared.files.clone().with(move |store, now_secs| store.answer(now_secs, tag, size, request));
+        self.file_jobs.push(work.map(move |result| DiskResult::File { channel, tag, is_deposit, result }).boxed());
     }
 
     fn on_hello(&mut self, peer: PeerId, token: Token, tags: &[Tag], port: Option<u16>) -> Response {
@@ -338,7 +389,8 @@ impl Server {
         self.rendezvous.welcome(Instant::now(), peer, tags, port);
         self.served.send_if_modified(|served| served.insert(peer));
         self.note_change(&peer);
-        Response::Welcome { mailbox: self.shared.mailbox.id }
+        let keep = u32::try_from(limits.keep.as_secs()).unwrap_or(u32::MAX);
+        Response::Welcome { mailbox: self.shared.mailbox.id, keep: Some(keep), max_file: max_file(&limits) }
     }
 
     fn send_news(&mut self, peer: &PeerId) {
@@ -353,6 +405,19 @@ impl Server {
         if let Response::Refused(refusal) = response {
             self.count_refusal(refusal);
         }
+        self.send_response(channel, response);
+    }
+
+    /// Counts refusals apart from those of mail, whatever their reason.
+    fn respond_for_file(&mut self, channel: Channel, response: Response) {
+        if let Response::Refused(refusal) = response {
+            self.shared.metrics.send_modify(|metrics| metrics.refused_files += 1);
+            self.log_once(format!("the relay refuses a file: {refusal}"));
+        }
+        self.send_response(channel, response);
+    }
+
+    fn send_response(&mut self, channel: Channel, response: Response) {
         // This fails if the node has gone. It then begins anew.
         let _ = self.swarm.behaviour_mut().requests.send_response(channel, response);
     }
@@ -364,6 +429,7 @@ impl Server {
             Refusal::Circuits => metrics.refused_circuits += 1,
             Refusal::Tags => metrics.refused_tags += 1,
             Refusal::Stored | Refusal::StoredPerTag | Refusal::Disk => metrics.refused_deposits += 1,
+            Refusal::FileSize | Refusal::Part | Refusal::Busy => metrics.refused_files += 1,
         });
         self.log_once(match refusal {
             Refusal::Token => "the relay refuses a node that lacks the current token".to_owned(),

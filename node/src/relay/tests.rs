@@ -23,7 +23,7 @@ use crate::{
         IDLE,
         relay::{
             Requests, multiaddr, peer_id, requests,
-            wire::{Item, Refusal, Request, Response},
+            wire::{FileRequest, Item, Refusal, Request, Response},
         },
     },
 };
@@ -89,7 +89,8 @@ async fn stranger_gets_no_mail_no_peers_and_no_circuit() {
     let tag = Tag([1; 32]);
     let hello = Request::Hello { token: Token([0; 15]), tags: List::cut(vec![tag]), port: None };
     let deposit = Request::Deposit { tag, keep: None, item: Item::default() };
-    for request in [hello, Request::Wait, Request::Fetch { tag, after: 0 }, deposit] {
+    let file = Request::File { tag, size: 1, request: FileRequest::Status };
+    for request in [hello, Request::Wait, Request::Fetch { tag, after: 0 }, deposit, file] {
         stranger.behaviour_mut().requests.send_request(&id, request);
         let response = next(&mut stranger, |event| match event {
             SwarmEvent::Behaviour(PlainEvent::Requests(Event::Message { message, .. })) => Some(message),
@@ -103,8 +104,31 @@ async fn stranger_gets_no_mail_no_peers_and_no_circuit() {
     stranger.dial(circuit.with(Protocol::P2p(node.peer_id()))).unwrap();
     wait_for(&mut stranger, |event| matches!(event, SwarmEvent::OutgoingConnectionError { .. })).await;
     let mut metrics = relay.metrics.clone();
-    let counted = metrics.wait_for(|metrics| (metrics.refused_token, metrics.nodes) == (6, 1));
+    let counted = metrics.wait_for(|metrics| (metrics.refused_token, metrics.nodes) == (7, 1));
     assert!(tokio::time::timeout(Duration::from_secs(60), counted).await.is_ok());
+    tokio::join!(node.shutdown(), relay.shutdown());
+}
+
+#[tokio::test]
+async fn mail_is_deposited_while_files_fail_and_hang() {
+    let directory = tempfile::tempdir().unwrap();
+    let public = Some("127.0.0.1".into());
+    let listen = vec!["127.0.0.1:0".parse().unwrap()];
+    let newer = rusqlite::Connection::open(directory.path().join("files.db")).unwrap();
+    newer.execute_batch("PRAGMA user_version = 1000").unwrap();
+    drop(newer);
+    let shared = Arc::new(Shared::open(Config { public, listen, ..Config::new(directory.path().into()) }).unwrap());
+    let server = Box::new(Server::new(Arc::clone(&shared)).unwrap());
+    shared.identity.save(directory.path()).unwrap();
+    let (release, released) = tokio::sync::oneshot::channel::<()>();
+    let hanging = shared.files.clone().with(move |_, _| released.blocking_recv().map_err(|error| error.to_string()));
+    let hanging = tokio::spawn(hanging);
+    let relay = Relay::spawn(shared, server);
+
+    let node = member(relay.address()).await;
+    assert!(node.exchange_mail().await[0].is_deposited);
+    release.send(()).unwrap();
+    hanging.await.unwrap().unwrap();
     tokio::join!(node.shutdown(), relay.shutdown());
 }
 

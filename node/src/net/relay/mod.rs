@@ -40,7 +40,8 @@ pub(crate) const MAX_FILE_REQUESTS: usize = 32;
 /// How many requests may be open on a link. Files leave room for all others.
 const MAX_REQUESTS: usize = MAX_FILE_REQUESTS + 32;
 
-pub(crate) type Requests = request_response::Behaviour<ShortFrames<wire::Request, wire::Response, { wire::MAX_FRAME }>>;
+pub(crate) type Requests =
+    request_response::Behaviour<ShortFrames<wire::Request, wire::Response, { wire::MAX_FRAME }, { wire::MAX_REQUEST }>>;
 
 pub(crate) fn requests(support: ProtocolSupport) -> Requests {
     let config = request_response::Config::default().with_request_timeout(2 * LONGEST_WAIT);

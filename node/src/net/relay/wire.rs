@@ -22,6 +22,8 @@ pub(crate) const PAGE_ITEMS: usize = 1024;
 pub(crate) const PAGE_BYTES: usize = 256 * 1024;
 /// A full page, with a few bytes of CBOR around each item.
 pub(crate) const MAX_FRAME: usize = PAGE_BYTES + 8 * PAGE_ITEMS;
+/// An item or a part, with the CBOR around it. A stranger can make a relay hold this much for each open request.
+pub(crate) const MAX_REQUEST: usize = 66 * 1024;
 /// How many bytes of a file are in each part but the last, before sealing.
 pub(crate) const PART_LEN: usize = 64 * 1024;
 
@@ -77,7 +79,7 @@ pub(crate) enum Request {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum FileRequest {
-    /// Is answered by [`Response::Stored`].
+    /// Is answered by [`Response::Stored`]. If the relay lacks the file and would not take it, this is refused like a deposit.
     Status,
     /// Is answered by [`Response::Stored`]. `part` has [`part_len`] + [`SEAL_LEN`] bytes. A part that is there already stays as it
     /// is. `keep` is as for an item, and counts from the first part that arrives.

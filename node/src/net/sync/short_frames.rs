@@ -9,17 +9,17 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use super::codec::{decode, encode, expect_end, read_length};
 
-/// Reads and writes requests `Q` and responses `A` of at most `MAX` bytes.
+/// Reads and writes requests `Q` and responses `A` of at most `MAX` bytes. Requests may have a lower limit.
 #[derive(Debug)]
-pub(crate) struct ShortFrames<Q, A, const MAX: usize>(PhantomData<fn(Q) -> A>);
+pub(crate) struct ShortFrames<Q, A, const MAX: usize, const MAX_REQUEST: usize = MAX>(PhantomData<fn(Q) -> A>);
 
-impl<Q, A, const MAX: usize> Default for ShortFrames<Q, A, MAX> {
+impl<Q, A, const MAX: usize, const MAX_REQUEST: usize> Default for ShortFrames<Q, A, MAX, MAX_REQUEST> {
     fn default() -> Self {
         Self(PhantomData)
     }
 }
 
-impl<Q, A, const MAX: usize> Clone for ShortFrames<Q, A, MAX> {
+impl<Q, A, const MAX: usize, const MAX_REQUEST: usize> Clone for ShortFrames<Q, A, MAX, MAX_REQUEST> {
     fn clone(&self) -> Self {
         Self::default()
     }
@@ -31,7 +31,7 @@ async fn read<T: DeserializeOwned, S: AsyncRead + Unpin>(io: &mut S, max: usize)
     Ok(decode(bytes.as_slice())?)
 }
 
-impl<Q, A, const MAX: usize> request_response::Codec for ShortFrames<Q, A, MAX>
+impl<Q, A, const MAX: usize, const MAX_REQUEST: usize> request_response::Codec for ShortFrames<Q, A, MAX, MAX_REQUEST>
 where
     Q: Serialize + DeserializeOwned + Send,
     A: Serialize + DeserializeOwned + Send,
@@ -44,7 +44,7 @@ where
     where
         T: AsyncRead + Unpin + Send,
     {
-        let request = read(io, MAX).await?;
+        let request = read(io, MAX_REQUEST).await?;
         expect_end(io).await?;
         Ok(request)
     }

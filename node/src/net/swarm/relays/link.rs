@@ -30,7 +30,7 @@ use libp2p::{
     swarm::{ConnectionId, DialError},
 };
 
-use super::dial;
+use super::{dial, file_queue::FileQueue};
 use crate::{
     model::private::relay::{CLOCK_TOLERANCE_MS, Nat, RelayState, clock_warning},
     net::{
@@ -78,6 +78,7 @@ pub(super) struct RelayLink {
     relay: PeerId,
     wanted: WantedLink,
     pub(super) status: LinkStatus,
+    pub(super) files: FileQueue,
     stage: LinkStage,
     pause: Duration,
     /// The failure that the user was told of last.
@@ -193,6 +194,7 @@ impl RelayLink {
             relay,
             wanted: WantedLink::default(),
             status: LinkStatus::default(),
+            files: FileQueue::default(),
             stage: LinkStage::Waiting(Instant::now()),
             pause: FIRST_PAUSE,
             warned: None,
@@ -561,6 +563,8 @@ impl RelayLink {
         // The other fields describe the connection, and are cleared.
         let LinkStatus { addresses, state, problem, .. } = std::mem::take(&mut self.status);
         self.status = LinkStatus { addresses, state, problem, ..LinkStatus::default() };
+        // Their callers learn that the waiting requests have failed.
+        self.files = FileQueue::default();
         let previous = std::mem::replace(&mut self.stage, LinkStage::Waiting(Instant::now() + pause));
         if let LinkStage::Dialled(_) = previous {
             // This also gives up dials. It fails if there was no connection.

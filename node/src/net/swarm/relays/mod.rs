@@ -5,6 +5,7 @@
 
 mod circuits;
 pub(super) mod far;
+mod file_queue;
 mod link;
 
 use std::{
@@ -27,6 +28,7 @@ use tracing::debug;
 
 use self::{
     circuits::Circuits,
+    file_queue::QueuedRequest,
     link::{LinkIo, LinkNews, NO_PAUSE, RelayLink, Resolved},
 };
 use super::{
@@ -184,10 +186,24 @@ impl NetworkTask {
         }
     }
 
-    /// If the relay does not serve this node, `reply` is dropped, which tells the caller.
+    /// If the relay does not serve this node or such a request, `reply` is dropped, which tells the caller.
     pub(super) fn ask_relay(&mut self, relay: PeerId, request: Request, reply: oneshot::Sender<Response>) {
-        if self.relays.links.get(&relay).is_some_and(RelayLink::is_served) {
+        let Some(link) = self.relays.links.get_mut(&relay).filter(|link| link.is_served()) else { return };
+        let is_for_file = matches!(request, Request::File { .. });
+        if !is_for_file {
             let id = self.swarm.behaviour_mut().link.requests.send_request(&relay, request);
+            self.relays.mail.insert(id, reply);
+        } else if link.status.max_file.is_some() {
+            link.files.push(QueuedRequest { request, reply });
+            self.send_file_requests(relay);
+        }
+    }
+
+    fn send_file_requests(&mut self, relay: PeerId) {
+        let Some(link) = self.relays.links.get_mut(&relay) else { return };
+        while let Some(QueuedRequest { request, reply }) = link.files.pop() {
+            let id = self.swarm.behaviour_mut().link.requests.send_request(&relay, request);
+            link.files.note_sent(id);
             self.relays.mail.insert(id, reply);
         }
     }
@@ -260,6 +276,10 @@ impl NetworkTask {
                 // This fails if the caller no longer waits.
                 let _ = reply.send(response);
             }
+            if let Some(link) = self.relays.links.get_mut(&relay) {
+                link.files.note_ended(id);
+            }
+            self.send_file_requests(relay);
             return;
         }
         let heard = self.with_link(&relay, |link, io| link.on_response(io, id, response));

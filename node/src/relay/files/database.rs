@@ -1,0 +1,232 @@
+//! The sealed parts of files, in SQLite.
+//!
+//! The invariant: a whole file is on disk. Only the commit that completes a file waits for the disk. That covers the earlier
+//! commits, because they precede it in the write-ahead log.
+
+use std::{fs::OpenOptions, io, path::Path};
+
+use distchat_crdt::{relay::Tag, sync::SEAL_LEN};
+use rusqlite::{Connection, ErrorCode, OptionalExtension, params};
+use thiserror::Error;
+
+use crate::{
+    net::relay::wire::{Part, part_count},
+    util::{durable, private},
+};
+
+/// What a part counts for beside its bytes: its row and its entry in the index.
+const PART_OVERHEAD: u64 = 128;
+const VERSION: i64 = 1;
+/// SQLite's `user_version` of a database without a schema.
+const NEW_DATABASE: i64 = 0;
+/// How many pages one commit gives back to the file system. This bounds the write-ahead log.
+const SHRINK_PAGES: u64 = 1024;
+
+/// With these settings, deleting a file writes next to nothing, and new parts reuse its pages.
+const SETTINGS: &str = "
+PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA fullfsync = ON; PRAGMA secure_delete = FAST;";
+/// - `total` has one row: the number of files, and the number and bytes of their parts. The triggers keep it up to date.
+/// - `file` has the files, oldest first. `expires` is in seconds since 1970, and `parts` is as in [`StoredFile`].
+const SCHEMA: &str = "
+BEGIN;
+CREATE TABLE total AS SELECT 0 AS files, 0 AS parts, 0 AS bytes;
+CREATE TABLE file (
+    id INTEGER PRIMARY KEY, tag BLOB NOT NULL, size INTEGER NOT NULL, expires INTEGER NOT NULL, parts INTEGER NOT NULL,
+    UNIQUE (tag, size)
+);
+CREATE INDEX file_expiry ON file (expires);
+CREATE TABLE part (file INTEGER NOT NULL, number INTEGER NOT NULL, sealed BLOB NOT NULL, UNIQUE (file, number));
+CREATE TRIGGER file_added AFTER INSERT ON file BEGIN
+    UPDATE total SET files = files + 1;
+END;
+CREATE TRIGGER part_added AFTER INSERT ON part BEGIN
+    UPDATE total SET parts = parts + 1, bytes = bytes + length(NEW.sealed);
+END;
+CREATE TRIGGER file_removed AFTER DELETE ON file BEGIN
+    UPDATE total SET files = files - 1,
+        parts = parts - (SELECT count(*) FROM part WHERE file = OLD.id),
+        bytes = bytes - (SELECT coalesce(sum(length(sealed)), 0) FROM part WHERE file = OLD.id);
+    DELETE FROM part WHERE file = OLD.id;
+END;
+PRAGMA user_version = 1;
+COMMIT;";
+
+#[derive(Debug, Error)]
+pub(super) enum DatabaseError {
+    #[error(transparent)]
+    Sqlite(#[from] rusqlite::Error),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("a newer release has written it")]
+    Newer,
+}
+
+impl DatabaseError {
+    /// Whether only deleting the database helps. On a full disk, SQLite cannot even delete a row.
+    pub(super) fn needs_reset(&self) -> bool {
+        let Self::Sqlite(error) = self else { return false };
+        let code = error.sqlite_error_code();
+        matches!(code, Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::DiskFull))
+    }
+}
+
+/// How nodes name a file.
+#[derive(Clone, Copy)]
+pub(super) struct FileName {
+    pub(super) tag: Tag,
+    pub(super) size: u64,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct StoredFile {
+    id: i64,
+    size: u64,
+    /// How many parts are there before the first gap.
+    pub(super) parts: u64,
+}
+
+impl StoredFile {
+    pub(super) fn is_whole(&self) -> bool {
+        self.parts == part_count(self.size)
+    }
+}
+
+/// What a file counts for beside its size.
+pub(super) fn overhead(size: u64) -> u64 {
+    part_count(size) * (SEAL_LEN as u64 + PART_OVERHEAD)
+}
+
+/// What a part counts for.
+pub(super) fn part_cost(part: &[u8]) -> u64 {
+    part.len() as u64 + PART_OVERHEAD
+}
+
+pub(super) struct Database {
+    conn: Connection,
+}
+
+impl Database {
+    pub(super) fn open(path: &Path) -> Result<Self, DatabaseError> {
+        // Create the file before SQLite does, so that only this user can read it.
+        private::open(OpenOptions::new().write(true).create(true).truncate(false), path)?;
+        let conn = Connection::open(path)?;
+        let version: i64 = conn.pragma_query_value(None, "user_version", |row| row.get(0))?;
+        match version {
+            NEW_DATABASE => conn.execute_batch(&[SETTINGS, SCHEMA].concat())?,
+            VERSION => conn.execute_batch(SETTINGS)?,
+            _ => return Err(DatabaseError::Newer),
+        }
+        let database = Self { conn };
+        // The last run may have been killed while it waited for the disk.
+        database.empty_log()?;
+        Ok(database)
+    }
+
+    /// Deletes a database that is not open.
+    pub(super) fn delete(path: &Path) -> io::Result<()> {
+        for extension in ["db", "db-wal", "db-shm"] {
+            durable::remove(&path.with_extension(extension))?;
+        }
+        Ok(())
+    }
+
+    fn empty_log(&self) -> rusqlite::Result<()> {
+        self.conn.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")
+    }
+
+    /// Says whether the following commits wait for the disk.
+    fn set_durable(&self, is_durable: bool) -> rusqlite::Result<()> {
+        self.conn.execute_batch(if is_durable { "PRAGMA synchronous = FULL" } else { "PRAGMA synchronous = NORMAL" })
+    }
+
+    fn number(&self, query: &str) -> rusqlite::Result<u64> {
+        let number: i64 = self.conn.prepare_cached(query)?.query_row([], |row| row.get(0))?;
+        Ok(number.try_into().unwrap_or(0))
+    }
+
+    pub(super) fn file_count(&self) -> rusqlite::Result<u64> {
+        self.number("SELECT files FROM total")
+    }
+
+    /// What all parts count for.
+    pub(super) fn used_bytes(&self) -> rusqlite::Result<u64> {
+        Ok(self.number("SELECT bytes FROM total")? + self.number("SELECT parts FROM total")? * PART_OVERHEAD)
+    }
+
+    /// The space of deleted files that [`Self::shrink`] has yet to give back.
+    pub(super) fn spare_bytes(&self) -> rusqlite::Result<u64> {
+        Ok(self.number("PRAGMA freelist_count")? * self.number("PRAGMA page_size")?)
+    }
+
+    /// Looks for a file that has not expired.
+    pub(super) fn find(&self, now_secs: u64, name: FileName) -> rusqlite::Result<Option<StoredFile>> {
+        let query = "SELECT id, parts FROM file WHERE tag = ? AND size = ? AND expires > ?";
+        let mut statement = self.conn.prepare_cached(query)?;
+        let found = statement.query_row(params![name.tag.0, name.size.cast_signed(), now_secs.cast_signed()], |row| {
+            let parts: i64 = row.get(1)?;
+            Ok(StoredFile { id: row.get(0)?, size: name.size, parts: parts.cast_unsigned() })
+        });
+        found.optional()
+    }
+
+    /// Adds a file without parts.
+    pub(super) fn add_file(&self, name: FileName, expires_secs: u64) -> rusqlite::Result<StoredFile> {
+        self.set_durable(false)?;
+        let mut statement = self.conn.prepare_cached("INSERT INTO file VALUES (NULL, ?, ?, ?, 0)")?;
+        let id = statement.insert(params![name.tag.0, name.size.cast_signed(), expires_secs.cast_signed()])?;
+        Ok(StoredFile { id, size: name.size, parts: 0 })
+    }
+
+    pub(super) fn has_part(&self, file: StoredFile, number: u64) -> rusqlite::Result<bool> {
+        let mut statement = self.conn.prepare_cached("SELECT 1 FROM part WHERE file = ? AND number = ?")?;
+        statement.exists([file.id, number.cast_signed()])
+    }
+
+    pub(super) fn part(&self, file: StoredFile, number: u64) -> rusqlite::Result<Option<Part>> {
+        let mut statement = self.conn.prepare_cached("SELECT sealed FROM part WHERE file = ? AND number = ?")?;
+        let sealed: Option<Vec<u8>> =
+            statement.query_row([file.id, number.cast_signed()], |row| row.get(0)).optional()?;
+        Ok(sealed.map(Part::cut))
+    }
+
+    /// Adds a part that the file lacks. Returns the file as it is then.
+    pub(super) fn add_part(&self, mut file: StoredFile, number: u64, part: &[u8]) -> rusqlite::Result<StoredFile> {
+        while file.parts == number || self.has_part(file, file.parts)? {
+            file.parts += 1;
+        }
+        self.set_durable(file.is_whole())?;
+        let mut insert = self.conn.prepare_cached("INSERT INTO part VALUES (?, ?, ?)")?;
+        let mut update = self.conn.prepare_cached("UPDATE file SET parts = ? WHERE id = ?")?;
+        let transaction = self.conn.unchecked_transaction()?;
+        insert.execute(params![file.id, number.cast_signed(), part])?;
+        update.execute([file.parts.cast_signed(), file.id])?;
+        transaction.commit()?;
+        Ok(file)
+    }
+
+    /// Deletes the oldest file other than `spared`. Returns false if there is none.
+    pub(super) fn remove_oldest(&self, spared: Option<StoredFile>) -> rusqlite::Result<bool> {
+        let query = "DELETE FROM file WHERE id = (SELECT id FROM file WHERE id IS NOT ? ORDER BY id LIMIT 1)";
+        let removed = self.conn.prepare_cached(query)?.execute([spared.map(|file| file.id)])?;
+        Ok(removed > 0)
+    }
+
+    /// Returns whether any file had expired.
+    pub(super) fn remove_expired(&self, now_secs: u64) -> rusqlite::Result<bool> {
+        let removed =
+            self.conn.prepare_cached("DELETE FROM file WHERE expires <= ?")?.execute([now_secs.cast_signed()])?;
+        Ok(removed > 0)
+    }
+
+    /// Gives the space of deleted files back, so that neither the database nor its log has their bytes.
+    pub(super) fn shrink(&self) -> rusqlite::Result<()> {
+        let steps = self.number("PRAGMA freelist_count")?.div_ceil(SHRINK_PAGES);
+        for _ in 0..steps {
+            let mut statement = self.conn.prepare(&format!("PRAGMA incremental_vacuum({SHRINK_PAGES})"))?;
+            // Each row frees one page.
+            let mut rows = statement.query([])?;
+            while rows.next()?.is_some() {}
+        }
+        self.empty_log()
+    }
+}
