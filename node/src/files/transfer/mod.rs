@@ -239,3 +239,6 @@ fn store(copy: &FileCopy, range: &Range<u64>, secret: &FileSecret, sealed: &[u8]
     let encoded = secret.open(sealed).ok_or(FileError::WrongBytes)?;
     copy.store(range, &encoded)
 }
+
+#[cfg(test)]
+mod tests;

@@ -20,7 +20,9 @@ use crate::{
 
 /// A part may wait in queues and for the relay's disk for this long, plus a round trip. While TCP's own window grows, a part often
 /// takes that second round trip.
-const QUEUEING: Duration = Duration::from_millis(50);
+const QUEUEING: Duration = Duration::from_millis(30);
+/// A single part leaves the link idle for a round trip. So there are at least two, unless a part takes this many round trips.
+const SLOW_PART_TRIPS: u32 = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Direction {
@@ -109,7 +111,9 @@ impl WindowSize {
         let target_latency = self.round_trip + queueing;
         let gain = if has_queue { target_latency.div_duration_f64(latency) - 1. } else { 1. };
         let weight = bytes as f64 / PART_LEN as f64;
-        self.parts = (self.parts + gain * weight).clamp(1., MAX_FILE_REQUESTS as f64);
+        let is_slow = latency >= self.round_trip * SLOW_PART_TRIPS;
+        let min_parts = if is_slow { 1. } else { 2. };
+        self.parts = (self.parts + gain * weight).clamp(min_parts, MAX_FILE_REQUESTS as f64);
     }
 }
 
@@ -149,7 +153,7 @@ mod tests {
     #[test]
     fn parts_fill_the_link_and_keep_its_queue_short() {
         for (megabits, round_trip, max_delay) in
-            [(1., 0.05, 0.6), (10., 0.05, 0.2), (100., 0.05, 0.15), (100., 0.001, 0.1), (5., 0.3, 0.6)]
+            [(1., 0.05, 0.6), (5., 0.05, 0.25), (100., 0.05, 0.15), (100., 0.001, 0.1), (5., 0.3, 0.6)]
         {
             let (used, delay) = simulate(megabits, round_trip);
             assert!(used > 0.88, "{megabits} Mbit/s, {round_trip} s: {used}");
