@@ -45,11 +45,12 @@
 //! | `relay-accept` | from accepting an invitation to the first screen, at 50 ms to the relay |
 //! | `relay-message` | a message over a circuit, against plain TCP through the relay's host |
 //! | `relay-file` | 100 MB at 100 Mbit/s and 50 ms, punched and relayed, against raw TCP |
+//! | `relay-files` | 25 MB left at the relay and fetched, against raw TCP; the relay's memory; a message meanwhile |
 //! | `relay-idle` | the relay's memory and CPU with 200 idle nodes, and with none |
 //! | `relay-team` | how soon a team of 100 is connected by circuits alone, and what that costs the relay |
 //! | `relay-roam` | how soon a laptop is back after it has changed networks |
 //!
-//! `headlines` stands for the rows and sizes of the README, and `relay` for the last six rows. Those from `delivery` on
+//! `headlines` stands for the rows and sizes of the README, and `relay` for the last seven rows. Those from `delivery` on
 //! need root, for network namespaces. `--round-trip` and `relay` need the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]

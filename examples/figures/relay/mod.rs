@@ -3,6 +3,7 @@
 //! A *site* is a LAN behind a NAT. A *punch* replaces a circuit with a direct connection through both NATs.
 
 mod chat;
+mod deposit;
 mod file;
 mod idle;
 mod raw;
@@ -13,8 +14,8 @@ use anyhow::{Error, Result, bail};
 use distchat_tests::{Chat, Internet, Relay, binary, skip};
 
 /// The rows that `relay` stands for.
-pub(crate) const ROWS: [&str; 6] =
-    ["relay-accept", "relay-message", "relay-file", "relay-idle", "relay-team", "relay-roam"];
+pub(crate) const ROWS: [&str; 7] =
+    ["relay-accept", "relay-message", "relay-file", "relay-files", "relay-idle", "relay-team", "relay-roam"];
 
 /// The one slow link of each network.
 const KILOBITS: u64 = 100_000;
@@ -28,6 +29,7 @@ pub(crate) fn run(row: &str, scratch: &Path) -> Result<()> {
         "relay-accept" => chat::accept(),
         "relay-message" => chat::message(),
         "relay-file" => file::run(scratch),
+        "relay-files" => deposit::run(scratch),
         "relay-idle" => idle::run(),
         "relay-team" => idle::team(),
         "relay-roam" => chat::roam(),
