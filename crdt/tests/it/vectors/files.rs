@@ -1,11 +1,13 @@
 //! The vectors of shared files. The node checks root and proof, since this crate has no BLAKE3.
 
 use distchat_crdt::{
-    FileRoot, RoomId,
+    FileRoot, Key, RoomId,
     file::{
         BLOCK, ContentId, Manifest,
         wire::{Request, Response},
     },
+    relay::FileSecret,
+    team::MailboxKey,
 };
 
 use super::Vector;
@@ -33,5 +35,20 @@ pub fn all() -> Vec<Vector> {
             .note("the first block and the last")
             .hex("held", &frame(Response::Held(vec![0..BLOCK, request.range])))
             .hex("other-size", &frame(Response::OtherSize(3))),
+        at_relay(),
     ]
+}
+
+fn at_relay() -> Vector {
+    let room = RoomId([5; 32]);
+    let line = Key::from_bytes(&[7; 40]);
+    let secret = FileSecret::of(&room, line);
+    let team_secret = MailboxKey([6; 32]).of_file(&room, line);
+    Vector::new("file-at-relay")
+.note("the room's id is 32 bytes 05, and the line's key 40 bytes 07; \"hello\" stands in for a range with its proof")
+.hex("tag", &secret.tag().0)
+.hex("part", &secret.seal(b"hello").unwrap())
+.note("in a team whose mailbox key is 32 bytes 06")
+.hex("team-tag", &team_secret.tag().0)
+.hex("team-part", &team_secret.seal(b"hello").unwrap())
 }
