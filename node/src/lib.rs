@@ -165,8 +165,8 @@ pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::team::{
-    JoinRefusal, OpenInvitation, OutdatedTeam, PrivateTeamRoom, Team, TeamChange, TeamError, TeamEvent, TeamEventKind,
-    TeamMember, TeamStanding, TwinRooms,
+    JoinProgress, JoinRefusal, OpenInvitation, OutdatedTeam, PrivateTeamRoom, Team, TeamChange, TeamError, TeamEvent,
+    TeamEventKind, TeamMember, TeamStanding, TwinRooms,
 };
 pub use model::text::address::addressed;
 pub use model::text::bot::{BotName, BotNameError};

@@ -1,6 +1,7 @@
 //! What a team leaves in a relay's mailbox: messages under a key of the roster, and the roster itself in *parcels*.
+//! A newcomer, who knows no member, leaves a claim there under a key of the invitation.
 
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 use super::{MAX_ENTRY, TeamId, entry::is_signed};
 use crate::{
@@ -18,6 +19,8 @@ const SLOT_LEN: usize = 32 + SEAL_LEN;
 /// For how many readers one item has space. Further readers get another item. Besides the content and the slots, an
 /// item has the sender's key (32 bytes), the number of slots (1), and the author with a signature (96).
 const READERS_PER_ITEM: usize = (MAX_GOSSIP - MAX_PARCEL - 32 - 1 - 96) / SLOT_LEN;
+/// The longest item with a claim. A reader tries a key for each invitation, and this spares it the long parcels.
+const MAX_CLAIM_ITEM: usize = 768;
 
 /// The secret from which the keys of a team's messages in a mailbox derive.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,6 +48,11 @@ fn signed_bytes(team: TeamId, content: &[u8]) -> Vec<u8> {
     [b"distchat/1/parcel\0".as_slice(), &team.0, content].concat()
 }
 
+fn sign(team: TeamId, signer: &dyn Signer, content: &[u8]) -> Vec<u8> {
+    let signature = signer.sign(&signed_bytes(team, content));
+    [&signer.author().0[..], &signature.0, content].concat()
+}
+
 /// Signs content, and returns the items in which only these readers find it. `None` if it exceeds [`MAX_PARCEL`].
 pub fn seal_parcel(
     team: TeamId,
@@ -56,10 +64,8 @@ pub fn seal_parcel(
     if content.len() > MAX_PARCEL {
         return None;
     }
-    let signature = signer.sign(&signed_bytes(team, content));
-    let plain = [&signer.author().0[..], &signature.0, content].concat();
     let key = sha256(&[b"distchat/1/parcel-key\0", &random]);
-    let sealed = GossipKey::from_secret(&key).seal(&plain)?;
+    let sealed = GossipKey::from_secret(&key).seal(&sign(team, signer, content))?;
 
     // The sender is not the author, but a key that is made for this parcel alone. So the nonce can be fixed.
     let sender = Keypair::from_seed(random).author();
@@ -77,6 +83,11 @@ pub fn open_parcel(team: TeamId, seed: &[u8; 32], reader: AuthorId, item: &[u8])
     let key = slots.chunks(SLOT_LEN).find_map(|slot| conversation.open(slot))?;
     let key: [u8; 32] = key.try_into().ok()?;
     let opened = GossipKey::from_secret(&key).open(sealed)?;
+    verify(team, &opened)
+}
+
+/// Returns the author and the content of what [`sign`] has made.
+fn verify(team: TeamId, opened: &[u8]) -> Option<(AuthorId, Vec<u8>)> {
     let (author, rest) = opened.split_first_chunk::<32>()?;
     let (signature, content) = rest.split_first_chunk::<64>()?;
     let author = AuthorId(*author);
@@ -84,4 +95,23 @@ pub fn open_parcel(team: TeamId, seed: &[u8; 32], reader: AuthorId, item: &[u8])
         return None;
     }
     Some((author, content.to_vec()))
+}
+
+fn claim_key(team: TeamId, invitation: AuthorId) -> GossipKey {
+    GossipKey::from_secret(&sha256(&[b"distchat/1/claim-key\0", &team.0, &invitation.0]))
+}
+
+/// Signs a newcomer's content, and seals it for all who know the invitation's public key. `None` if it is too long.
+pub fn seal_claim(team: TeamId, signer: &dyn Signer, invitation: AuthorId, content: &[u8]) -> Option<Vec<u8>> {
+    let item = claim_key(team, invitation).seal(&sign(team, signer, content))?;
+    (item.len() <= MAX_CLAIM_ITEM).then_some(item)
+}
+
+/// Returns the author and the content of an item, if [`seal_claim`] has made it for one of these invitations.
+pub fn open_claim(team: TeamId, invitations: &BTreeSet<AuthorId>, item: &[u8]) -> Option<(AuthorId, Vec<u8>)> {
+    if item.len() > MAX_CLAIM_ITEM {
+        return None;
+    }
+    let opened = invitations.iter().find_map(|invitation| claim_key(team, *invitation).open(item))?;
+    verify(team, &opened)
 }

@@ -16,7 +16,7 @@ use data_encoding::BASE32_NOPAD;
 pub use self::{
     entry::{Action, EarlierRoom, Entry, MAX_ENTRY, MAX_TIPS, Tip},
     invitation::{Claim, Invitation},
-    mail::{MAX_PARCEL, MailboxKey, open_parcel, seal_parcel},
+    mail::{MAX_PARCEL, MailboxKey, open_claim, open_parcel, seal_claim, seal_parcel},
     roster::{MAX_ENTRIES, Rejection, Roster},
     state::{Former, INVITATION_MS, Invite, Member, Role, Team, TeamRoom},
 };

@@ -100,9 +100,19 @@ pub(in crate::account) fn accept(step: &mut Step<'_>, invitation: &Invitation, n
         Some(known) if known.used_by.contains(me) => return Err(TeamError::Refused(JoinRefusal::Outdated)),
         _ => {}
     }
-    record.claim = Some(invitation.claim(*me, nick));
-    record.is_joining = true;
-    record.refusal = None;
+    let is_repeated =
+        record.is_joining && record.claim.as_ref().is_some_and(|claim| claim.invitation == invitation.key());
+    if !is_repeated {
+        record.claims.begin(step.context.now_ms);
+    }
+    if record.claims.is_deposited() {
+        // The user is looking for the answer to that claim, which may have come already.
+        record.claims.renew_now();
+    } else {
+        record.claim = Some(invitation.claim(*me, nick));
+        record.is_joining = true;
+        record.refusal = None;
+    }
     if let Some(relay) = &invitation.relay {
         record.mail.relay = Some(relay.clone());
     }

@@ -11,11 +11,11 @@ use std::{cmp::Reverse, collections::BTreeSet};
 use distchat_crdt::{
     AuthorId,
     relay::RelayAddress,
-    team::{EntryId, MailboxKey, TeamId},
+    team::{Claim, EntryId, MailboxKey, TeamId},
 };
 use serde::{Deserialize, Serialize};
 
-use super::{TeamRecord, commands, greetings};
+use super::{TeamRecord, claims, commands, greetings};
 use crate::{
     account::{DAY_MS, Step, planted::Bug},
     model::{
@@ -70,6 +70,11 @@ impl Mail {
         if now_ms < left_ms + RENEWAL_MS { Some(relay) } else { None }
     }
 
+    /// The mailbox may lack the roster.
+    pub(super) fn forget_deposit(&mut self) {
+        self.deposited = Default::default();
+    }
+
     /// The position after which to fetch. A mailbox with another id is read from its start.
     pub(crate) fn position(&self, mailbox: u64) -> u64 {
         let (known_mailbox, position) = self.cursor;
@@ -79,7 +84,7 @@ impl Mail {
 
 #[derive(Clone, Debug)]
 pub(crate) enum MailInput {
-    /// A mailbox has had these parcels for the user, up to a position.
+    /// A mailbox has had these parcels and claims for the user, up to a position.
     Fetched { mailbox: u64, position: u64, parcels: Vec<(AuthorId, Greeting)> },
     /// The relay has the roster with these heads.
     Deposited(BTreeSet<EntryId>),
@@ -89,17 +94,23 @@ pub(crate) enum MailInput {
     Parted,
     /// There are messages to deposit.
     NeedKey,
+    /// The relay has this claim of the user.
+    Claimed(Box<Claim>),
+    /// The mailbox is fetched to its end, so the claims from there can be judged.
+    Admit,
+    /// The relay has the refusals of the claims that `Admit` has left.
+    Refused,
 }
 
 pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Result<(), PrivateError> {
     let now_ms = step.context.now_ms;
-    let TeamRecord { mail, roster, .. } = step.account.teams.get_or_add(id);
+    let TeamRecord { mail, roster, claim, claims, .. } = step.account.teams.get_or_add(id);
     match input {
         MailInput::Fetched { mailbox, position, parcels } => {
             let (known_mailbox, _) = mail.cursor;
             if known_mailbox != mailbox {
-                // A new mailbox does not have the roster.
-                mail.deposited = Default::default();
+                mail.forget_deposit();
+                claims.note_new_mailbox();
             }
             mail.cursor = (mailbox, position);
             for (from, parcel) in parcels {
@@ -115,13 +126,31 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Resul
         }
         MailInput::Parted => mail.former = None,
         MailInput::NeedKey => commands::add_key(step, id)?,
+        MailInput::Claimed(deposited) => {
+            // The user may have accepted another invitation meanwhile.
+            let is_current = claim.as_ref() == Some(&*deposited);
+            if is_current {
+                claims.note_deposited(now_ms);
+            }
+        }
+        MailInput::Admit => claims::admit(step, id),
+        MailInput::Refused => claims.note_answered(),
     }
     Ok(())
 }
 
 fn take_parcel(step: &mut Step<'_>, id: TeamId, from: AuthorId, parcel: Greeting) {
-    let Greeting { heads, entries, removal, unaware, time_ms, .. } = parcel;
-    // Nobody joins or is refused by mail, and an old `unaware` must not pass for an admin's word that the user is a member.
+    let Greeting { heads, entries, removal, unaware, time_ms, claim, refusal, .. } = parcel;
+    if let Some(claim) = claim {
+        let me = step.account.me;
+        let record = step.account.teams.get_or_add(id);
+        match refusal {
+            Some(why) => claims::receive_refusal(record, me, from, &claim, why),
+            None => claims::receive(record, me, from, claim),
+        }
+        return;
+    }
+    // An old `unaware` must not pass for an admin's word that the user is a member.
     greetings::receive(step, id, from, Greeting { entries, removal, ..Greeting::default() });
 
     let record = step.account.teams.get_or_add(id);

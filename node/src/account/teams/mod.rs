@@ -8,6 +8,7 @@
 //! proof that they hold an invitation. Somebody is *out* if they have left or were removed.
 
 pub(crate) mod adding;
+pub(crate) mod claims;
 pub(crate) mod colleagues;
 pub(crate) mod commands;
 pub(crate) mod greetings;
@@ -27,7 +28,7 @@ use distchat_crdt::{
 };
 use serde::{Deserialize, Serialize};
 
-use self::{commands::TeamCommand, mail::Mail};
+use self::{claims::Claims, commands::TeamCommand, mail::Mail};
 use super::{Step, planted::Bug};
 use crate::model::{
     lookalike::look,
@@ -66,6 +67,8 @@ pub(crate) struct TeamRecord {
     /// The rooms whose history the user has deleted.
     forgotten: BTreeSet<Topic>,
     pub(crate) mail: Mail,
+    #[serde(default)]
+    claims: Claims,
 }
 
 /// A member's word that the user is out, which the roster here cannot show: the removed get no further entries.
@@ -116,6 +119,7 @@ impl TeamRecord {
             awaited: BTreeMap::new(),
             forgotten: BTreeSet::new(),
             mail: Mail::default(),
+            claims: Claims::default(),
         }
     }
 
@@ -249,6 +253,7 @@ impl TeamRecord {
             }
             self.mail.follow(&team.relay);
         }
+        claims::drop_joined(self);
     }
 
     fn merge(&mut self, entries: Vec<Entry>, me: AuthorId) {

@@ -11,7 +11,7 @@ use distchat_crdt::{
     team::{Action, Entry, Role},
 };
 
-use super::{TeamRecord, invitations};
+use super::{TeamRecord, claims, invitations};
 use crate::{
     account::{
         Account, DAY_MS, members,
@@ -58,6 +58,7 @@ impl Report<'_> {
         Team {
             name: record.alias.clone(),
             standing: record.standing(me),
+            join_progress: claims::progress(record, me, self.now_ms),
             is_inherited: record.is_inherited(me),
             role: record.role(me),
             members,

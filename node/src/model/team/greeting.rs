@@ -30,7 +30,7 @@ pub(crate) struct Greeting {
     pub(crate) have: Option<Blob<{ PREFIX * MAX_ENTRIES }>>,
     /// Entries that the receiver may lack.
     pub(crate) entries: Vec<Entry>,
-    /// The sender's request to join by an invitation.
+    /// The sender's request to join by an invitation. In a parcel with a `refusal`, the request that is refused.
     pub(crate) claim: Option<Claim>,
     /// Sent only to a receiver who is a member.
     pub(crate) unaware: Option<Unaware>,

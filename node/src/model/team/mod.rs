@@ -44,6 +44,9 @@ pub struct Team {
     pub name: String,
     /// Whether the user is in it.
     pub standing: TeamStanding,
+    /// How far the user's request has come, while the standing is [`TeamStanding::Joining`]. `None` if it waits here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub join_progress: Option<JoinProgress>,
     /// Whether only the user's retired key has been in it. The standing is [`TeamStanding::Left`] then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inherited: bool,
@@ -106,7 +109,7 @@ pub struct PrivateTeamRoom {
 pub enum TeamStanding {
     /// They are in the team.
     Member,
-    /// They have an invitation, and wait for a member to be online.
+    /// They have an invitation, and wait for a member to answer.
     Joining,
     /// A member has refused their invitation.
     Refused(JoinRefusal),
@@ -116,6 +119,28 @@ pub enum TeamStanding {
     Removed,
     /// They have left.
     Left,
+}
+
+/// How far a request to join a team has come. `Display` tells the user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum JoinProgress {
+    /// The team's relay has it, so a member can answer while this node is offline.
+    AtRelay,
+    /// No answer has come for a week, so the invitation has expired.
+    Overdue,
+}
+
+impl fmt::Display for JoinProgress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::AtRelay => {
+                "your request to join waits at the relay until a member is online; you need not stay online"
+            }
+            Self::Overdue => "your request to join has had no answer for a week: ask an admin for a new invitation",
+        })
+    }
 }
 
 /// A member of a team.

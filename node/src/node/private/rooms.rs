@@ -132,6 +132,7 @@ impl Node {
     /// over the alias of the room that it replaces.
     ///
     /// With the [invitation to a team](crate::Teams::invite), this waits up to 15 s for a member, and returns the team's first room.
+    /// If none answers, the node leaves its request at the team's relay: see [`crate::Team::join_progress`].
     ///
     /// # Errors
     /// If the text has a typo, the room cannot be opened, or a team has refused or [not answered](TeamError::Waiting).

@@ -13,7 +13,7 @@ use super::{bookkeeping::Bookkeeper, titles::TitleReader, unlisted};
 use crate::{
     account::{
         Account,
-        teams::{TeamRecord, report::Report},
+        teams::{TeamRecord, claims, report::Report},
     },
     model::{
         error::RoomError,
@@ -186,6 +186,18 @@ impl News {
         }
     }
 
+    /// The command that has accepted the invitation has ended by now, so nothing else would tell the user.
+    async fn report_own_join(&self, record: &TeamRecord) -> Result<(), RoomError> {
+        let people = self.observer.people(None).await?;
+        let account = self.account.read();
+        let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
+        let mut log = report.whole_log().into_iter();
+        if let Some(join) = log.rfind(|event| event.kind == TeamEventKind::Joined && event.by.author == account.me) {
+            self.events.emit(Update::Team { team: record.alias.clone(), event: Some(join.into()) });
+        }
+        Ok(())
+    }
+
     async fn report(&self, before: Option<&TeamRecord>, team: &TeamRecord) -> Result<(), RoomError> {
         let me = self.account.me();
         let standing_before = before.map(|before| before.standing(me));
@@ -198,6 +210,10 @@ impl News {
         let Some(before) = before else { return Ok(()) };
         let had_joined = before.team().nicks.contains_key(&me);
         if !had_joined {
+            let has_waited = claims::progress(before, me, now_ms()).is_some();
+            if has_waited {
+                self.report_own_join(team).await?;
+            }
             return Ok(());
         }
         let people = self.observer.people(None).await?;

@@ -6,6 +6,7 @@
 
 mod commands;
 mod mail;
+mod parcels;
 mod rosters;
 mod rounds;
 mod trial;

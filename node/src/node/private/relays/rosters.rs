@@ -1,11 +1,10 @@
-//! Carries the rosters of teams through the mailboxes of their relays. This comes first in each round.
+//! Carries the rosters of teams, and the claims of newcomers, through the mailboxes of their relays. This comes first in each round.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId,
     relay::RelayAddress,
-    team::{MailboxKey, TeamId, open_parcel, seal_parcel},
+    team::{MailboxKey, TeamId},
 };
 use libp2p::PeerId;
 use tokio::{sync::watch, task::spawn_blocking, time::Instant};
@@ -13,16 +12,17 @@ use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 use super::{
     link_status,
     mail::{MailError, RETRY},
+    parcels::{claim_item, open_page, parcel_items},
 };
 use crate::{
     account::{
         AccountInput,
         teams::{
-            TeamInput, TeamRecord,
+            TeamInput, TeamRecord, claims,
             mail::{self, MailInput, Parcel},
         },
     },
-    model::{error::RoomError, private::relay::RelayState, team::greeting::Greeting, update::EventHub},
+    model::{error::RoomError, private::relay::RelayState, team::JoinProgress, update::EventHub},
     net::{
         Network,
         relay::{
@@ -30,12 +30,14 @@ use crate::{
             wire::{Item, Request, Response},
         },
     },
-    node::{account_file::AccountFile, author_key::AuthorKey, wiring::Wiring},
+    node::{account_file::AccountFile, wiring::Wiring},
     util::time::now_ms,
 };
 
 /// Whoever has made a change deposits it. If they have not, another member steps in after a random time in this range.
 const STEPPING_IN_MS: std::ops::Range<u64> = 1000..4000;
+/// How long a newcomer tries to meet a member before leaving a claim. A member has more history than the mailbox.
+const MEETING_WAIT: Duration = Duration::from_secs(5);
 /// How often it is checked whether a roster must be renewed.
 const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
@@ -46,6 +48,12 @@ struct RosterProgress {
     fetched: Option<(u64, Option<u64>)>,
     /// When this node steps in to deposit another member's change.
     deposit_at: Option<Instant>,
+    /// When this node deposits the user's claim.
+    claim_at: Option<Instant>,
+    /// When this node steps in to answer the claims of others.
+    answer_at: Option<Instant>,
+    /// Whether the user has waited for an answer for too long.
+    is_overdue: bool,
     failure: Option<MailError>,
 }
 
@@ -54,7 +62,8 @@ impl RosterProgress {
         if self.failure.is_some() {
             return Instant::now() + RETRY;
         }
-        self.deposit_at.unwrap_or_else(|| Instant::now() + RENEWAL_CHECK_INTERVAL)
+        let earliest = [self.deposit_at, self.claim_at, self.answer_at].into_iter().flatten().min();
+        earliest.unwrap_or_else(|| Instant::now() + RENEWAL_CHECK_INTERVAL)
     }
 }
 
@@ -140,7 +149,11 @@ impl RosterMail {
         for team in account.teams.iter() {
             if let Some(mailbox) = self.mailbox(team.id(), mail::relay(team, me)) {
                 let mut progress = self.progress(team.id());
+                let was_overdue = progress.is_overdue;
                 let failure = mailbox.exchange(&mut progress, is_urgent).await.err();
+                if progress.is_overdue && !was_overdue {
+                    self.events.warn("team-waiting", format!("{}: {}", team.alias, JoinProgress::Overdue));
+                }
                 if failure != progress.failure
                     && let Some(failure) = &failure
                     && failure.is_news()
@@ -199,13 +212,16 @@ impl RosterMailbox<'_> {
         }
         progress.fetched = Some((self.id, self.version));
 
+        // A node that has just connected may be gone in a moment, so it leaves no answer to others.
+        let answers_at_once = is_urgent || last_fetched.is_none();
+        Box::pin(self.answer_claims(progress, answers_at_once)).await?;
+        Box::pin(self.deposit_claim(progress, is_urgent)).await?;
+
         let record = self.record()?;
         let me = self.account.me();
         let heads = record.roster.heads();
         let planned = progress.deposit_at.take();
-        // The entries that were just fetched may have changed the relay.
-        let is_present_relay = mail::relay(&record, me).and_then(peer_id) == Some(self.relay);
-        if is_present_relay && mail::is_due(&record, me, now_ms()) {
+        if self.is_present_relay(&record) && mail::is_due(&record, me, now_ms()) {
             let is_own_change =
                 heads.iter().filter_map(|head| record.roster.get(head)).any(|entry| entry.author() == me);
             let has_waited = planned.is_some_and(|at| at <= Instant::now());
@@ -222,6 +238,42 @@ impl RosterMailbox<'_> {
         }
     }
 
+    /// The entries that were just fetched may have changed the relay.
+    fn is_present_relay(&self, record: &TeamRecord) -> bool {
+        mail::relay(record, self.account.me()).and_then(peer_id) == Some(self.relay)
+    }
+
+    /// Writes the joins, and deposits the refusals. The roster then carries the joins.
+    async fn answer_claims(&self, progress: &mut RosterProgress, is_urgent: bool) -> Result<(), MailError> {
+        let record = self.record()?;
+        if !self.is_present_relay(&record) || !claims::owes_answers(&record, self.account.me()) {
+            progress.answer_at = None;
+            return Ok(());
+        }
+        if !take_if_due(&mut progress.answer_at, is_urgent, time_to_step_in()) {
+            return Ok(());
+        }
+        self.note(MailInput::Admit).await?;
+        let refusals = claims::refusals(&self.record()?, now_ms());
+        self.deposit(refusals, MailInput::Refused).await
+    }
+
+    async fn deposit_claim(&self, progress: &mut RosterProgress, is_urgent: bool) -> Result<(), MailError> {
+        let record = self.record()?;
+        let me = self.account.me();
+        progress.is_overdue = claims::progress(&record, me, now_ms()) == Some(JoinProgress::Overdue);
+        let Some(claim) = claims::due(&record, me, now_ms()) else {
+            progress.claim_at = None;
+            return Ok(());
+        };
+        if !take_if_due(&mut progress.claim_at, is_urgent, Instant::now() + MEETING_WAIT) {
+            return Ok(());
+        }
+        let item = claim_item(self.team, self.account.key(), claim).ok_or(MailError::ParcelTooLong)?;
+        self.deposit_item(item).await?;
+        self.note(MailInput::Claimed(Box::new(claim.clone()))).await
+    }
+
     /// Fetches one page of the mailbox. Returns whether there is more.
     async fn fetch(&self) -> Result<bool, MailError> {
         let team = self.team;
@@ -229,9 +281,8 @@ impl RosterMailbox<'_> {
         let response = self.network.ask_relay(self.relay, Request::Fetch { tag: team.tag(), after }).await;
         let Some(Response::Page { items, last, more }) = response else { return Err(MailError::of(response)) };
         let key = self.account.key().clone();
-        let me = self.account.me();
-        // The other items are for other readers.
-        let opening = spawn_blocking(move || items.iter().filter_map(|item| open(team, &key, me, item)).collect());
+        let roster = self.record()?.roster;
+        let opening = spawn_blocking(move || open_page(&roster, &key, &items));
         let parcels = opening.await.map_err(|_| RoomError::Closed)?;
         self.note(MailInput::Fetched { mailbox: self.id, position: last, parcels }).await?;
         Ok(more && last > after)
@@ -242,17 +293,21 @@ impl RosterMailbox<'_> {
         let team = self.team;
         for parcel in parcels {
             let key = self.account.key().clone();
-            let sealed = spawn_blocking(move || seal(team, &key, &parcel)).await;
+            let sealed = spawn_blocking(move || parcel_items(team, &key, &parcel)).await;
             let Ok(Some(items)) = sealed else { return Err(MailError::ParcelTooLong) };
             for item in items {
-                let request = Request::Deposit { tag: team.tag(), keep: None, item };
-                match self.network.ask_relay(self.relay, request).await {
-                    Some(Response::Deposited) => {}
-                    other => return Err(MailError::of(other)),
-                }
+                self.deposit_item(item).await?;
             }
         }
         self.note(done).await
+    }
+
+    async fn deposit_item(&self, item: Item) -> Result<(), MailError> {
+        let request = Request::Deposit { tag: self.team.tag(), keep: None, item };
+        match self.network.ask_relay(self.relay, request).await {
+            Some(Response::Deposited) => Ok(()),
+            other => Err(MailError::of(other)),
+        }
     }
 }
 
@@ -260,17 +315,10 @@ fn time_to_step_in() -> Instant {
     Instant::now() + Duration::from_millis(rand::random_range(STEPPING_IN_MS))
 }
 
-/// Returns the sender and the content of a parcel for this user. Blocks.
-fn open(team: TeamId, key: &AuthorKey, me: AuthorId, item: &Item) -> Option<(AuthorId, Greeting)> {
-    let (from, content) = open_parcel(team, key.seed().expose(), me, item)?;
-    let greeting = ciborium::from_reader(&content[..]).ok()?;
-    Some((from, greeting))
-}
-
-/// Encrypts a parcel for its readers. Blocks.
-fn seal(team: TeamId, key: &AuthorKey, (readers, greeting): &Parcel) -> Option<Vec<Item>> {
-    let mut content = Vec::new();
-    ciborium::into_writer(greeting, &mut content).ok()?;
-    let sealed = seal_parcel(team, key, readers, &content, rand::random())?;
-    sealed.into_iter().map(Item::new).collect()
+/// Returns whether a step is to be taken now. Otherwise it stays `planned`, for the time `otherwise` if it is new.
+fn take_if_due(planned: &mut Option<Instant>, is_urgent: bool, otherwise: Instant) -> bool {
+    let at = planned.unwrap_or(otherwise);
+    let is_due = is_urgent || at <= Instant::now();
+    *planned = if is_due { None } else { Some(at) };
+    is_due
 }
