@@ -45,10 +45,10 @@ fn at_relay() -> Vector {
     let secret = FileSecret::of(&room, line);
     let team_secret = MailboxKey([6; 32]).of_file(&room, line);
     Vector::new("file-at-relay")
-.note("the room's id is 32 bytes 05, and the line's key 40 bytes 07; \"hello\" stands in for a range with its proof")
-.hex("tag", &secret.tag().0)
-.hex("part", &secret.seal(b"hello").unwrap())
-.note("in a team whose mailbox key is 32 bytes 06")
-.hex("team-tag", &team_secret.tag().0)
-.hex("team-part", &team_secret.seal(b"hello").unwrap())
+        .note("the room's id is 32 bytes 05, and the line's key 40 bytes 07; \"hello\" stands in for a range with its proof")
+        .hex("tag", &secret.tag().0)
+        .hex("part", &secret.seal(b"hello").unwrap())
+        .note("in a team whose mailbox key is 32 bytes 06")
+        .hex("team-tag", &team_secret.tag().0)
+        .hex("team-part", &team_secret.seal(b"hello").unwrap())
 }
