@@ -6,6 +6,8 @@
 pub(super) mod punch;
 pub(crate) mod scoped;
 pub(crate) mod wire;
+#[cfg(test)]
+mod wire_tests;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -14,8 +14,8 @@ use crate::{
     util::{durable, private},
 };
 
-/// What a part counts for beside its bytes: its row and its entry in the index.
-const PART_OVERHEAD: u64 = 128;
+/// What a part counts for beside its bytes: its row, its entry in the index, and the unused ends of pages.
+const PART_OVERHEAD: u64 = 640;
 const VERSION: i64 = 1;
 /// SQLite's `user_version` of a database without a schema.
 const NEW_DATABASE: i64 = 0;
