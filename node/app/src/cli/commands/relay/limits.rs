@@ -24,15 +24,23 @@ pub(super) struct Limits {
     #[arg(long, value_name = "N")]
     max_tags: Option<usize>,
 
-    /// Disk space for messages to people who are offline: 0, or at least 10 kB (default: 4 GB)
+    /// Disk space for messages and files to people who are offline: 0, or at least 10 kB (default: 4 GB)
     #[arg(long, value_name = "SIZE", value_parser = size)]
     max_stored: Option<u64>,
 
-    /// How much of that space one room may use: 0, or at least 10 kB (default: 500 MB)
+    /// How much of that space one room's messages may use: 0, or at least 10 kB (default: 500 MB)
     #[arg(long, value_name = "SIZE", value_parser = size)]
     max_stored_per_room: Option<u64>,
 
-    /// How long to keep messages for people who are offline; at least 1h (default: 30d)
+    /// The largest file to keep for people who are offline; 0 keeps none (default: 25 MB)
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    max_file: Option<u64>,
+
+    /// Separate disk space for files; the oldest make room (default: what messages leave of --max-stored)
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    max_stored_files: Option<u64>,
+
+    /// How long to keep messages and files for people who are offline; at least 1h (default: 30d)
     #[arg(long, value_name = "TIME", value_parser = lifetime)]
     keep: Option<Lifetime>,
 }
@@ -45,6 +53,8 @@ impl Limits {
         limits.tags = self.max_tags.unwrap_or(limits.tags);
         limits.stored = self.max_stored.unwrap_or(limits.stored);
         limits.stored_per_tag = self.max_stored_per_room.unwrap_or(limits.stored_per_tag.min(limits.stored));
+        limits.file = self.max_file.unwrap_or(limits.file);
+        limits.stored_files = self.max_stored_files.or(limits.stored_files);
         if let Some(keep) = self.keep {
             limits.keep = Duration::from_millis(keep.millis());
         }
