@@ -25,7 +25,8 @@ use self::limits::Limits;
 /// The relay's folder. It lies beside the profiles, whose names cannot begin with a dot.
 const DIRECTORY: &str = ".relay";
 /// The metrics that go up and down. All others are counters.
-const GAUGES: [&str; 5] = ["nodes", "circuits", "tags", "stored_items", "stored_bytes"];
+const GAUGES: [&str; 7] =
+    ["nodes", "circuits", "tags", "stored_items", "stored_bytes", "stored_files", "stored_file_bytes"];
 
 /// Connect teams and private rooms across the internet.
 ///
