@@ -21,6 +21,7 @@ fn relay_serves_metrics_and_logs_no_token() {
     let url = text(&wait_event(&relay.process, "relay")["metrics"]);
     let (_, metrics) = request(url.split('/').nth(2).unwrap(), "GET /metrics", &[]);
     assert_has(&metrics, "# TYPE distchat_relay_stored_bytes gauge");
+    assert_has(&metrics, "# TYPE distchat_relay_stored_file_bytes gauge");
     assert!(metrics.contains("distchat_relay_deposits_total "));
     assert!(!metrics.contains("relay_deposits_total 0"));
     assert_eq!(run_plain(&owner, &["relay", "--address"], "", 0), relay.address);
@@ -41,9 +42,16 @@ fn wrong_options_start_no_relay() {
     run_plain(&owner, &["relay", "--address"], "", NOT_FOUND);
     run_plain(&owner, &["relay", "--new-token"], "", NOT_FOUND);
     assert_has(&run_plain(&owner, &["relay"], "", USAGE), "--public");
-    for wrong in
-        ["--max-tags=2000", "--max-connections=0", "--max-stored=much", "--max-stored=4", "--keep=soon", "--memory"]
-    {
+    for wrong in [
+        "--max-tags=2000",
+        "--max-connections=0",
+        "--max-stored=much",
+        "--max-stored=4",
+        "--max-file=25",
+        "--max-stored-files=4",
+        "--keep=soon",
+        "--memory",
+    ] {
         run_plain(&owner, &["relay", "--public", "127.0.0.1", wrong], "", USAGE);
     }
 }
