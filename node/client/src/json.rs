@@ -8,6 +8,7 @@ use distchat_node::{
 use serde::Serialize;
 
 use super::clock;
+use super::files::deposit;
 use super::files::export::ExportSummary;
 use super::files::report::FileReport;
 use super::report::{self, BackupReport, OutputLine, Report, Row};
@@ -358,7 +359,14 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Device(device) => return vec![encode(&device.json())],
         Report::Private(private) => return vec![encode(&private.json())],
         Report::Team(team) => return vec![encode(&team.json())],
-        Report::File(file) => return vec![encode(&file.json())],
+        Report::File(file) => {
+            let line = match &**file {
+                // Its object is for programs that ask for it: see `optional`.
+                FileReport::Deposit { status, .. } => deposit::words::sentence(status).as_deref().map(notice),
+                other => Some(encode(&other.json())),
+            };
+            return line.into_iter().collect();
+        }
         Report::Web { url, guest_url, phone_url } => {
             let web = serde_json::json!({"event": "web", "url": url, "guest_url": guest_url, "phone_url": phone_url});
             return vec![encode(&web)];
@@ -439,6 +447,11 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
 
 /// Formats an event that only `--all-events` prints. Returns `None` for all other reports.
 pub(crate) fn optional(report: &Report) -> Option<OutputLine> {
+    if let Report::File(file) = report
+        && matches!(**file, FileReport::Deposit { .. })
+    {
+        return Some(encode(&file.json()));
+    }
     let Report::Event(event) = report else { return None };
     Some(encode(&match *event {
         Event::Named { ref room, author, from, ref nick } => Object::Nick { room, author, time: time(from), nick },

@@ -18,6 +18,7 @@ use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
 
 use super::execute::{self, ExecutionContext, Outcome};
+use super::files::deposit;
 use super::files::transfers::Transfers;
 use super::policy::Policy;
 use super::private::former::ReaderChecks;
@@ -141,11 +142,12 @@ impl Outbox {
         self.running.is_empty() && self.finished.is_empty()
     }
 
-    /// Gives other nodes this long to get the messages and small files that were sent.
+    /// Gives other nodes this long to get the messages and small files that were sent. A relay gets as long as it needs for files.
     pub fn linger(&self, time: Duration) -> BoxFuture<'static, ()> {
         let files = tokio::time::timeout(time, self.transfers.handed_over(&self.node));
         let messages = session::linger(self.node.clone(), time, session::Keeper::MemberOrRelay);
-        futures::future::join(messages, files).map(drop).boxed()
+        let deposits = deposit::finish_all(self.node.clone()).boxed();
+        futures::future::join3(messages, files, deposits).map(drop).boxed()
     }
 
     /// Drops what has not been started.

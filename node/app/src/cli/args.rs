@@ -115,7 +115,7 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) json: bool,
 
-    /// With --json, also print reactions, topics and changes of name
+    /// With --json, also print reactions, topics, changes of name, and whether the relay has your files
     #[arg(long)]
     pub(crate) all_events: bool,
 

@@ -19,6 +19,7 @@ use std::time::Duration;
 use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
 use distchat_client::exit::Failure;
+use distchat_client::files::deposit::DepositNews;
 use distchat_client::outbox::{Finished, Outbox};
 use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
@@ -74,6 +75,7 @@ pub(crate) struct Session {
     teams: TeamRooms,
     team_watcher: TeamWatcher,
     notices: LateNotices,
+    deposits: DepositNews,
     /// Requests receipts. Only for JSON, which tells who has the messages written here.
     receipts: Option<BoxFuture<'static, Infallible>>,
     ticks: Interval,
@@ -179,6 +181,7 @@ impl Session {
             teams: TeamRooms::default(),
             team_watcher,
             notices: LateNotices::default(),
+            deposits: DepositNews::default(),
             receipts,
             ticks,
             printer,
@@ -454,9 +457,11 @@ impl Session {
         {
             self.notices.room_has_synced(room.clone());
         }
+        let deposit = self.deposits.follow(&update);
         if let Some(report) = Report::of(update) {
             self.say(&report);
         }
+        self.say_if_any(deposit);
     }
 
     /// Shows a report, and notes which rooms others have moved on from.

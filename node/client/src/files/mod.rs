@@ -4,6 +4,7 @@
 //! *saves* it in one of the user's folders.
 
 pub mod batch;
+pub mod deposit;
 pub(crate) mod downloads;
 mod exclusion;
 pub mod export;
@@ -28,7 +29,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, DirEntry};
 use std::path::Path;
 
-use distchat_node::FileState;
+use distchat_node::{FileState, SharedFile};
 
 use self::plan::SharePlan;
 use self::report::FileReport;
@@ -73,6 +74,18 @@ pub async fn list(room: &Room, limit: usize) -> Result<FileReport, Problem> {
     let nicks: BTreeMap<_, _> =
         room.members(MEMBERS).await?.into_iter().map(|member| (member.author, member.nick)).collect();
     Ok(FileReport::List { room: room.name().clone(), files, nicks })
+}
+
+/// Returns the report that a fetch waits, and for whom.
+pub async fn no_holder_report(room: &Room, file: &SharedFile) -> FileReport {
+    // If the room cannot be read, the fetch says so.
+    let members = room.members(MEMBERS).await.unwrap_or_default();
+    let sender = match members.into_iter().find(|member| member.author == file.author) {
+        Some(member) if member.own => report::OWN_DEVICE.to_owned(),
+        Some(member) => member.nick,
+        None => "its sender".to_owned(),
+    };
+    FileReport::NoHolder { room: room.name().clone(), file: file.clone(), sender }
 }
 
 /// Returns the entries of a folder, without those that cannot be read. An unreadable folder has none. Blocks.

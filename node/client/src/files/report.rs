@@ -6,9 +6,13 @@ use std::path::PathBuf;
 use distchat_node::{AuthorId, ByteSize, FileState, FileStatus, RoomName, SharedFile};
 use serde_json::{Value, json};
 
+use super::deposit::words;
 use crate::clock::{self, Clock};
 use crate::escape::{visible, visible_start};
 use crate::text::fold::name;
+
+/// What the sender of one of the user's own files is called.
+pub const OWN_DEVICE: &str = "your other computer";
 
 #[derive(Clone, Debug)]
 pub enum FileReport {
@@ -18,10 +22,12 @@ pub enum FileReport {
     Transfer { room: RoomName, status: FileStatus },
     /// The user has shared a file.
     Shared { room: RoomName, file: SharedFile },
+    /// Whether the relay has one of the user's files.
+    Deposit { room: RoomName, status: FileStatus },
     /// The others who hold a file.
     Holders { room: RoomName, file: SharedFile, holders: Vec<AuthorId> },
-    /// A fetch waits, since nobody who holds the file is online.
-    NoHolder { room: RoomName, file: SharedFile },
+    /// A fetch waits, since neither a relay nor anybody who is online has the file.
+    NoHolder { room: RoomName, file: SharedFile, sender: String },
     /// The user has saved a file, or unpacked it into this folder.
     Saved { room: RoomName, file: SharedFile, path: PathBuf },
     /// One of several files was not saved again, since the folder has it.
@@ -40,14 +46,17 @@ impl FileReport {
                 format!("shared {} ({}) in {room}; its id is {}", file.name, ByteSize(file.size), file.key.id.short())
             }
             Self::Holders { file, holders, .. } => format!("others who hold {}: {}", file.name, holders.len()),
-            Self::NoHolder { file, .. } => {
-                format!("nobody who has {} is online; the download continues when somebody is", file.name)
+            Self::Deposit { status, .. } => return (vec![], words::sentence(status)),
+            Self::NoHolder { file, sender, .. } => {
+                format!("nobody who has {} is online; {}", file.name, waiting_for(sender))
             }
             Self::Saved { path, .. } => format!("saved {}", path.display()),
             Self::Present { path, .. } => format!("{} is there already", path.display()),
             Self::List { room, files, .. } if files.is_empty() => format!("{room} has no files"),
             Self::List { files, nicks, .. } => {
-                return (files.iter().map(|status| row(status, nicks.get(&status.file.author), clock)).collect(), None);
+                let rows = files.iter().map(|status| row(status, nicks.get(&status.file.author), clock));
+                let newest_at_risk = files.iter().rfind(|status| words::needs_sender(status));
+                return (rows.collect(), newest_at_risk.and_then(words::sentence));
             }
         };
         (vec![], Some(notice))
@@ -59,7 +68,8 @@ impl FileReport {
             Self::Transfer { room, status } => file_event("transfer", room, &status.file, json!(status.state)),
             Self::Shared { room, file } => file_event("shared", room, file, json!({})),
             Self::Holders { room, file, holders } => file_event("holders", room, file, json!({"holders": holders})),
-            Self::NoHolder { room, file } => file_event("no_holder", room, file, json!({})),
+            Self::Deposit { room, status } => file_event("file_relay", room, &status.file, relay_field(status)),
+            Self::NoHolder { room, file, .. } => file_event("no_holder", room, file, json!({})),
             Self::Saved { room, file, path } => {
                 file_event("saved", room, file, json!({"path": path.to_string_lossy()}))
             }
@@ -83,7 +93,14 @@ fn list_item(status: &FileStatus) -> Value {
         Some(room) => json!({"earlier": room}),
         None => json!({}),
     };
-    merge([file_fields(&status.file), json!(status.state), earlier])
+    merge([file_fields(&status.file), json!(status.state), earlier, relay_field(status)])
+}
+
+fn relay_field(status: &FileStatus) -> Value {
+    match &status.relay {
+        Some(deposit) => json!({"relay": deposit}),
+        None => json!({}),
+    }
 }
 
 fn file_fields(SharedFile { key, author, name, size, root, media_type, caption, .. }: &SharedFile) -> Value {
@@ -113,6 +130,11 @@ fn row(FileStatus { file, state, .. }: &FileStatus, nick: Option<&String>, clock
     let who = nick.map_or_else(|| file.author.short(), |nick| name(nick));
     let what = format!("{} <{who}> {}", visible(&file.name), visible_start(&file.caption, 200));
     format!("{id}  {}  {size:>6}  {state:<7}  {}", clock.date_time(shared_at_ms), what.trim_end())
+}
+
+/// Says whom a download waits for. It is escaped.
+pub fn waiting_for(sender: &str) -> String {
+    format!("it arrives when {}, or somebody else who has it, is online", name(sender))
 }
 
 pub fn percent(done: u64, of: u64) -> u64 {

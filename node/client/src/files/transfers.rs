@@ -294,9 +294,11 @@ impl TransferJob {
     }
 
     async fn save(&self, batch: &mut Batch, file: SharedFile) -> Result<Vec<Report>, Problem> {
-        let room = self.room.name().clone();
-        let mut pending_notice =
-            (!batch.is_told(&file)).then(|| Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
+        let mut pending_notice = None;
+        if !batch.is_told(&file) {
+            let waiting = super::no_holder_report(&self.room, &file).await;
+            pending_notice = Some(Report::File(waiting.into()));
+        }
         let progress = |progress| match progress {
             TransferProgress::NoHolder if self.leaving.is_cancelled() => {
                 let why = format!("nobody who has {} is online, so it is not saved; /get it later", file.name);

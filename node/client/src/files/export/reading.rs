@@ -131,7 +131,7 @@ fn fill_in_names(line: &mut Line, members: &[Member]) {
     }
 }
 
-/// Saves a file, which is fetched first if somebody who is online has it.
+/// Saves a file, which is fetched first if the relay, or somebody who is online, has it.
 async fn save_file(
     room: &Room,
     status: &FileStatus,

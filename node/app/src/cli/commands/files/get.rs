@@ -9,8 +9,7 @@ use distchat_client::exit::Failure;
 use distchat_client::files::batch::Batch;
 use distchat_client::files::find::{self, RequestedFiles};
 use distchat_client::files::get::SaveTarget;
-use distchat_client::files::report::FileReport;
-use distchat_client::files::{TransferProgress, blocking};
+use distchat_client::files::{TransferProgress, blocking, no_holder_report};
 use distchat_client::question::room_name;
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::units;
@@ -26,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Download files from a room.
 ///
-/// Each file comes from the members who have it, and is checked. If none of them is online, the command waits,
+/// Each file comes from the relay or from members, and is checked. If nobody online has it, the command waits,
 /// unless the sender has left the team. An interrupted download continues where it stopped.
 /// Existing files are never replaced.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
@@ -104,13 +103,12 @@ impl Get {
             }
             Ok(())
         };
-        let waiting = || FileReport::NoHolder { room: self.target.clone(), file: file.clone() };
         let mut getting = Box::pin(batch.save(room, &file, show));
         let saved = loop {
             tokio::select! {
                 saved = &mut getting => break saved,
                 () = no_holder.notified(), if may_report_wait => {
-                    report_file(context, waiting()).await?;
+                    report_file(context, no_holder_report(room, &file).await).await?;
                     may_report_wait = false;
                 }
             }
@@ -119,7 +117,7 @@ impl Get {
         drop(bars);
         // If the batch puts the file off, saving ends at once, perhaps before the loop has seen the signal.
         if may_report_wait && no_holder.notified().now_or_never().is_some() {
-            report_file(context, waiting()).await?;
+            report_file(context, no_holder_report(room, &file).await).await?;
         }
         // `unread` means that the reader of stdout has gone, which is no error.
         let reports =

@@ -11,27 +11,31 @@ use distchat_client::files::photo::unchecked_warning;
 use distchat_client::files::report::FileReport;
 use distchat_client::files::selection::{self, Notes, ShareFilter};
 use distchat_client::files::source::ShareSource;
-use distchat_client::files::{blocking, join_first, share};
+use distchat_client::files::{blocking, deposit, join_first, share};
 use distchat_client::question::room_name;
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::session::Keeper;
 use distchat_client::units;
-use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, RoomName, SharedFile};
-use tokio::time::Instant;
+use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, FileStatus, Key, RoomName, SharedFile};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{Bars, report_file};
 use crate::cli::commands::Context;
+use crate::cli::commands::progress::ProgressDisplay;
 
 /// After how long `--wait` says why it waits for a small file.
 const EXPLAIN_WAIT_AFTER: Duration = Duration::from_secs(5);
 /// How many files are named in a warning.
 const MAX_NAMED_FILES: usize = 20;
+const LEFT_BEHIND_HINT: &str =
+    "others can download it while distchat runs here with the room open; --wait 1 waits until somebody has it";
 
 /// Share files or folders in a room.
 ///
-/// Each file is copied into your profile. Others can download it while you are online, or anybody else who has it.
+/// Each file is copied into your profile. If the room has a relay, the command waits until the file is safe there, or
+/// tells you to stay online. Otherwise, others can download it while you are online, or anybody else who has it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Share {
     /// The room: a name, TEAM/ROOM, p/LABEL for a private room, or dm/WHO for a person
@@ -70,7 +74,7 @@ pub(crate) struct Share {
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,
 
-    /// Stop waiting after this many seconds, and exit with 7
+    /// Stop waiting after this many seconds; with --wait, exit with 7
     #[arg(long, value_name = "SECS", value_parser = units::seconds)]
     timeout: Option<Duration>,
 }
@@ -108,7 +112,42 @@ impl Share {
             report_file(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
             files.push(file);
         }
-        if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
+        Box::pin(self.pass_on(context, &room, files)).await
+    }
+
+    /// Waits for members and for the relay, and says where the files are. Only `--wait` fails if they stay here.
+    async fn pass_on(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
+        let keys: Vec<Key> = files.iter().map(|file| file.key).collect();
+        let begun = Instant::now();
+        // Members come first, since one may leave again. The node deposits meanwhile.
+        let confirmed = if self.wait > 0 { self.wait(context, room, files).await } else { Ok(()) };
+        let time_left = self.timeout.unwrap_or(Duration::MAX).saturating_sub(begun.elapsed());
+        if let Ok(waited) = timeout(time_left, wait_for_relay(room, &keys)).await {
+            waited?;
+        }
+
+        let ends_node = context.client.attached_to().is_none();
+        let mut without_holder = Vec::new();
+        if ends_node && self.wait == 0 {
+            let statuses = deposit::statuses(room, &keys).await?;
+            without_holder = linger(context, room, statuses).await?;
+        }
+        for status in deposit::statuses(room, &keys).await? {
+            let name = status.file.name.clone();
+            let is_left_behind = without_holder.contains(&status.file.key) && !deposit::is_safe(&status);
+            let is_interrupted = ends_node && deposit::is_under_way(&status);
+            if status.relay.is_some() {
+                report_file(context, FileReport::Deposit { room: room.name().clone(), status }).await?;
+            }
+            if is_interrupted {
+                context
+                    .notice(format!("{name} goes to the relay when distchat next runs here with the room open"))
+                    .await?;
+            } else if is_left_behind {
+                context.notice(format!("nobody else has {name} yet: {LEFT_BEHIND_HINT}")).await?;
+            }
+        }
+        confirmed
     }
 
     async fn share_one(&self, context: &mut Context, room: &Room, source: ShareSource) -> Result<SharedFile, Failure> {
@@ -233,25 +272,39 @@ impl Share {
     }
 }
 
-/// If the node ends with this command, gives others time to fetch small files, and says which are only here.
-async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
-    if context.client.attached_to().is_some() {
+/// Waits for the files that the relay can take, with one progress bar for all.
+async fn wait_for_relay(room: &Room, files: &[Key]) -> Result<(), Problem> {
+    let mut statuses = deposit::statuses(room, files).await?;
+    statuses.retain(deposit::is_under_way);
+    if statuses.is_empty() {
         return Ok(());
     }
-    // Wait for a member, not just for a relay, which keeps no files.
-    context.policy.waiting.linger_for(&context.client, Keeper::Member).await;
+    let keys: Vec<Key> = statuses.iter().map(|status| status.file.key).collect();
+    let size: u64 = statuses.iter().map(|status| status.file.size).sum();
+    let bar = ProgressDisplay::bytes("sending to the relay", Some(size));
+    deposit::wait(room, &keys, |done| bar.advance_to(done)).await
+}
+
+/// Gives members time to fetch small files before the node ends. Returns the files that no member has.
+async fn linger(context: &Context, room: &Room, statuses: Vec<FileStatus>) -> Result<Vec<Key>, Failure> {
+    let are_all_safe = statuses.iter().all(deposit::is_safe);
+    if are_all_safe {
+        // A file is of no use to members who lack their invitation, as those of a new group message do.
+        context.client.hand_over().await?;
+    }
+    let keeper = if are_all_safe { Keeper::MemberOrRelay } else { Keeper::Member };
+    context.policy.waiting.linger_for(&context.client, keeper).await;
     // Nobody fetches a file whose message has not reached them.
     let time = if room.delivered().await? { context.args.linger } else { Duration::ZERO };
     let until = Instant::now() + time;
-    for file in files {
+    let mut without_holder = Vec::new();
+    for FileStatus { file, .. } in statuses {
         // Nobody fetches a large file automatically, so its holders are only looked up.
         let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
         let wanted_holders = 1;
         if share::holders(room, &file, wanted_holders, Some(until), Vec::new()).await?.is_empty() {
-            let hint = "others can download it while distchat runs here with the room open; --wait 1 waits until somebody \
-                 has it";
-            context.notice(format!("nobody else has {} yet: {hint}", file.name)).await?;
+            without_holder.push(file.key);
         }
     }
-    Ok(())
+    Ok(without_holder)
 }
