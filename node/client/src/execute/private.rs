@@ -221,6 +221,14 @@ async fn was_asked_about_move(run: &Run, room: &RoomName) -> bool {
 }
 
 async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
+    let accepted = Box::pin(accept_and_fetch(run, which)).await;
+    match accepted {
+        Ok(()) => Ok(()),
+        Err(problem) => Err(team::joining::explain(&run.node(), problem).await),
+    }
+}
+
+async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
     let node = run.node();
     let is_in_conversation = run.context.current.as_ref().is_some_and(RoomName::is_conversation);
     if which.is_none()
@@ -296,6 +304,8 @@ async fn fetch_team(run: &mut Run, team: &str) -> Result<(), Problem> {
     let node = run.node();
     let node_ends = run.policy().waiting.ends_node(&node);
     if node_ends && !team::sync::rooms(&node, team, STALLED_AFTER).await? {
+        // The user may have been let in by mail.
+        run.policy().waiting.fetch_mail(&node).await;
         run.notice(format!("not all of the history of {team} is here yet: the rest comes while distchat runs")).await;
     }
     Ok(())

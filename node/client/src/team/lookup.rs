@@ -9,7 +9,7 @@ use distchat_node::{PrivateTeamRoom, RoomName, Team};
 use tokio::time::{Instant, timeout_at};
 
 use super::report::{self, names};
-use super::{groups, sync, titles};
+use super::{groups, joining, sync, titles};
 use crate::rpc::{Client, Problem};
 use crate::text::unlisted::may_be_private;
 
@@ -69,7 +69,7 @@ pub(crate) async fn resolve(node: &Client, typed: &RoomName, purpose: Purpose) -
     let Some(team) = team_with(node, typed).await else { return Err(unknown) };
     let fitting = fitting(&team, typed);
     let why = match &fitting[..] {
-        [] => return Err(unknown),
+        [] => return Err(Box::pin(joining::explain(node, unknown)).await),
         [only] if purpose != Purpose::ScriptWrites => return Ok(only.room.clone()),
         [only] => format!(
             "a script must call this private room {}, because anybody in the team can create an open room {typed}",

@@ -4,6 +4,7 @@ mod action;
 pub mod files;
 pub(crate) mod groups;
 pub(crate) mod hiding;
+pub(crate) mod joining;
 pub mod lookup;
 pub mod mentions;
 mod name;

@@ -170,6 +170,9 @@ fn team_json(team: &Team) -> Value {
         "team": name, "standing": standing, "role": role, "rooms": rooms, "archived": archived, "relay": relay,
         "titles": titles, "twins": twins,
     });
+    if let Some(progress) = team.join_progress {
+        object["join_progress"] = json!(progress);
+    }
     if !team.private_rooms.is_empty() {
         object["private_rooms"] = team.private_rooms.iter().map(private_room_json).collect();
     }
@@ -212,6 +215,9 @@ pub fn role(role: Role) -> &'static str {
 
 /// Says what the user is to a team.
 pub fn standing(team: &Team) -> String {
+    if let Some(progress) = team.join_progress {
+        return progress.to_string();
+    }
     match (team.standing, team.role) {
         (TeamStanding::Refused(why), _) => return why.to_string(),
         (TeamStanding::Joining, _) => "you join once a member is online",

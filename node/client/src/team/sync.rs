@@ -170,15 +170,16 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
     let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || is_outside;
     let patience = if may_be_heard { patience } else { Duration::ZERO };
     let team = wait(node, name, patience).await?;
-    let warning = undelivered_warning(&team, action);
+    let warning = undelivered_warning(node, &team, action);
     Ok(warning.map(|text| TeamReport::Undelivered { team: team.name, text }))
 }
 
 /// Says what follows from a change that members have not got. Returns `None` if it has spread far enough.
-fn undelivered_warning(team: &Team, action: &TeamAction) -> Option<String> {
+fn undelivered_warning(node: &Client, team: &Team, action: &TeamAction) -> Option<String> {
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
     let is_only_member = team.members.len() == 1;
     let has_reached_others = team.is_in_sync || is_other_member_online(team);
+    let answers_mail = team.relay.is_some() && node.capabilities().joining_by_mail;
     let text = match action {
         TeamAction::Remove { .. } if !unaware.is_empty() => {
             let how = if has_reached_others {
@@ -190,6 +191,10 @@ fn undelivered_warning(team: &Team, action: &TeamAction) -> Option<String> {
                 "{unaware} may not have heard of this yet, and until then whoever was removed can read what they \
                  write; they hear of it {how}"
             )
+        }
+        TeamAction::Invite { .. } if answers_mail && (is_only_member || !team.is_in_sync) => {
+            "no other member knows of this invitation, so run distchat here again after it is accepted, within a week"
+                .to_owned()
         }
         TeamAction::Invite { .. } if is_only_member || !team.is_in_sync => {
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
