@@ -1,11 +1,16 @@
 //! The vectors of teams. Each entry is made by the crate, and again by the rules of section 9.12.
 
+use std::collections::BTreeSet;
+
 use data_encoding::BASE32_NOPAD;
 use distchat_crdt::{
     Draft, Keypair, RoomId, Signer, Timestamp, kind,
     private::{self, Conversation},
     sync::GossipKey,
-    team::{Action, EarlierRoom, Entry, Invitation, MailboxKey, Roster, TeamId, Tip, seal_parcel},
+    team::{
+        Action, EarlierRoom, Entry, Invitation, MailboxKey, Roster, TeamId, Tip, open_claim, open_parcel, seal_claim,
+        seal_parcel,
+    },
 };
 
 use super::{
@@ -72,6 +77,7 @@ pub fn all() -> Vec<Vector> {
         membership(&invitation, RoomId::of(&room)),
         greeting(&roster, first),
         mail(team, RoomId::of(&room)),
+        claim(&invitation),
         unlisted_room(team),
     ]
 }
@@ -138,6 +144,25 @@ fn mail(team: TeamId, room: RoomId) -> Vector {
         .hex("item", &item)
         .note("by author 1 for author 2; the seed is 32 bytes 09, and \"hello\" stands in for a greeting")
         .hex("parcel", &parcel)
+}
+
+fn claim(invitation: &Invitation) -> Vector {
+    let team = invitation.team;
+    let bob = author(2).author();
+    let key = sha256(&[b"distchat/1/claim-key\0", &team.0, &invitation.key().0]);
+    let signature = author(2).sign(&[&b"distchat/1/parcel\0"[..], &team.0, b"hello"].concat());
+    let seal_as = |name: &[u8]| GossipKey::of(&RoomId(key)).seal(&[name, &signature.0, b"hello"].concat()).unwrap();
+    let item = seal_as(&bob.0);
+    assert_eq!(seal_claim(team, &author(2), invitation.key(), b"hello").unwrap(), item);
+
+    let known = BTreeSet::from([bob, invitation.key()]);
+    assert_eq!(open_claim(team, &known, &item), Some((bob, b"hello".to_vec())));
+    assert_eq!(open_claim(team, &BTreeSet::from([bob]), &item), None);
+    assert_eq!(open_claim(team, &known, &seal_as(&author(3).author().0)), None);
+    assert_eq!(open_parcel(team, &[1; 32], author(1).author(), &item), None);
+    Vector::new("team-claim")
+        .note("by author 2, with that invitation; \"hello\" stands in for a greeting")
+        .hex("item", &item)
 }
 
 fn unlisted_room(team: TeamId) -> Vector {

@@ -1,17 +1,17 @@
-//! A team's greetings, parcels, invitations and room names. The target `line` reaches `/team`.
+//! A team's greetings, parcels, claims, invitations and room names. The target `line` reaches `/team`.
 
 #[path = "../../../../node/src/model/team/error.rs"]
 mod error;
 #[path = "../../../../node/src/model/team/greeting.rs"]
 mod greeting;
 
-use std::sync::LazyLock;
+use std::{collections::BTreeSet, sync::LazyLock};
 
 use distchat_client::private::secret;
 use distchat_client::private::via::invitation::to_team;
 use distchat_crdt::{
     AuthorId, Keypair, RoomName, Signer, private,
-    team::{Invitation, TeamId, open_parcel},
+    team::{Invitation, TeamId, open_claim, open_parcel, seal_claim},
 };
 
 use self::{error::JoinRefusal, greeting::Greeting};
@@ -26,13 +26,16 @@ const MAX_TITLE_CHARS: usize = 0;
 const MAX_UNLISTED: usize = 0;
 
 static TEAM: LazyLock<TeamId> = LazyLock::new(|| super::roster::founded().id());
+static INVITATION: LazyLock<AuthorId> =
+    LazyLock::new(|| Invitation { label: "acme".into(), team: *TEAM, secret: [8; 15], relay: None }.key());
 static AUTHORS: LazyLock<[AuthorId; 2]> = LazyLock::new(|| [1, 2].map(|seed| Keypair::from_seed([seed; 32]).author()));
 
-/// Whatever is read means the same when it is written again, and only the parcel of PROTOCOL.md opens.
+/// Whatever is read means the same when it is written again, and only the parcel and claim of PROTOCOL.md open.
 pub(super) fn run(bytes: &[u8]) {
     rewritten_greeting(bytes);
     let [writer, reader] = *AUTHORS;
     assert!(open_parcel(*TEAM, &[2; 32], reader, bytes).is_none_or(|opened| opened == (writer, b"hello".to_vec())));
+    check_claims(bytes, reader);
 
     let text = String::from_utf8_lossy(bytes);
     for invitation in [Invitation::read(&text), to_team(&text).ok().flatten()].into_iter().flatten() {
@@ -46,6 +49,14 @@ pub(super) fn run(bytes: &[u8]) {
             assert!(name.is_secret() && name.team().is_none() && name.to_string() != name.as_str());
             assert_eq!(private::read_name(name.as_str()), None, "it is no invitation");
         }
+    }
+}
+
+fn check_claims(bytes: &[u8], newcomer: AuthorId) {
+    let invitations = BTreeSet::from([*INVITATION]);
+    assert!(open_claim(*TEAM, &invitations, bytes).is_none_or(|opened| opened == (newcomer, b"hello".to_vec())));
+    if let Some(item) = seal_claim(*TEAM, &Keypair::from_seed([2; 32]), *INVITATION, bytes) {
+        assert_eq!(open_claim(*TEAM, &invitations, &item), Some((newcomer, bytes.to_vec())));
     }
 }
 
