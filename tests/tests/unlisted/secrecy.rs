@@ -273,7 +273,7 @@ fn both_hold_through_a_mailbox_with_a_bot_a_device_backups_and_a_new_key() {
         rooms.assert_withheld(ann.launch(), eve.launch(), when);
     }
 
-    // Bob loses the laptop. Joining with the new key is the one step for which two must be online.
+    // Bob loses the laptop.
     run(bob.launch(), &["retire", "--yes"]);
     while_online(&mut ann, |ann| {
         wait_team_size(ann, 3);
