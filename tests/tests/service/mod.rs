@@ -1,6 +1,7 @@
 //! `distchat open` and `distchat service`. A program that a failed test leaves ends when its folder is deleted.
 
 mod profiles;
+mod relay;
 #[cfg(feature = "full")]
 mod systemd;
 mod upgrade;

@@ -2,11 +2,13 @@
 //!
 //! The invariant: the address, which has the token in it, goes to stdout and nowhere else.
 
+#[cfg(target_os = "linux")]
+mod install;
 mod limits;
 
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_client::escape::visible;
@@ -42,6 +44,11 @@ pub(crate) struct Relay {
     #[arg(long, value_name = "HOST[:PORT]")]
     public: Option<String>,
 
+    /// Start the relay now and with this computer, print its address and exit; needs sudo and systemd. A relay that you
+    /// ran before keeps its address. Repeat it to change options
+    #[arg(long, conflicts_with_all = ["address", "new_token"])]
+    install: bool,
+
     /// Print the relay's address and exit
     #[arg(long, conflicts_with_all = ["public", "new_token", "quiet", "metrics"])]
     address: bool,
@@ -74,10 +81,12 @@ impl Relay {
     ) -> Result<(), Failure> {
         let notice = |text: &str| diagnostics.say(&format!("* {}", visible(text)));
         let directory = directory(options)?;
+        if self.install {
+            return self.install_service(options, json, diagnostics).await;
+        }
         if self.address || self.new_token {
-            let get_address = if self.new_token { relay::replace_token } else { relay::address };
-            let address = tokio::task::spawn_blocking(move || get_address(&directory)).await;
-            let address = address.map_err(|error| Failure::unexpected(error.to_string()))??;
+            let replaces_token = self.new_token;
+            let address = blocking(move || saved_address(&directory, replaces_token)).await?;
             if self.new_token {
                 notice(
                     "the old address no longer works: give each room this one, with `distchat via ROOM ADDRESS`, and each team, with `distchat team via TEAM ADDRESS`",
@@ -104,6 +113,10 @@ impl Relay {
             for text in self.advice(&relay.address().place(), url) {
                 notice(&text);
             }
+            #[cfg(target_os = "linux")]
+            if let Err(error) = install::report_ready() {
+                notice(&format!("systemd cannot be told that the relay runs: {error}"));
+            }
             tokio::select! {
                 () = signals.recv() => Ok(()),
                 () = relay.stopped() => Err(Failure::unexpected("the relay keeps crashing; its log says why".to_owned())),
@@ -116,6 +129,24 @@ impl Relay {
             () = signals.recv() => {}
         }
         result
+    }
+
+    /// A signal does not cut this short, so that it either finishes or goes back.
+    #[cfg(target_os = "linux")]
+    async fn install_service(&self, options: &Config, json: bool, diagnostics: &Diagnostics) -> Result<(), Failure> {
+        let options = options.clone();
+        let installed = blocking(move || install::run(&options)).await?;
+        self.print(&installed.address, None, json)?;
+        let advice = self.advice(&installed.address.place(), None);
+        for text in advice.iter().chain(&installed.notices) {
+            diagnostics.say(&format!("* {}", visible(text)));
+        }
+        Ok(())
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    async fn install_service(&self, _options: &Config, _json: bool, _diagnostics: &Diagnostics) -> Result<(), Failure> {
+        Err(no_systemd())
     }
 
     fn print(&self, address: &RelayAddress, metrics: Option<&str>, json: bool) -> Result<(), Failure> {
@@ -140,6 +171,30 @@ impl Relay {
         }
         advice
     }
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Failure> + Send + 'static) -> Result<T, Failure> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| Failure::unexpected(error.to_string()))?
+}
+
+fn no_systemd() -> Failure {
+    let remedy = "have this system's service manager run `distchat relay --quiet` instead";
+    Failure::unexpected(format!("--install needs Linux with systemd: {remedy}"))
+}
+
+/// Does the work of `--address` or `--new-token`. Blocks.
+fn saved_address(directory: &Path, replaces_token: bool) -> Result<RelayAddress, Failure> {
+    let result = if replaces_token { relay::replace_token(directory) } else { relay::address(directory) };
+    // The usual advice would make a second relay.
+    #[cfg(target_os = "linux")]
+    if matches!(result, Err(RelayError::Missing(_))) {
+        let flag = if replaces_token { "--new-token" } else { "--address" };
+        if let Some(hint) = install::hint_if_installed(flag) {
+            let message = format!("there is no relay in {}; {hint}", directory.display());
+            return Err(Failure { message, code: distchat_client::exit::NOTHING });
+        }
+    }
+    result.map_err(Failure::from)
 }
 
 /// Says who can reach a relay at `HOST:PORT`.

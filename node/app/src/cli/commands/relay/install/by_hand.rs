@@ -1,0 +1,180 @@
+//! The relay that the user has run in a terminal: where it is, and how its files get to the service.
+
+use std::ffi::OsString;
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use distchat_client::exit::{Failure, IN_USE};
+use distchat_node::relay::{self, RelayError};
+use distchat_node::{Config, RelayAddress};
+
+use super::system::{self, if_found, unusable};
+use super::unit;
+use crate::cli::args::EarlyExit;
+use crate::cli::commands::relay::{DIRECTORY, directory};
+use crate::cli::settings;
+
+/// Holds the copy until it is whole.
+const UNFINISHED_COPY: &str = "/var/lib/distchat-relay/.relay.part";
+
+/// A stopped relay outside of the service's folder.
+pub(super) struct HandRunRelay {
+    folder: PathBuf,
+    address: RelayAddress,
+    /// Keeps it from starting. A relay that was restored from its key alone has no such file.
+    _lock: Option<File>,
+}
+
+impl HandRunRelay {
+    /// Fails if it still runs, or if there are two.
+    pub(super) fn find(config: &Config) -> Result<Option<Self>, Failure> {
+        let mut found: Option<Self> = None;
+        for folder in folders_to_search(config)? {
+            let Some(address) = address_in(&folder)? else { continue };
+            if let Some(first) = &found {
+                return Err(first.conflict_with(&folder, &address));
+            }
+            let _lock = lock(&folder)?;
+            found = Some(Self { folder, address, _lock });
+        }
+        Ok(found)
+    }
+
+    pub(super) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    pub(super) fn check_is_copy_of(&self, installed: &RelayAddress) -> Result<(), Failure> {
+        if self.address == *installed {
+            return Ok(());
+        }
+        Err(self.conflict_with(Path::new(unit::RELAY_FOLDER), installed))
+    }
+
+    fn conflict_with(&self, other_folder: &Path, other: &RelayAddress) -> Failure {
+        let first = format!("{} for {}", self.folder.display(), self.address.place());
+        let second = format!("{} for {}", other_folder.display(), other.place());
+        Failure::usage(format!(
+            "there are two relays, so nothing was changed: {first}, and {second}. Rename the folder of the one that \
+             your team does not use, and try again. `distchat relay --address --data-dir DIR` prints the address of \
+             DIR/.relay"
+        ))
+    }
+
+    /// The service must be stopped, and have no key. Leftovers of a failed start are replaced.
+    pub(super) fn copy_to_service(&self) -> Result<(), Failure> {
+        let unfinished = Path::new(UNFINISHED_COPY);
+        system::delete_folder(unfinished)?;
+        if let Err(failure) = self.copy_files(unfinished) {
+            system::delete_folder(unfinished)?;
+            return Err(failure);
+        }
+        system::run("chown", &["-R", &format!("{}:", unit::NAME), UNFINISHED_COPY])?;
+        let target = Path::new(unit::RELAY_FOLDER);
+        system::delete_folder(target)?;
+        fs::rename(unfinished, target).map_err(unusable(target))?;
+        for parent in [unit::DATA_DIR, "/var/lib"].map(Path::new) {
+            system::sync_folder(parent).map_err(unusable(parent))?;
+        }
+        Ok(())
+    }
+
+    fn copy_files(&self, target: &Path) -> Result<(), Failure> {
+        DirBuilder::new().recursive(true).mode(0o700).create(target).map_err(unusable(target))?;
+        for name in self.file_names().map_err(unusable(&self.folder))? {
+            system::copy(&self.folder.join(&name), &target.join(&name), 0o600)?;
+        }
+        Ok(())
+    }
+
+    /// Lists all regular files. After a crash, a database is whole only with the log beside it.
+    fn file_names(&self) -> io::Result<Vec<OsString>> {
+        let mut names = Vec::new();
+        for entry in fs::read_dir(&self.folder)? {
+            let entry = entry?;
+            if entry.file_type()?.is_file() {
+                names.push(entry.file_name());
+            }
+        }
+        Ok(names)
+    }
+
+    /// Deletes what was copied, so that nobody starts it with outdated mail. Returns a notice.
+    pub(super) fn delete_original(self) -> String {
+        let moved = format!(
+            "the relay and its waiting messages have moved from {} to {}",
+            self.folder.display(),
+            unit::RELAY_FOLDER
+        );
+        match self.delete_files() {
+            Ok(()) => moved,
+            Err(error) => format!("{moved}; the old folder cannot be deleted: {error}"),
+        }
+    }
+
+    fn delete_files(&self) -> io::Result<()> {
+        for name in self.file_names()? {
+            fs::remove_file(self.folder.join(name))?;
+        }
+        fs::remove_dir(&self.folder)
+    }
+}
+
+/// Returns the address of the relay in a folder, if there is one.
+pub(super) fn address_in(folder: &Path) -> Result<Option<RelayAddress>, Failure> {
+    match relay::address(folder) {
+        Ok(address) => Ok(Some(address)),
+        Err(RelayError::Missing(_)) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns the folder of `--data-dir`, or else those of root and of the caller of sudo. The service's is left out.
+fn folders_to_search(config: &Config) -> Result<Vec<PathBuf>, Failure> {
+    let mut candidates = vec![directory(config)?];
+    if config.data_dir.is_none()
+        && let Ok(user) = std::env::var("SUDO_USER")
+    {
+        candidates.push(data_dir_of(&user)?.join(DIRECTORY));
+    }
+    let of_service = fs::canonicalize(unit::RELAY_FOLDER).ok();
+    let mut folders = Vec::new();
+    for candidate in candidates {
+        let Some(folder) = if_found(candidate.canonicalize(), &candidate)? else { continue };
+        if of_service.as_ref() != Some(&folder) && !folders.contains(&folder) {
+            folders.push(folder);
+        }
+    }
+    Ok(folders)
+}
+
+/// Returns a user's data directory, as far as it is known without their variables, which sudo drops.
+fn data_dir_of(user: &str) -> Result<PathBuf, Failure> {
+    const HOME_FIELD: usize = 5;
+    let account = system::run("getent", &["passwd", "--", user])?;
+    let home = Path::new(account.split(':').nth(HOME_FIELD).unwrap_or("/"));
+    let variable = |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.join(".config").into_os_string());
+    let loaded = settings::load([OsString::from("distchat")], &variable, settings::read);
+    let loaded = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?;
+    match loaded.args.data_dir {
+        Some(configured) => Ok(home.join(configured.strip_prefix("~").unwrap_or(&configured))),
+        None => Ok(home.join(".local/share/distchat")),
+    }
+}
+
+/// Takes the lock that a running relay holds.
+fn lock(folder: &Path) -> Result<Option<File>, Failure> {
+    let path = folder.join("relay.lock");
+    let Some(file) = if_found(File::options().write(true).open(&path), &path)? else { return Ok(None) };
+    match file.try_lock() {
+        Ok(()) => Ok(Some(file)),
+        Err(TryLockError::WouldBlock) => {
+            let message =
+                format!("the relay in {} is still running: stop it with Ctrl-C, and try again", folder.display());
+            Err(Failure { message, code: IN_USE })
+        }
+        Err(TryLockError::Error(error)) => Err(unusable(&path)(error)),
+    }
+}
