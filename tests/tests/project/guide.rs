@@ -203,3 +203,32 @@ fn first_commands_of_each_page_work() {
     let _lab = bo.start(&lab);
     bo.opens_page();
 }
+
+#[test]
+#[ignore = "slow"]
+fn member_that_is_always_on_passes_on_large_files() {
+    let Some(lan) = skip::lan_or_skip(3) else { return };
+    let users = [(0, "ana"), (1, "admin"), (2, "bo")];
+    let [ana, archive, bo] = users.map(|(host, user)| Computer::new(lan.host(host), user));
+    let [accept, install, _linger] = commands_of_block("relay.md", 2);
+    ana.run("distchat service start; distchat team create acme");
+    for (newcomer, accept) in [(&archive, accept.as_str()), (&bo, "distchat accept")] {
+        let invitation = copy(&ana.run("distchat team invite acme"), "acme~", 40);
+        succeeds(answer(newcomer.start(accept), "invitation", &invitation));
+    }
+    // There is no systemd here. `start` runs the same program with the same options.
+    archive.run(&install.replace("service install", "service start"));
+
+    // The room is new to the archive, and the file too large for other members to fetch unasked.
+    let film = vec![7_u8; 6_000_000];
+    fs::write(ana.folder.join("film"), &film).unwrap();
+    ana.run("distchat team room acme/dev");
+    ana.run("distchat share acme/dev film --wait 1");
+    ana.run("distchat service stop");
+
+    bo.run("distchat service start");
+    eventually("Bo has the room", || bo.run("distchat team").screen().contains("dev"));
+    bo.gets("acme/dev", "film");
+    bo.run("distchat get acme/dev film");
+    assert!(fs::read(bo.folder.join("film")).unwrap() == film, "the file has changed on its way");
+}
