@@ -227,7 +227,7 @@ fn member_that_is_always_on_passes_on_large_files() {
     ana.run("distchat service stop");
 
     bo.run("distchat service start");
-    eventually("Bo has the room", || bo.run("distchat team").screen().contains("dev"));
+    eventually("Bo has the room", || bo.run("distchat team").screen().contains("acme/dev"));
     bo.gets("acme/dev", "film");
     bo.run("distchat get acme/dev film");
     assert!(fs::read(bo.folder.join("film")).unwrap() == film, "the file has changed on its way");
