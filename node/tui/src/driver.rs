@@ -24,6 +24,7 @@ use super::app::done::EffectResult;
 use super::app::{App, Effect, IoRequest, draw};
 use super::effects;
 use super::log::LogFile;
+use super::parting;
 use super::terminal::keyboard::{Keyboard, TerminalInput};
 use super::terminal::screen::Screen;
 use super::theme::{Theme, ThemeChoice};
@@ -438,6 +439,7 @@ impl Chat {
         }
         if self.app.is_quitting && self.lingering.is_none() && self.outbox.is_empty() {
             self.lingering = Some(self.outbox.linger(self.options.session.linger));
+            self.pending.push(parting::explain_wait(self.node.clone()).boxed());
         }
         Ok(Flow::Continue)
     }
@@ -471,6 +473,7 @@ impl Chat {
         let _ = self.draw();
         // If this takes too long, the node must still be stopped.
         let _ = tokio::time::timeout(STOP_TIMEOUT, self.drain_outbox()).await;
+        let left_behind = parting::files_left_behind(&self.node).await;
         let positions = self.app.unsaved_positions().into_iter().map(|change| self.node.change_state(change));
         // Positions are only a convenience, and the node may hang.
         let saving = tokio::time::timeout(SAVE_TIMEOUT, futures::future::join_all(positions));
@@ -489,6 +492,7 @@ impl Chat {
             log.finish().await;
         }
         self.screen.close().await;
+        parting::warn_of(left_behind).await;
     }
 
     /// Carries out what was typed before the user left. Its room may not even be open yet. A message that cannot be sent

@@ -17,6 +17,7 @@ mod input;
 mod lists;
 mod log;
 mod notices;
+mod parting;
 mod remembered;
 mod room;
 mod room_list;

@@ -3,6 +3,8 @@
 use data_encoding::HEXLOWER;
 use distchat_client::devices::old_key;
 use distchat_client::escape::{visible, visible_start};
+use distchat_client::files::deposit::words;
+use distchat_client::files::report::awaited_sender;
 use distchat_client::markup::{self, Block};
 use distchat_client::rpc::{Problem, operations};
 use distchat_client::search::{Results, matches, page as search_page};
@@ -144,6 +146,18 @@ struct File {
     r#type: String,
     caption: String,
     status: FileState,
+    /// Whom the download waits for, in words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    awaited: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    relay: Option<RelayNote>,
+}
+
+/// Whether the relay has one of the owner's files.
+#[derive(Serialize)]
+struct RelayNote {
+    text: String,
+    needs_sender: bool,
 }
 
 impl Excerpt {
@@ -179,14 +193,20 @@ fn quoted_text(line: &distchat_node::Line) -> String {
 }
 
 impl File {
-    fn new(FileStatus { file, state, .. }: &FileStatus) -> Self {
-        Self {
+    fn of(line: &distchat_node::Line, audience: Audience) -> Option<Self> {
+        let status = line.body.file()?;
+        let FileStatus { file, state, .. } = status;
+        let is_owner = audience == Audience::Owner;
+        let phrase = if is_owner { words::phrase(status) } else { None };
+        Some(Self {
             name: escaped(&file.name),
             size: file.size,
             r#type: file.media_type.clone(),
             caption: escaped(&file.caption),
             status: state.clone(),
-        }
+            awaited: if is_owner { awaited_sender(line) } else { None },
+            relay: phrase.map(|phrase| RelayNote { text: escaped(&phrase), needs_sender: words::needs_sender(status) }),
+        })
     }
 }
 
@@ -228,9 +248,9 @@ impl Line {
             thread: line.thread.map(HexKey),
             replies: if line.replies > 0 { Some(line.replies) } else { None },
             reply: line.quote.as_ref().map(|quote| Quote::new(quote, audience)),
-            file: line.body.file().map(File::new),
+            file: File::of(line, audience),
             reactions,
-            delivery: if is_owner { line.delivery } else { None },
+            delivery: if is_owner { words::shown_delivery(line) } else { None },
             settled: if is_owner { line.is_settled() } else { is_file_settled },
         }
     }

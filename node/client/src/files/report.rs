@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use distchat_node::{AuthorId, ByteSize, FileState, FileStatus, RoomName, SharedFile};
+use distchat_node::{AuthorId, ByteSize, FileState, FileStatus, Line, RoomName, SharedFile};
 use serde_json::{Value, json};
 
 use super::deposit::words;
@@ -12,7 +12,7 @@ use crate::escape::{visible, visible_start};
 use crate::text::fold::name;
 
 /// What the sender of one of the user's own files is called.
-pub const OWN_DEVICE: &str = "your other computer";
+pub(super) const OWN_DEVICE: &str = "your other computer";
 
 #[derive(Clone, Debug)]
 pub enum FileReport {
@@ -133,8 +133,15 @@ fn row(FileStatus { file, state, .. }: &FileStatus, nick: Option<&String>, clock
 }
 
 /// Says whom a download waits for. It is escaped.
-pub fn waiting_for(sender: &str) -> String {
+fn waiting_for(sender: &str) -> String {
     format!("it arrives when {}, or somebody else who has it, is online", name(sender))
+}
+
+/// Says whom the download of a line's file waits for, if it waits. It is escaped.
+pub fn awaited_sender(line: &Line) -> Option<String> {
+    let is_waiting = matches!(line.body.file()?.state, FileState::Waiting { .. });
+    let sender = if line.own { OWN_DEVICE } else { &*line.nick };
+    is_waiting.then(|| waiting_for(sender))
 }
 
 pub fn percent(done: u64, of: u64) -> u64 {

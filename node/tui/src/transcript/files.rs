@@ -1,17 +1,28 @@
 //! The state of the files on the screen, which is shown in a row below each one's line.
 
 use distchat_client::escape::visible;
-use distchat_client::files::report::{pace, percent};
+use distchat_client::files::deposit::words;
+use distchat_client::files::report::{awaited_sender, pace, percent};
 use distchat_node::{FileState, FileStatus, Line};
 
 /// The width of the progress bar in columns.
 const BAR_WIDTH: u64 = 10;
 
+/// Returns what stands below a file's state, escaped: whether the relay has the file, or whom its download waits for.
+pub(super) fn advice(line: &Line) -> Option<String> {
+    match words::phrase(line.body.file()?) {
+        Some(phrase) => Some(visible(&phrase).into_owned()),
+        None => awaited_sender(line),
+    }
+}
+
 /// Returns the text of the row below a line, escaped.
 pub(super) fn row(line: &Line) -> Option<String> {
-    let FileStatus { file, state, .. } = line.body.file()?;
+    let FileStatus { file, state, relay, .. } = line.body.file()?;
     let id = file.key.id.short();
     let state = match state {
+        // The advice says where the file is.
+        FileState::Held if relay.is_some() => return None,
         FileState::Held if line.own => "shared from here".to_owned(),
         FileState::Held => format!("downloaded · /get {id} saves it"),
         FileState::Queued => "queued · /cancel".to_owned(),

@@ -419,6 +419,8 @@ impl Transcript {
         line.delivery = reloaded.delivery;
         if let (Body::File(shown), Body::File(reloaded)) = (&mut line.body, reloaded.body) {
             shown.state = reloaded.state;
+            shown.relay = reloaded.relay;
+            shown.is_only_here = reloaded.is_only_here;
         }
     }
 

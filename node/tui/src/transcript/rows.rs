@@ -4,6 +4,7 @@ use std::ops::RangeBounds;
 
 use distchat_client::clock::{self, Clock};
 use distchat_client::escape::{visible, visible_start};
+use distchat_client::files::deposit::words;
 use distchat_client::text::{Wording, divider, marks};
 use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Quote, Reactions};
 use ratatui::style::{Modifier, Style};
@@ -78,6 +79,7 @@ impl Look<'_> {
         rows.extend(self.text_rows(line, head, &indent, max_rows));
 
         rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
+        rows.extend(self.file_advice(&indent, line));
         rows.extend(self.reactions(&indent, line));
         if line.replies > 0 && self.thread.is_none() {
             let word = if line.replies == 1 { "reply" } else { "replies" };
@@ -108,7 +110,7 @@ impl Look<'_> {
         let width = if has_mark { self.width - MARK_WIDTH } else { self.width };
         let (mut rows, is_cut) = wrap_all(head, indent, self.text(line, max_rows), width, max_rows);
         if has_mark
-            && let Some(mark) = line.delivery.and_then(delivery_mark)
+            && let Some(mark) = words::shown_delivery(line).and_then(delivery_mark)
             && let Some(last) = rows.last_mut()
         {
             let padding = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
@@ -303,6 +305,16 @@ impl Look<'_> {
         let mut row = indent.to_vec();
         row.push(Span::styled(fit(text, self.width.saturating_sub(taken)), self.theme.dim));
         Row::from(row)
+    }
+
+    /// Returns the rows with the advice about a file. It is wrapped, since its end says what to do.
+    fn file_advice(&self, indent: &[Span<'static>], line: &Line) -> Vec<Row> {
+        let Some(advice) = files::advice(line) else { return Vec::new() };
+        let needs_sender = line.body.file().is_some_and(words::needs_sender);
+        let style = if needs_sender { self.theme.warning } else { self.theme.dim };
+        let pieces = [(format!("↳ {advice}"), style)];
+        let (rows, _) = wrap(indent.to_vec(), indent.to_vec(), &pieces, self.width, FOLDED_ROWS);
+        rows
     }
 
     /// Returns the rows with the reactions to the line. Those of the selected line name their authors.

@@ -7,7 +7,7 @@ import { kindOf, renderPicture, renderPlayer, whenSeen } from "./media.js";
 
 /** @import { Problem } from "../connection.js" */
 /** @import { Child } from "../dom.js" */
-/** @import { File } from "../types.js" */
+/** @import { File, RelayNote } from "../types.js" */
 /** @import { Reader } from "../transcript/line.js" */
 
 /** A larger image is only offered for download. This is also the limit for a guest's fetch. */
@@ -30,16 +30,24 @@ function fetchWhenSeen(element, room, key) {
   });
 }
 
-/** @type {(room: string, sender: string) => string} */
-function whyWaiting(room, sender) {
+/** @type {(phrase: string) => string} */
+const asSentence = (phrase) => `${phrase.charAt(0).toUpperCase()}${phrase.slice(1)}.`;
+
+/** @type {(note: RelayNote) => HTMLElement} */
+export function renderRelayNote({ text, needs_sender: needsSender }) {
+  return h("div", { class: "relay-note" }, h("small", {}, needsSender && "⚠ ", asSentence(text)));
+}
+
+/** @type {(room: string, sender: string, awaited: File["awaited"]) => string} */
+function whyWaiting(room, sender, awaited) {
   const isGone = findTeam(teamNameOf(room))?.members.every(({ author }) => author !== sender);
   return isGone
     ? "Its sender is not in the team with you. It arrives only if a colleague has downloaded it."
-    : "Will arrive when somebody who has it is online.";
+    : asSentence(awaited ?? "it arrives when somebody who has it is online");
 }
 
 /** @type {(file: File, line: {key: string, author: string}, reader: Reader) => HTMLElement} */
-export function renderFile({ name, size, type, status }, { key, author }, { room, isGuest }) {
+export function renderFile({ name, size, type, status, awaited }, { key, author }, { room, isGuest }) {
   const href = `file?${new URLSearchParams({ room, key })}`;
   const label = () => h("div", {}, h("bdi", {}, name), " ", h("small", {}, byteSize(size)));
   const card = (/** @type {Child[]} */ ...more) => h("div", { class: "card file" }, label(), ...more);
@@ -69,7 +77,7 @@ export function renderFile({ name, size, type, status }, { key, author }, { room
         h(
           "div",
           { class: "between" },
-          h("small", {}, status.state === "queued" ? "Waiting for other downloads" : whyWaiting(room, author)),
+          h("small", {}, status.state === "queued" ? "Waiting for other downloads" : whyWaiting(room, author, awaited)),
           cancel,
         ),
       );

@@ -17,10 +17,20 @@ async function quit() {
   });
 }
 
-/** Quitting is easily undone, so it asks only if a message would be left behind. */
+/** @type {() => Promise<string>} Says what quitting would leave behind. It is empty if there is nothing. */
+async function leftBehind() {
+  const files = await call("files-left-behind");
+  const warnings = files.map((warning) => `${warning}.`);
+  const rooms = (await call("undelivered-rooms")).map(roomLabel).join(", ");
+  const messages = `Your messages marked ○ in ${rooms} have reached nobody yet. If you quit, nobody gets them until you open DistributedChat again.`;
+  if (rooms) warnings.push(messages);
+  return warnings.join(" ");
+}
+
+/** Quitting is easily undone, so it asks only if a message or a file would be left behind. */
 async function askToQuit() {
-  const undelivered = await call("undelivered-rooms");
-  if (!undelivered.length) return quit();
+  const reason = await leftBehind();
+  if (!reason) return quit();
   const effect =
     "Until you open it again, this page sends and gets no messages, and your phone and guests cannot connect.";
   const warning = h("p", { class: "banner", role: "alert", hidden: true });
@@ -31,10 +41,9 @@ async function askToQuit() {
     quit,
   );
   void whileOpen(closed, async () => {
-    const rooms = (await call("undelivered-rooms")).map(roomLabel).join(", ");
-    const text = `Your messages marked ○ in ${rooms} have reached nobody yet. If you quit, nobody gets them until you open DistributedChat again.`;
-    warning.hidden = !rooms;
-    update(warning, rooms, () => (rooms ? [new Text(text)] : []));
+    const text = await leftBehind();
+    warning.hidden = !text;
+    update(warning, text, () => (text ? [new Text(text)] : []));
   });
 }
 

@@ -1,7 +1,7 @@
 // One line of the transcript.
 
 import { button, h, timeFormat } from "../dom.js";
-import { renderFile } from "../files/file.js";
+import { renderFile, renderRelayNote } from "../files/file.js";
 import { isBy, senderOf, textOf } from "../sender.js";
 import { shortKey } from "../words.js";
 import { addresses } from "./address.js";
@@ -107,6 +107,7 @@ export function renderLine(line, reader) {
         line.edited && h("small", {}, " (edited)"),
       ),
     file && renderFile(file, line, reader),
+    file?.relay && renderRelayNote(file.relay),
     reactions.length > 0 && renderReactions(line, reader),
     !!line.replies &&
       !reader.thread &&

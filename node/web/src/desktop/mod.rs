@@ -3,6 +3,7 @@
 pub(super) mod backup;
 pub(super) mod tickets;
 
+use distchat_client::files::deposit::{self, words};
 use distchat_client::rpc::{Operation, Problem, operations};
 use distchat_client::service::Service;
 use distchat_node::{Delivery, Page, RoomName};
@@ -79,6 +80,13 @@ operations! {
             }
         }
         Ok(rooms)
+    }
+
+    /// Returns a warning for each file that others could not get after quitting.
+    #[operation("files-left-behind", Read, page = Owner)]
+    fn files_left_behind(&self) -> Vec<String> {
+        let files = deposit::needing_sender(&self.web.node).await;
+        Ok(files.iter().map(|(_, status)| escaped(&words::parting_warning(status))).collect())
     }
 
     #[operation("quit", Idempotent, page = Owner)]
