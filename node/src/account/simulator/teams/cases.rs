@@ -58,7 +58,7 @@ pub(super) fn retirement_of(person: u8) -> TeamInput {
     TeamInput::Retired(message, Vec::new())
 }
 
-fn standing(device: &TeamDevice) -> TeamStanding {
+pub(super) fn standing(device: &TeamDevice) -> TeamStanding {
     device.record().unwrap().standing(device.me())
 }
 

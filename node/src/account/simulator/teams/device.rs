@@ -205,6 +205,10 @@ pub(super) struct TeamMailbox {
 }
 
 impl TeamMailbox {
+    pub(super) fn deposit(&mut self, sender: &TeamDevice, (readers, greeting): mail::Parcel) {
+        self.parcels.push(DepositedParcel { at_ms: sender.now_ms, from: sender.me(), readers, greeting });
+    }
+
     pub(super) fn exchange(&mut self, device: &mut TeamDevice) -> Result<(), Stop> {
         let me = device.me();
         let now_ms = device.now_ms;

@@ -5,6 +5,7 @@
 
 mod cases;
 mod device;
+mod joining;
 pub(super) mod retiring;
 pub(super) mod unlisted;
 
