@@ -26,11 +26,13 @@ pub(crate) const MAX_FRAME: usize = PAGE_BYTES + 8 * PAGE_ITEMS;
 pub(crate) const MAX_REQUEST: usize = 66 * 1024;
 /// How many bytes of a file are in each part but the last, before sealing.
 pub(crate) const PART_LEN: usize = 64 * 1024;
+/// How much longer a sealed part is at most. It has a proof, of 28 pairs of hashes for the largest file.
+pub(crate) const MAX_PART_EXTRA: usize = 28 * 64 + SEAL_LEN;
 
 /// Sealed messages of one room.
 pub(crate) type Item = Blob<{ MAX_GOSSIP + SEAL_LEN }>;
 /// A sealed part of a file.
-pub(crate) type Part = Blob<{ PART_LEN + SEAL_LEN }>;
+pub(crate) type Part = Blob<{ PART_LEN + MAX_PART_EXTRA }>;
 
 /// How many parts a file of `size` bytes has. An empty file has one.
 pub(crate) fn part_count(size: u64) -> u64 {
@@ -81,8 +83,8 @@ pub(crate) enum Request {
 pub(crate) enum FileRequest {
     /// Is answered by [`Response::Stored`]. If the relay lacks the file and would not take it, this is refused like a deposit.
     Status,
-    /// Is answered by [`Response::Stored`]. `part` has [`part_len`] + [`SEAL_LEN`] bytes. A part that is there already stays as it
-    /// is. `keep` is as for an item, and counts from the first part that arrives.
+    /// Is answered by [`Response::Stored`]. `part` has [`part_len`] bytes, and up to [`MAX_PART_EXTRA`] more. A part that is there
+    /// already stays. `keep` is as for an item, and counts from the first part that arrives.
     Deposit { number: u64, keep: Option<u32>, part: Part },
     /// Is answered by [`Response::Part`], also while the file is not whole.
     Fetch { number: u64 },

@@ -5,12 +5,12 @@
 
 use std::{fs::OpenOptions, io, path::Path};
 
-use distchat_crdt::{relay::Tag, sync::SEAL_LEN};
+use distchat_crdt::relay::Tag;
 use rusqlite::{Connection, ErrorCode, OptionalExtension, params};
 use thiserror::Error;
 
 use crate::{
-    net::relay::wire::{Part, part_count},
+    net::relay::wire::{MAX_PART_EXTRA, Part, part_count},
     util::{durable, private},
 };
 
@@ -91,9 +91,9 @@ impl StoredFile {
     }
 }
 
-/// What a file counts for beside its size.
+/// What a file counts for beside its size, at most.
 pub(super) fn overhead(size: u64) -> u64 {
-    part_count(size) * (SEAL_LEN as u64 + PART_OVERHEAD)
+    part_count(size) * (MAX_PART_EXTRA as u64 + PART_OVERHEAD)
 }
 
 /// What a part counts for.

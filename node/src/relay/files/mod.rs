@@ -12,7 +12,7 @@ use std::{
     sync::Arc,
 };
 
-use distchat_crdt::{relay::Tag, sync::SEAL_LEN};
+use distchat_crdt::relay::Tag;
 use tokio::{
     sync::{Mutex, watch},
     task::spawn_blocking,
@@ -22,7 +22,7 @@ use tracing::warn;
 use self::database::{Database, DatabaseError, FileName, StoredFile, overhead, part_cost};
 use super::{Limits, Metrics};
 use crate::{
-    net::relay::wire::{FileRequest, Refusal, Response, part_len},
+    net::relay::wire::{FileRequest, MAX_PART_EXTRA, Refusal, Response, part_len},
     util::time::now_ms,
 };
 
@@ -199,8 +199,9 @@ impl FileStore {
         if let Some(refusal) = self.refusal(name.size, &space) {
             return Ok(Response::Refused(refusal));
         }
-        let sealed_len = part_len(name.size, number).map(|len| len + SEAL_LEN);
-        if sealed_len != Some(part.len()) {
+        let lengths = part_len(name.size, number).map(|len| len..=len + MAX_PART_EXTRA);
+        let has_right_length = lengths.is_some_and(|lengths| lengths.contains(&part.len()));
+        if !has_right_length {
             return Ok(Response::Refused(Refusal::Part));
         }
         let file = match database.find(now_secs, name)? {

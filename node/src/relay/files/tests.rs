@@ -20,7 +20,7 @@ fn open(directory: &TempDir, limits: Limits) -> FileStore {
 }
 
 fn part(byte: u8, number: u64) -> Part {
-    Part::cut(vec![byte; part_len(SIZE, number).unwrap() + SEAL_LEN])
+    Part::cut(vec![byte; part_len(SIZE, number).unwrap() + MAX_PART_EXTRA])
 }
 
 fn deposit(byte: u8, number: u64) -> FileRequest {
