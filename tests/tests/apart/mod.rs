@@ -1,4 +1,4 @@
 //! People who meet only through a relay, and are never online together.
 
 mod gap;
-mod joining;
+pub(crate) mod joining;

@@ -1,0 +1,146 @@
+//! Joining a team by mail. Ann owns `acme`, and only one profile runs at a time.
+
+use distchat_tests::{Launch, Nat::Symmetric, skip};
+
+use crate::{
+    common::{ask_until, eventually, run},
+    team::GENERAL,
+    unlisted::{create_room, wait_line},
+    via::{Relay, assert_has, first_of_kind, remote, run_plain},
+    years::is_on_disk,
+};
+
+// Exit codes.
+const REFUSED: i32 = 2;
+const WAITING: i32 = 7;
+
+/// Gives commands time to reach the relay on a busy machine.
+pub(crate) fn patient(launch: &Launch) -> Launch {
+    launch.clone().options(["--linger", "30"])
+}
+
+#[track_caller]
+pub(crate) fn invite(admin: &Launch) -> String {
+    let printed = first_of_kind(&run(admin, &["team", "invite", "acme"]), "team_invitation");
+    printed["invitation"].as_str().unwrap().to_owned()
+}
+
+/// Accepts in a chat, and kills that as soon as the relay has the request.
+pub(crate) fn leave_request(newcomer: &Launch, invitation: &str) {
+    let mut chat = newcomer.clone().start();
+    chat.send(&format!("/accept {invitation}"));
+    eventually("the relay has the request", || {
+        let list = first_of_kind(&run(newcomer, &["team"]), "teams");
+        list["teams"][0]["join_progress"] == "at_relay"
+    });
+    chat.kill9();
+}
+
+#[track_caller]
+pub(crate) fn fetch_texts(reader: &Launch, room: &str) -> Vec<String> {
+    let printed = run(reader, &["history", room, "--sync"]);
+    printed.iter().filter_map(|object| object["text"].as_str()).map(str::to_owned).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn newcomer_gets_all_kinds_of_rooms_by_commands_alone() {
+    let relay = Relay::start();
+    let [ann, bob] = ["ann", "bob"].map(|name| patient(&remote(name)));
+    run(&ann, &["team", "create", "acme", "--via", &relay.address]);
+    run(&ann, &["send", GENERAL, "under the first key"]);
+    // A cancellation changes the mailbox's key.
+    run(&ann, &["team", "cancel", "acme", &invite(&ann)]);
+    run(&ann, &["team", "room", "acme/brief", "--keep", "1d"]);
+    run(&ann, &["send", "acme/brief", "for a day"]);
+    let deal = create_room(&ann, "acme/deal", &[]);
+    run(&ann, &["send", &deal, "in private"]);
+
+    assert_has(&run_plain(&bob, &["accept"], &invite(&ann), WAITING), "you need not stay online");
+    run(&ann, &["send", GENERAL, "under the second key"]);
+    assert_eq!(fetch_texts(&bob, GENERAL), ["under the first key", "under the second key"]);
+    assert_eq!(fetch_texts(&bob, "acme/brief"), ["for a day"]);
+    run(&bob, &["send", GENERAL, "thanks"]);
+    assert_eq!(fetch_texts(&ann, GENERAL).last().unwrap(), "thanks");
+
+    assert!(!is_on_disk(&bob, "in private"));
+    run(&ann, &["invite", &deal, "bob"]);
+    assert_eq!(fetch_texts(&bob, &deal), ["in private"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn joining_survives_kills_and_a_wiped_relay_and_the_removed_can_return() {
+    let Some(net) = skip::internet_or_skip(&[(Symmetric, 1); 2]) else { return };
+    let mut relay = net.relay(&[]);
+    let ann = patient(&net.host(0).chat("ann").nick("ann"));
+    let bob = patient(&net.host(1).chat("bob").nick("bob"));
+    run(&ann, &["team", "create", "acme", "--via", &relay.address]);
+    run(&ann, &["send", GENERAL, "welcome"]);
+    let invitation = invite(&ann);
+    leave_request(&bob, &invitation);
+
+    relay.process.kill9();
+    let mut mailbox_files = relay.files();
+    mailbox_files.retain(|file| file.file_name().unwrap().to_string_lossy().starts_with("mailbox"));
+    assert!(!mailbox_files.is_empty());
+    for file in mailbox_files {
+        std::fs::remove_file(file).unwrap();
+    }
+    relay.restart();
+    assert_has(&run_plain(&bob, &["accept"], &invitation, WAITING), "waits at the relay");
+    relay.restart();
+
+    let mut member = ann.clone().start();
+    ask_until(&member, "/team members acme", "team_members", |list| list["members"].as_array().unwrap().len() == 2);
+    member.kill9();
+    fetch_texts(&ann, GENERAL);
+    relay.restart();
+    let mut newcomer = bob.clone().start();
+    wait_line(&bob, GENERAL, "welcome");
+    newcomer.kill9();
+
+    run(&ann, &["team", "remove", "acme", "bob", "--yes"]);
+    run(&ann, &["send", GENERAL, "swordfish"]);
+    leave_request(&bob, &invite(&ann));
+    assert!(!is_on_disk(&bob, "swordfish"));
+    run(&ann, &["team"]);
+    assert_eq!(fetch_texts(&bob, GENERAL), ["welcome", "swordfish"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn refusals_come_by_mail_and_a_week_of_silence_is_reported() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let relay = Relay::start();
+    let ann = patient(&remote("ann"));
+    let [bob, dan, eve] = ["bob", "dan", "eve"].map(remote);
+    let history = ["history", GENERAL, "--sync"];
+    run(&ann, &["team", "create", "acme", "--via", &relay.address]);
+    run(&ann, &["send", GENERAL, "swordfish"]);
+    let shared = invite(&ann);
+    let cancelled = invite(&ann);
+    let expiring = invite(&ann);
+    run(&ann, &["team", "cancel", "acme", &cancelled]);
+
+    leave_request(&bob, &shared);
+    leave_request(&dan, &shared);
+    leave_request(&eve, &cancelled);
+    fetch_texts(&ann, GENERAL);
+    // Accepting again fetches the answer, too.
+    run_plain(&patient(&bob), &["accept"], &shared, 0);
+    assert!(is_on_disk(&bob, "swordfish"));
+    assert_has(&run_plain(&patient(&dan), &history, "", REFUSED), "already used");
+    assert_has(&run_plain(&eve, &["accept"], &cancelled, REFUSED), "was cancelled");
+
+    leave_request(&eve, &expiring);
+    let eve = eve.clock("+8d");
+    assert_has(&run_plain(&eve, &history, "", WAITING), "no answer for a week: ask an admin for a new invitation");
+    run(&ann.clock("+8d"), &["team"]);
+    assert_has(&run_plain(&patient(&eve), &history, "", REFUSED), "has expired");
+    for refused in [&dan, &eve] {
+        assert!(!is_on_disk(refused, "swordfish"));
+    }
+}
