@@ -89,7 +89,7 @@
 //!   [`TeamEventKind`], [`TwinRooms`], [`PrivateTeamRoom`]
 //! * **Link a device:** [`LinkOffer`], [`LinkCode`], [`LinkState`], [`Linked`]
 //! * **Manage devices and keys:** [`Device`], [`DeviceId`], [`DeviceKind`], [`Retirement`], [`DeviceError`]
-//! * **Use a relay:** [`RelayAddress`], [`RelayAddressError`], [`RoomRelay`], [`RelayState`], [`RelayProposal`]
+//! * **Use a relay:** [`RelayAddress`], [`RelayAddressError`], [`RoomRelay`], [`RelayState`], [`RelayProposal`], [`Gap`]
 //! * **Run a relay:** [`relay`]
 //!
 //! ## Maintenance and diagnosis
@@ -157,6 +157,7 @@ pub use model::line::{Body, Change, Delivery, Line, Page, Quote, Reactions};
 pub use model::lookalike::look;
 pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
 pub use model::presence::Typist;
+pub use model::private::gap::Gap;
 pub use model::private::relay::{FarPeer, Nat, PunchFailure, RelayProposal, RelayState, RoomRelay};
 pub use model::private::{
     Acquaintance, Contact, Exclusion, Invitation, Move, Person, PrivateError, Standing, Succession, Trust,

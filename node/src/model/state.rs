@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{AuthorId, Key, RoomName, private::Lifetime};
+use distchat_crdt::{AuthorId, Key, RoomName, Topic, private::Lifetime};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    devices::ledger::Agreed, event::RoomInfo, inbox::NotifyLevel, line::Line, serial::is_default, team::is_direct,
+    devices::ledger::Agreed, event::RoomInfo, inbox::NotifyLevel, line::Line, private::gap::Coverage,
+    serial::is_default, team::is_direct,
 };
 
 /// The user's name, joined rooms, reading positions and mutes. Only the name is for others; the user's devices share the rest.
@@ -384,6 +385,9 @@ pub(crate) struct StoredState {
     /// What this state was when it last agreed with the user's other devices.
     #[serde(skip_serializing_if = "Agreed::is_empty")]
     pub(crate) agreed: Agreed,
+    /// How much of their mail the rooms with a relay have got on this device.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) coverage: BTreeMap<Topic, Coverage>,
 }
 
 /// What the chat of release 0.4 and of the 0.5 preview keeps of a room in `chat.cbor`, apart from the draft.

@@ -139,6 +139,11 @@ pub enum Update {
         /// Of which room.
         room: RoomName,
     },
+    /// The [gaps](crate::Node::gaps) have changed.
+    Gaps {
+        /// Of which room.
+        room: RoomName,
+    },
 }
 
 impl From<Event> for Update {

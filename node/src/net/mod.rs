@@ -249,6 +249,11 @@ enum NetCommand {
         request: relay::wire::Request,
         reply: oneshot::Sender<relay::wire::Response>,
     },
+    Gaps {
+        peer: PeerId,
+        topic: Topic,
+        reply: oneshot::Sender<relay::gaps::PeerGaps>,
+    },
     Signs {
         handle: u32,
         peers: Vec<PeerId>,
@@ -453,6 +458,11 @@ impl Network {
     /// Like [`Network::request_file`], in the protocol for devices.
     pub(crate) async fn ask_device(&self, peer: PeerId, request: devices::Request) -> Option<devices::Response> {
         self.ask(|reply| NetCommand::Device { peer, request, reply }).await
+    }
+
+    /// Asks a peer of which times it may lack a room's messages. Returns `None` if that fails.
+    pub(crate) async fn ask_gaps(&self, peer: PeerId, topic: Topic) -> Option<relay::gaps::PeerGaps> {
+        self.ask(|reply| NetCommand::Gaps { peer, topic, reply }).await
     }
 
     /// Sends a team's greeting. Returns `None` if that fails.

@@ -90,6 +90,7 @@ fn on_command(command: NetCommand, last_handle: &mut u32, book: &AddressBook, me
         | NetCommand::File { .. }
         | NetCommand::Device { .. }
         | NetCommand::Greet { .. }
+        | NetCommand::Gaps { .. }
         | NetCommand::LetIn { .. }
         | NetCommand::Expel { .. }
         | NetCommand::Relay { .. }

@@ -199,6 +199,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         observed: Arc::default(),
         mail: Arc::default(),
         relay_work: Arc::default(),
+        gap_work: Default::default(),
         arrived: Arc::default(),
         changed_people: Arc::default(),
         changed_files: ChangedRooms::default(),

@@ -1,5 +1,6 @@
 //! The data of private rooms and conversations. None of it contains a secret.
 
+pub(crate) mod gap;
 pub(crate) mod relay;
 
 use distchat_crdt::{

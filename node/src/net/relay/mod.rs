@@ -3,6 +3,7 @@
 //! The invariant: a relay is no peer. Its connections have none of the chat's protocols ([`scoped`]), so it learns neither a
 //! topic nor an author.
 
+pub(crate) mod gaps;
 pub(super) mod punch;
 pub(crate) mod scoped;
 pub(crate) mod wire;
@@ -25,7 +26,7 @@ use libp2p::{
     multiaddr::Protocol,
     request_response::{self, ProtocolSupport},
 };
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
 use super::sync::short_frames::ShortFrames;
 use crate::model::private::{
@@ -35,6 +36,11 @@ use crate::model::private::{
 
 /// How long a relay holds back the answer to [`wire::Request::Wait`] at most.
 pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
+/// For how long a relay that does not say so is taken to keep mail.
+const ASSUMED_KEEP: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// The least and the greatest step of [`LinkStatus::current_ms`].
+const MIN_STEP_MS: u64 = 1000;
+const MAX_STEP_MS: u64 = 60 * 60 * 1000;
 /// How long the first attempt takes at most to *punch* a direct connection through two routers.
 const FIRST_PUNCH_TIME: Duration = Duration::from_secs(5);
 /// How many requests for files may be open on a link. The network task lets further ones wait for their turn.
@@ -89,12 +95,28 @@ pub(crate) struct LinkStatus {
     pub(crate) max_file: Option<u64>,
     /// For each tag, a number that changes whenever there may be new items.
     pub(crate) mail: BTreeMap<Tag, u64>,
+    /// The time up to which `mail` is current, in milliseconds since 1970. It advances in long steps, so that an idle link
+    /// rarely wakes anybody.
+    pub(crate) current_ms: u64,
     /// How many other nodes the relay lists for this node's tags.
     pub(crate) peers: usize,
     pub(crate) nat: Option<Nat>,
     pub(crate) round_trip: Option<Duration>,
     /// How far the relay's clock is ahead of this node's, if the two differ much.
     pub(crate) clock_offset_ms: Option<i64>,
+}
+
+impl LinkStatus {
+    /// For how long the relay keeps mail.
+    pub(crate) fn keep_ms(&self) -> u64 {
+        self.keep.unwrap_or(ASSUMED_KEEP).as_secs().saturating_mul(1000)
+    }
+
+    /// Notes that the relay has told of all items up to this time.
+    pub(super) fn note_current(&mut self, time_ms: u64) {
+        let step_ms = (self.keep_ms() / 4).clamp(MIN_STEP_MS, MAX_STEP_MS);
+        self.current_ms = time_ms - time_ms % step_ms;
+    }
 }
 
 /// A connected peer that was met through a relay.
@@ -121,6 +143,8 @@ pub(crate) struct Links {
     pub(super) wanted: watch::Sender<BTreeMap<PeerId, WantedLink>>,
     pub(super) status: watch::Sender<BTreeMap<PeerId, LinkStatus>>,
     pub(super) far: watch::Sender<Vec<Far>>,
+    /// Where peers' requests for gaps go.
+    gaps_queue: watch::Sender<Option<mpsc::Sender<gaps::GapsRequest>>>,
 }
 
 impl Links {
@@ -145,6 +169,18 @@ impl Links {
 
     pub(crate) fn changes(&self) -> watch::Receiver<BTreeMap<PeerId, LinkStatus>> {
         self.status.subscribe()
+    }
+
+    /// Returns peers' requests for gaps from now on. An earlier receiver gets no more.
+    pub(crate) fn gaps_requests(&self) -> mpsc::Receiver<gaps::GapsRequest> {
+        let (queue, requests) = mpsc::channel(gaps::QUEUE_CAPACITY);
+        self.gaps_queue.send_replace(Some(queue));
+        requests
+    }
+
+    /// Returns whether the node has taken the request.
+    pub(super) fn pass_gaps_request(&self, request: gaps::GapsRequest) -> bool {
+        self.gaps_queue.borrow().as_ref().is_some_and(|queue| queue.try_send(request).is_ok())
     }
 
     pub(crate) fn far_peers(&self) -> Vec<FarPeer> {

@@ -30,7 +30,12 @@ use crate::net::{
     limits::connections::Limits,
     presence::{self, PresenceCodec},
     probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
-    relay::{self, RelayIds, punch::Punch, scoped::Scoped},
+    relay::{
+        self, RelayIds,
+        gaps::{self, GapsCodec},
+        punch::Punch,
+        scoped::Scoped,
+    },
     sync::codec::{self, Codec},
     teams::{self, TeamCodec},
     transport,
@@ -88,6 +93,7 @@ pub(super) struct Chat {
     pub(super) devices: request_response::Behaviour<DevicesCodec>,
     pub(super) teams: request_response::Behaviour<TeamCodec>,
     pub(super) near: request_response::Behaviour<NearCodec>,
+    pub(super) gaps: request_response::Behaviour<GapsCodec>,
     identify: identify::Behaviour,
 }
 
@@ -138,6 +144,7 @@ impl Chat {
             devices: requests(devices::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             teams: requests(teams::PROTOCOL, SHORT_TIMEOUT, TEAM_REQUESTS),
             near: requests(far::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
+            gaps: requests(gaps::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             identify: identify::Behaviour::new(identify),
         })
     }

@@ -114,6 +114,7 @@ impl NetworkTask {
             ChatEvent::Files(event) => self.on_files(event),
             ChatEvent::Devices(event) => self.on_devices(event),
             ChatEvent::Teams(event) => self.on_teams(event),
+            ChatEvent::Gaps(event) => self.on_gaps(event),
             ChatEvent::Presence(event) => self.on_presence(event),
             ChatEvent::Echo(event) => self.on_echo(event),
             ChatEvent::Sync(event) => self.on_sync(event),

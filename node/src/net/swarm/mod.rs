@@ -182,6 +182,7 @@ impl NetworkTask {
                 NetCommand::File { peer, request, reply } => self.request_file(peer, request, reply),
                 NetCommand::Device { peer, request, reply } => self.ask_device(peer, request, reply),
                 NetCommand::Greet { peer, frame, reply } => self.greet(peer, frame, reply),
+                NetCommand::Gaps { peer, topic, reply } => self.ask_gaps(peer, topic, reply),
                 NetCommand::LetIn { peer, team } => self.let_in(peer, team),
                 NetCommand::Expel { peer } => self.expel(peer),
                 NetCommand::Relay { relay, request, reply } => self.ask_relay(relay, request, reply),

@@ -10,7 +10,7 @@ use distchat_crdt::{
 
 use super::{RoomTask, peers::peer_id};
 use crate::{
-    model::event::Event,
+    model::{event::Event, private::gap::Coverage},
     room::slot::{RoomPeer, Status},
     store::Frontier,
 };
@@ -59,7 +59,12 @@ impl RoomTask {
     pub(super) fn show_status(&mut self) {
         let now = self.shared.now();
         let peers = self.replica.peers().filter_map(|(peer, author)| {
-            Some(RoomPeer { peer: peer_id(peer)?, author, clock_offset_ms: self.replica.clock_offset_ms(now, peer) })
+            Some(RoomPeer {
+                peer: peer_id(peer)?,
+                author,
+                clock_offset_ms: self.replica.clock_offset_ms(now, peer),
+                has_synced: self.synced.contains_key(peer),
+            })
         });
         let peers = peers.collect();
         let own_nick = self.own_nick();
@@ -110,6 +115,7 @@ impl RoomTask {
     pub(super) fn report_synced(&mut self, peer: &Peer, received: u64, sent: u64, mut fingerprint: Fingerprint) {
         self.end_catch_up();
         let previous = self.synced.insert(peer.clone(), fingerprint);
+        self.review_gaps();
         // Sync rounds never end, so users are only told what is new.
         let is_news = received + sent > 0 || previous != Some(fingerprint);
         if !is_news {
@@ -128,6 +134,16 @@ impl RoomTask {
             fingerprint = whole.fingerprint;
         }
         self.shared.events.emit(Event::Synced { room: self.slot.name.clone(), peer_id, received, sent, fingerprint });
+    }
+
+    /// Lets the node check whether a sync has filled a gap.
+    fn review_gaps(&mut self) {
+        let topic = self.slot.access.lineage.topic;
+        let has_gaps = self.shared.state.read().coverage.get(&topic).is_some_and(Coverage::has_gaps);
+        if has_gaps {
+            self.show_status();
+            self.shared.gap_work.notify_one();
+        }
     }
 
     /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the

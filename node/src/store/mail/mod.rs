@@ -4,6 +4,7 @@
 //! others until they were tried, and imported if they are for this node. A row is added in the transaction that stores its
 //! message, so none is missed, however late it arrives. For a private room, `outbox` lists what its [`relay`] lacks.
 
+mod gaps;
 mod moves;
 pub(super) mod relay;
 

@@ -84,6 +84,13 @@ impl Store {
         }
     }
 
+    /// Returns the id of a room's mailbox, and the time of the last [renewal](Self::renew_nick) there. The last exchange
+    /// was at most a day later.
+    pub(crate) async fn last_renewal(&self, room: RoomNo) -> Result<Option<(u64, u64)>, StoreError> {
+        let mailbox = self.mail_state(room).await?.mailbox;
+        Ok(mailbox.map(|row| (row.id.cast_unsigned(), row.nick_ms.cast_unsigned())))
+    }
+
     /// Makes this mailbox the room's, and puts the recent own messages and all own names into the outbox.
     pub(crate) async fn begin_mailbox(&self, room: RoomNo, mailbox: u64) -> Result<(), StoreError> {
         self.on_writer(move |conn| {

@@ -139,6 +139,8 @@ struct RelaySession {
     hello: Option<PendingHello>,
     /// The open wait, and when it was sent.
     wait: Option<(OutboundRequestId, Instant)>,
+    /// The same time by the calendar, which goes on while this computer sleeps.
+    wait_sent_ms: u64,
     /// `None` until the welcome.
     reservation: Option<Attempt<ListenerId>>,
     observed: Vec<Multiaddr>,
@@ -176,6 +178,7 @@ impl RelaySession {
     fn send_wait(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
         let id = swarm.behaviour_mut().link.requests.send_request(&relay, Request::Wait);
         self.wait = Some((id, Instant::now()));
+        self.wait_sent_ms = now_ms();
     }
 
     fn dial_quic(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
@@ -344,6 +347,7 @@ impl RelayLink {
             tokens,
             hello: None,
             wait: None,
+            wait_sent_ms: 0,
             reservation: None,
             observed: Vec::new(),
         };
@@ -452,6 +456,7 @@ impl RelayLink {
             && session.wait.is_none()
         {
             session.send_wait(io.swarm, self.relay);
+            self.status.note_current(session.wait_sent_ms);
             session.reservation = Some(Attempt::DueAt(Instant::now()));
         }
         // The tags may have changed while the hello was under way.
@@ -464,6 +469,7 @@ impl RelayLink {
         let LinkStage::Dialled(session) = &mut self.stage else { return None };
         // A wait takes this long only if the process was suspended. The news is then too old to compare clocks by.
         let is_fresh = session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT);
+        self.status.note_current(session.wait_sent_ms);
         session.send_wait(io.swarm, self.relay);
         let observed = news.observed.iter().filter_map(|bytes| Multiaddr::try_from(bytes.to_vec()).ok());
         session.observed = observed.filter_map(|address| Some(dialable(&address)?.address)).collect();

@@ -2,6 +2,7 @@
 
 mod devices;
 mod files;
+mod gaps;
 mod probes;
 mod teams;
 
@@ -11,6 +12,7 @@ pub(super) use self::probes::is_prober;
 use self::{
     devices::{DeviceAnswer, DeviceRequests},
     files::{FileAnswer, FileRequests},
+    gaps::{GapsAnswer, GapsRequests},
     probes::{ProbeAnswer, Probes},
     teams::{GreetingAnswer, TeamRequests},
 };
@@ -23,6 +25,7 @@ pub(super) struct Services {
     files: FileRequests,
     devices: DeviceRequests,
     teams: TeamRequests,
+    gaps: GapsRequests,
 }
 
 /// An answer that is ready to be sent to the peer that has asked.
@@ -31,6 +34,7 @@ pub(super) enum ServiceAnswer {
     File(FileAnswer),
     Device(DeviceAnswer),
     Greeting(GreetingAnswer),
+    Gaps(GapsAnswer),
 }
 
 impl Services {
@@ -41,6 +45,7 @@ impl Services {
             Some(answer) = self.files.serving.next() => Some(ServiceAnswer::File(answer)),
             Some(answer) = self.devices.serving.next() => Some(ServiceAnswer::Device(answer)),
             Some(answer) = self.teams.serving.next() => Some(ServiceAnswer::Greeting(answer)),
+            Some(answer) = self.gaps.serving.next() => Some(ServiceAnswer::Gaps(answer)),
             else => None,
         }
     }
@@ -53,6 +58,7 @@ impl NetworkTask {
             ServiceAnswer::File(answer) => self.answer_file(answer),
             ServiceAnswer::Device(answer) => self.answer_device(answer),
             ServiceAnswer::Greeting(answer) => self.answer_greeting(answer),
+            ServiceAnswer::Gaps(answer) => self.answer_gaps(answer),
         }
     }
 }

@@ -12,6 +12,7 @@ use crate::{
         error::RoomError,
         private::{
             PrivateError,
+            gap::Gap,
             relay::{FarPeer, RelayProposal, RoomRelay},
         },
         secret::Secret,
@@ -24,6 +25,18 @@ impl Node {
     /// The relays of the open private rooms.
     pub async fn relays(&self) -> Vec<RoomRelay> {
         self.inner.private.relays.statuses().await
+    }
+
+    /// The times of which rooms may lack messages, because this node was away for longer than their relay keeps mail.
+    /// [`crate::Update::Gaps`] reports changes.
+    pub fn gaps(&self) -> Vec<Gap> {
+        self.inner.private.relays.gaps.list()
+    }
+
+    /// Like [`Node::gaps`], but first ends those that a sync has just filled, and opens the direct messages that it has
+    /// brought. That takes 10 s at most. A running node does the same by itself. Cancel safe.
+    pub async fn settle_gaps(&self) -> Vec<Gap> {
+        self.inner.private.relays.settle_gaps().await
     }
 
     /// Those of the [peers](Node::peers) that were met through a relay.

@@ -1,10 +1,11 @@
 //! The relays of private rooms and teams. A task exchanges [`mail`] and [`rosters`] with them in [`rounds`]. Users give
-//! [`commands`], which may put an address on [`trial`].
+//! [`commands`], which may put an address on [`trial`]. Mail that a relay no longer has leaves [`gaps`].
 //!
 //! A relay's address has three parts: its *key* identifies the relay, its *place* is the host and port, and its *token*
 //! permits the use. A relay *welcomes* a link whose token it accepts.
 
 mod commands;
+mod gaps;
 mod mail;
 mod parcels;
 mod rosters;
@@ -19,13 +20,17 @@ use distchat_crdt::{
 };
 use tokio::time::timeout;
 
-use self::rounds::{FormerRelay, MailRounds, Relayed};
+use self::{
+    gaps::Gaps,
+    rounds::{FormerRelay, MailRounds, Relayed},
+};
 pub(in crate::node) use self::{rosters::RosterMail, trial::Trial};
 use super::courier::Courier;
 use crate::{
     account::{relays::Offer, teams},
     model::private::{
         PrivateError,
+        gap::Gap,
         relay::{MAX_RELAYS, RelayState, RoomRelay},
     },
     net::{
@@ -45,6 +50,7 @@ const EXCHANGE_WAIT: Duration = Duration::from_secs(10);
 pub(in crate::node) struct Relays {
     rounds: Arc<MailRounds>,
     rosters: Arc<RosterMail>,
+    gaps: Arc<Gaps>,
     courier: Arc<Courier>,
     observer: Arc<Observer>,
     upkeep: Arc<Upkeep>,
@@ -56,8 +62,10 @@ pub(in crate::node) struct Relays {
 impl Relays {
     pub(super) fn new(wiring: &Wiring, courier: &Arc<Courier>, upkeep: &Arc<Upkeep>) -> Self {
         let rosters = Arc::new(RosterMail::new(wiring));
+        let gaps = Arc::new(Gaps::new(wiring));
         Self {
-            rounds: Arc::new(MailRounds::new(wiring, &rosters)),
+            rounds: Arc::new(MailRounds::new(wiring, &rosters, &gaps)),
+            gaps,
             rosters,
             courier: courier.clone(),
             observer: wiring.observer.clone(),
@@ -70,6 +78,8 @@ impl Relays {
 
     pub(in crate::node) fn start(&self) {
         self.services.supervise("exchange with relays", &self.rounds, MailRounds::run);
+        self.services.supervise("search for missing days", &self.gaps, Gaps::follow_syncs);
+        self.services.supervise("report of missing days", &self.gaps, Gaps::answer_peers);
     }
 
     pub(in crate::node) fn rosters(&self) -> &Arc<RosterMail> {
@@ -86,7 +96,29 @@ impl Relays {
                 all.push(status);
             }
         }
+        for gap in self.gaps.list() {
+            if let Some(status) = all.iter_mut().find(|status| status.room == gap.room) {
+                status.gaps.push(gap);
+            }
+        }
         all
+    }
+
+    /// See [`crate::Node::settle_gaps`].
+    async fn settle_gaps(self: &Arc<Self>) -> Vec<Gap> {
+        if self.rounds.relayed().is_empty() {
+            return self.gaps.list();
+        }
+        let relays = self.clone();
+        let settling = Box::pin(async move {
+            relays.gaps.compare().await;
+            relays.courier.run_once().await;
+        });
+        // Both steps hold a lock, and the caller might stop polling. After a timeout, the gaps simply stay.
+        if let Err(error) = self.services.spawn(timeout(EXCHANGE_WAIT, settling)).await {
+            tracing::error!(%error, "the comparison of gaps crashed");
+        }
+        self.gaps.list()
     }
 
     /// `all` includes the room and its periods.
@@ -132,6 +164,7 @@ impl Relays {
             nat: link.nat,
             round_trip_ms: link.round_trip.and_then(|time| time.as_millis().try_into().ok()),
             clock_offset_ms: link.clock_offset_ms,
+            gaps: Vec::new(),
         }
     }
 

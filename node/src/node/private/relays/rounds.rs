@@ -22,7 +22,9 @@ use tokio::{
 };
 
 use super::{
-    RosterMail, link_status,
+    RosterMail,
+    gaps::Gaps,
+    link_status,
     mail::{MailError, MailProgress, MailboxClient, RETRY, RemoteMailbox},
 };
 use crate::{
@@ -34,7 +36,10 @@ use crate::{
     },
     model::{
         event::RoomState,
-        private::relay::{MAX_RELAYS, RelayState},
+        private::{
+            gap::Reading,
+            relay::{MAX_RELAYS, RelayState},
+        },
         update::EventHub,
     },
     net::{
@@ -91,6 +96,7 @@ pub(super) struct MailRounds {
     silent_hosts: watch::Sender<BTreeSet<RelayAddress>>,
     client: Arc<MailboxClient>,
     rosters: Arc<RosterMail>,
+    gaps: Arc<Gaps>,
     account: Arc<AccountFile>,
     plan: watch::Receiver<Arc<AccessPlan>>,
     observer: Arc<Observer>,
@@ -102,7 +108,7 @@ pub(super) struct MailRounds {
 }
 
 impl MailRounds {
-    pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>) -> Self {
+    pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>, gaps: &Arc<Gaps>) -> Self {
         Self {
             turn: Mutex::default(),
             progress: watch::Sender::default(),
@@ -110,6 +116,7 @@ impl MailRounds {
             silent_hosts: watch::Sender::default(),
             client: Arc::new(MailboxClient::new(wiring, rosters)),
             rosters: rosters.clone(),
+            gaps: gaps.clone(),
             account: wiring.account.clone(),
             plan: wiring.shared.plan.subscribe(),
             observer: wiring.observer.clone(),
@@ -197,6 +204,7 @@ impl MailRounds {
     /// Forgets the mailboxes of rooms that have left their relays. Otherwise their outboxes would grow with each own message.
     async fn end_unused_mailboxes(&self) {
         let _turn = self.turn.lock().await;
+        self.gaps.drop_forgotten();
         let open = self.rooms.slots();
         let relayed = self.relayed();
         for slot in open {
@@ -255,8 +263,9 @@ impl MailRounds {
             let link = link_status(&self.network, &address);
             let Some(mailbox) = self.client.mailbox(slot, &address, &link) else { continue };
             let before = self.progress(mailbox.id, mailbox.tag);
+            let reading = Reading { mailbox: mailbox.id, keep_ms: link.keep_ms(), at_ms: link.current_ms };
             exchanges.push(async move {
-                let after = mailbox.exchange(&before, fetches_all).await;
+                let after = self.exchange(&mailbox, &before, reading, fetches_all).await;
                 (mailbox, before, after)
             });
         }
@@ -285,6 +294,35 @@ impl MailRounds {
             }
         }
         has_more
+    }
+
+    /// Exchanges a part of one room's mail. The room counts as fetched only once its gaps are known.
+    async fn exchange(
+        &self,
+        mailbox: &RemoteMailbox,
+        before: &MailProgress,
+        reading: Reading,
+        always_fetch: bool,
+    ) -> MailProgress {
+        let slot = &mailbox.slot;
+        if before.fetched.is_none()
+            && let Err(error) = Box::pin(self.gaps.prepare(slot, reading)).await
+        {
+            let mut failed = before.clone();
+            failed.has_more = false;
+            failed.failure = Some(error.into());
+            return failed;
+        }
+        let mut after = mailbox.exchange(before, always_fetch).await;
+        let may_have_mail = always_fetch || after.fetched != before.fetched;
+        if after.fetched.is_some() && (may_have_mail || self.gaps.is_news(slot, reading)) {
+            let depositors = std::mem::take(&mut after.depositors);
+            if let Err(error) = Box::pin(self.gaps.note_reading(slot, reading, depositors)).await {
+                after.fetched = None;
+                after.failure = Some(error.into());
+            }
+        }
+        after
     }
 
     /// Leaves the newest proposal at a former relay, and then forgets the relay. One that does not answer stays for a
