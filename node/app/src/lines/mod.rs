@@ -458,6 +458,9 @@ impl Session {
             self.notices.room_has_synced(room.clone());
         }
         let deposit = self.deposits.follow(&update);
+        if matches!(update, Update::Gaps { .. }) {
+            self.notices.gaps_have_changed();
+        }
         if let Some(report) = Report::of(update) {
             self.say(&report);
         }

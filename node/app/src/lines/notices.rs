@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use distchat_client::nearby;
+use distchat_client::private::via::gaps;
 use distchat_client::report::Report;
 use distchat_client::rpc::Client;
+use distchat_client::view::Watched;
 use distchat_node::RoomName;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -21,6 +23,8 @@ pub(super) struct LateNotices {
     hint: Option<BoxFuture<'static, Option<Report>>>,
     /// Waits until a person has been without any peer for long.
     solitude: Option<BoxFuture<'static, Option<&'static str>>>,
+    /// Says which days the current room may lack, if any.
+    gaps: Option<Watched<Option<String>>>,
 }
 
 impl LateNotices {
@@ -28,9 +32,16 @@ impl LateNotices {
         self.solitude = Some(nearby::Solitude::begin().wait(node.clone()).boxed());
     }
 
-    /// Watches whether the user stays alone in a new current room.
+    /// Watches whether the user stays alone in a new current room, and which days it may lack.
     pub(super) fn watch_room(&mut self, node: &Client, current: Option<RoomName>) {
+        self.gaps = current.clone().map(|room| Watched::new((node.clone(), room), read_gaps));
         self.hint = current.map(|room| hint(node.clone(), room).boxed());
+    }
+
+    pub(super) fn gaps_have_changed(&mut self) {
+        if let Some(gaps) = &mut self.gaps {
+            gaps.poll();
+        }
     }
 
     pub(super) fn room_has_synced(&mut self, room: RoomName) {
@@ -63,8 +74,21 @@ impl LateNotices {
         tokio::select! {
             report = await_if_some(&mut self.missing) => report,
             report = await_if_some(&mut self.hint), if may_hint => report,
+            text = changed_gaps(self.gaps.as_mut()) => text.map(Report::Notice),
             text = await_if_some(&mut self.solitude) => text.map(|text| Report::Notice(text.into())),
         }
+    }
+}
+
+async fn read_gaps((node, room): (Client, RoomName)) -> Option<Option<String>> {
+    let open = gaps::of(&node, &room).await;
+    Some(gaps::notice(&open))
+}
+
+async fn changed_gaps(watched: Option<&mut Watched<Option<String>>>) -> Option<String> {
+    match watched {
+        Some(watched) => watched.changed().await,
+        None => std::future::pending().await,
     }
 }
 

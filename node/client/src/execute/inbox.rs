@@ -2,6 +2,7 @@
 
 use distchat_node::{Key, Line, NotifyLevel, Page, Standing, StateChange, Thread};
 
+use super::reading::mention_gaps;
 use super::run::Run;
 use super::target::LOOK_BACK;
 use crate::private::waiting_requests;
@@ -41,6 +42,7 @@ pub(super) async fn show(run: &mut Run) -> Result<(), Problem> {
         inbox.items.retain(|item| requests.iter().all(|request| request.room != item.room));
     }
     run.tell(Report::Inbox(inbox)).await;
+    Box::pin(mention_gaps(run, &[])).await;
     Ok(())
 }
 

@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use distchat_node::{Found, Key, Line, Page, Query};
+use distchat_node::{Found, Key, Line, Page, Query, RoomName};
 
 use super::rooms;
 use super::run::Run;
 use crate::command::{HistorySelection, Listing};
 use crate::devices::old_key;
+use crate::private::via::gaps;
 use crate::report::Report;
 use crate::rpc::{MAX_FOUND, Problem, Room};
 use crate::slash::HISTORY;
@@ -53,6 +54,7 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
         let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
         run.notice(hint.to_owned()).await;
     }
+    Box::pin(report_gaps(run, room.name(), sync)).await;
     if room.name().is_conversation() {
         point_to_old_key(run).await;
     }
@@ -78,6 +80,34 @@ async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     let caught_up = catch_up::wait(&node, &name, run.policy().waiting.for_members()).await;
     run.outcome.behind = caught_up.err().map(catch_up::behind);
     Ok(room)
+}
+
+/// Says which days a room may lack. With `sync`, the command then fails, because the user has asked for everything.
+async fn report_gaps(run: &mut Run, room: &RoomName, sync: bool) {
+    let node = run.node();
+    if sync {
+        gaps::settle(&node).await;
+    }
+    let open = gaps::of(&node, room).await;
+    let Some(notice) = gaps::notice(&open) else { return };
+    if sync && run.outcome.behind.is_none() {
+        run.outcome.behind = Some(Problem::new("unconfirmed", notice));
+    } else {
+        run.notice(notice).await;
+    }
+}
+
+/// Says which days these rooms may lack. An empty list stands for all rooms.
+pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) {
+    if run.context.guest.is_some() {
+        return;
+    }
+    let node = run.node();
+    let mut open = if rooms.is_empty() { gaps::all(&node).await } else { Vec::new() };
+    for room in rooms {
+        open.extend(gaps::of(&node, room).await);
+    }
+    run.notices(gaps::notice(&open)).await;
 }
 
 async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) -> Result<(), Problem> {
@@ -124,6 +154,7 @@ pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> 
     let found = search::run(&run.node(), &words).await?;
     run.tell(Report::Found(found)).await;
     point_to_old_key(run).await;
+    Box::pin(mention_gaps(run, &[])).await;
     Ok(())
 }
 
@@ -147,6 +178,7 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
         point_to_old_key(run).await;
     }
+    Box::pin(mention_gaps(run, &query.rooms)).await;
     match hits {
         0 if is_complete => Err(Problem::already_told("nothing-found")),
         0 => Err(Problem::new("search", "nothing was found so far; try again later")),

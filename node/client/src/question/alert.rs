@@ -104,6 +104,9 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
         let alert = Alert::notice("same name", room, summary, format!("{twins}."));
         alerts.push(Alert { hint: "/team, /team rename", ..alert });
     }
+    if let Some(room) = current {
+        alerts.extend(of_gaps(node, room).await);
+    }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
     if node.home_guard().await == Ok(HomeGuard::Undecided) {
         alerts.push(guard_choice());
@@ -116,6 +119,13 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     alerts.extend(private::retired(node).await.iter().map(|(contact, offered)| retirement(contact, offered)));
     alerts.extend(old_key::alerts(node, current).await);
     alerts
+}
+
+async fn of_gaps(node: &Client, room: &RoomName) -> Option<Alert> {
+    let gaps = via::gaps::of(node, room).await;
+    let notice = via::gaps::notice(&gaps)?;
+    let alert = Alert::notice("missing days", room, via::gaps::summary(&gaps), format!("Some {notice}."));
+    Some(Alert { hint: via::gaps::REMEDY, ..alert })
 }
 
 pub(crate) async fn of_moves(node: &Client) -> Vec<Alert> {

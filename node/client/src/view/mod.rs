@@ -92,7 +92,7 @@ impl View {
                 if let Some(room) = counted_room(update) {
                     self.counts.invalidate(room);
                 }
-                if needs_decision(update) {
+                if needs_decision(update) || matches!(update, Update::Gaps { .. }) {
                     self.alerts.invalidate();
                 }
             }

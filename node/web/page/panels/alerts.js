@@ -43,6 +43,7 @@ export function showAlerts(present, currentRoom, command) {
  */
 export async function movesOf(room) {
   const alerts = await call("alerts", { room });
-  const aboutReaders = alerts.filter((alert) => alert.room === room && !["relay", "clocks"].includes(alert.title));
+  const unrelated = ["relay", "clocks", "missing days"];
+  const aboutReaders = alerts.filter((alert) => alert.room === room && !unrelated.includes(alert.title));
   return aboutReaders.flatMap((alert) => alert.text).join(" ");
 }

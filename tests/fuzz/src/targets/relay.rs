@@ -1,9 +1,12 @@
-//! The frames between a node and a relay, the relay's address, and the message that names it.
+//! The frames between a node and a relay, the relay's address, the message that names it, and a peer's gaps.
 
+#[path = "../../../../node/src/model/private/gap.rs"]
+mod gap;
 #[path = "../../../../node/src/net/relay/wire.rs"]
 mod wire;
 
 use distchat_crdt::relay::{RelayAddress, Via};
+use distchat_crdt::sync::List;
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::codec::{decode, encode};
@@ -12,6 +15,7 @@ use crate::codec::{decode, encode};
 pub(super) fn run(bytes: &[u8]) {
     frame::<wire::Request>(bytes);
     frame::<wire::Response>(bytes);
+    frame::<List<gap::Span, { gap::MAX_GAPS + 1 }>>(bytes);
     part_numbers(bytes);
     assert!(Via::read(bytes).is_none_or(|via| via.body() == bytes));
     let text = String::from_utf8_lossy(bytes);

@@ -10,6 +10,7 @@ use distchat_client::command::Command;
 use distchat_client::counts;
 use distchat_client::exit::Failure;
 use distchat_client::private::roll;
+use distchat_client::private::via::gaps;
 use distchat_client::question::room_name;
 use distchat_client::report::Report;
 use distchat_client::rpc::Room;
@@ -104,6 +105,10 @@ impl Export {
         }
         if let Some(earlier) = roll::earlier_messages(&context.client, &self.target).await {
             context.notice(format!("this export lacks {earlier}: export each room")).await?;
+        }
+        let open_gaps = gaps::of(&context.client, &self.target).await;
+        if let Some(notice) = gaps::notice(&open_gaps) {
+            context.notice(notice).await?;
         }
         let part = self.blocking(move || path.map(|path| PartFile::create(path, is_private)).transpose()).await?;
         let to: Box<dyn Write + Send> = match &part {

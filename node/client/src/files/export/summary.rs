@@ -45,6 +45,11 @@ pub(super) struct LeftOut {
     pub(super) absent_rooms: Vec<RoomName>,
     /// The rooms that could not catch up.
     pub(super) rooms_behind: Vec<RoomName>,
+    /// The rooms whose relay no longer had all mail, and the days of that mail in words.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) rooms_with_gaps: BTreeSet<RoomName>,
+    #[serde(skip)]
+    pub(super) missing_days: String,
     pub(super) left_private_rooms: u64,
     /// What people call the private rooms, whose names have digits.
     #[serde(skip)]
@@ -143,6 +148,10 @@ impl LeftOut {
         if !self.rooms_behind.is_empty() {
             let rooms = self.listed(&self.rooms_behind);
             phrases.push(format!("any newer messages in {rooms}, which could not catch up with another member"));
+        }
+        if !self.rooms_with_gaps.is_empty() {
+            let rooms = self.listed(&self.rooms_with_gaps);
+            phrases.push(format!("any messages {} in {rooms} that the relay no longer had", self.missing_days));
         }
         if self.left_private_rooms > 0 {
             phrases.push(format!("{} that you have left", count(self.left_private_rooms, "private room")));

@@ -1,5 +1,6 @@
 //! `via`: choosing the relay of a private room, and answering another member's choice.
 
+pub mod gaps;
 pub mod invitation;
 pub mod mailbox;
 pub mod report;

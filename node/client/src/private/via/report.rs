@@ -41,7 +41,10 @@ impl RelayReport {
             Self::State { room, relay: None } => {
                 format!("{room} has no relay; `{prefix}via {room} ADDRESS` gives it one")
             }
-            Self::State { relay: Some(relay), .. } => state(relay),
+            Self::State { relay: Some(relay), .. } => match super::gaps::notice(&relay.gaps) {
+                Some(missing) => format!("{}. Some {missing}", state(relay)),
+                None => state(relay),
+            },
             Self::Set(room) => format!(
                 "the members of {room} are asked to make the same change; whoever cannot be reached needs the \
                  invitation again (`{prefix}invite`)"
@@ -76,11 +79,14 @@ impl RelayReport {
         match self {
             Self::State { room, relay: None } => ("via", json!({"room": room, "relay": null})),
             Self::State { room, relay: Some(relay) } => {
-                let RoomRelay { relay, state, problem, is_deposited, peers, clock_offset_ms, .. } = &**relay;
-                let object = json!({
+                let RoomRelay { relay, state, problem, is_deposited, peers, clock_offset_ms, gaps, .. } = &**relay;
+                let mut object = json!({
                     "room": room, "relay": relay, "state": state, "problem": problem,
                     "deposited": is_deposited, "peers": peers, "clock_offset_ms": clock_offset_ms,
                 });
+                if !gaps.is_empty() {
+                    object["gaps"] = gaps.iter().map(super::gaps::to_json).collect();
+                }
                 ("via", object)
             }
             Self::Set(room) => ("relay_set", json!({"room": room})),

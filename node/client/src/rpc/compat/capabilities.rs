@@ -18,6 +18,8 @@ pub struct Capabilities {
     pub team_upkeep: bool,
     /// The node has private rooms and group messages inside a team.
     pub private_team_rooms: bool,
+    /// The node knows of which days messages may be missing.
+    pub gaps: bool,
     /// The node answers the requests to join that wait at a relay.
     pub joining_by_mail: bool,
 }
@@ -39,6 +41,7 @@ impl Capabilities {
             teams: since_0_6,
             team_upkeep: since_0_7,
             private_team_rooms: since_0_7,
+            gaps: since_0_7,
             joining_by_mail: since_0_7,
         }
     }

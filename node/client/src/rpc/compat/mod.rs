@@ -141,6 +141,7 @@ impl Watcher {
                 Update::State(StateChange::Left { room, messages: 0 })
             }
             Update::State(StateChange::Closed { .. }) if !self.closed => return None,
+            Update::Gaps { .. } if self.is_before_0_7() => return None,
             // Release 0.6 cannot decode this event.
             Update::Team { event: Some(event), .. }
                 if self.is_before_0_7() && matches!(event.kind, TeamEventKind::Added { .. }) =>

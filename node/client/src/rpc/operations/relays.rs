@@ -1,6 +1,6 @@
 //! The operations on the relays of private rooms. Each corresponds to a method of [`distchat_node::Node`].
 
-use distchat_node::{FarPeer, Key, Lifetime, RelayAddress, RelayProposal, RoomName, RoomRelay, Secret};
+use distchat_node::{FarPeer, Gap, Key, Lifetime, RelayAddress, RelayProposal, RoomName, RoomRelay, Secret};
 
 use super::ClientSession;
 use crate::rpc::{Problem, operations};
@@ -37,6 +37,16 @@ operations! {
     #[operation("relays", Read)]
     fn relays(&self) -> Vec<RoomRelay> {
         Ok(self.node.relays().await)
+    }
+
+    #[operation("gaps", Read)]
+    fn gaps(&self) -> Vec<Gap> {
+        Ok(self.node.gaps())
+    }
+
+    #[operation("settle-gaps", Read, answer = "gaps")]
+    fn settle_gaps(&self) -> Vec<Gap> {
+        Ok(self.node.settle_gaps().await)
     }
 
     #[operation("far-peers", Read)]
