@@ -118,6 +118,8 @@ pub(crate) enum Response {
         parts: u64,
         whole: bool,
     },
+    /// Answers [`FileRequest::Status`] for a file that was whole, and was deleted to make space.
+    Evicted,
     /// `None` if the relay lacks the part.
     Part(Option<Part>),
     Refused(Refusal),

@@ -16,6 +16,8 @@ use crate::{
 
 /// What a part counts for beside its bytes: its row, its entry in the index, and the unused ends of pages.
 const PART_OVERHEAD: u64 = 640;
+/// How many evicted files are remembered. They take about 12 MB.
+const MAX_EVICTED: i64 = 100_000;
 const VERSION: i64 = 1;
 /// SQLite's `user_version` of a database without a schema.
 const NEW_DATABASE: i64 = 0;
@@ -27,6 +29,7 @@ const SETTINGS: &str = "
 PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA fullfsync = ON; PRAGMA secure_delete = FAST;";
 /// - `total` has one row: the number of files, and the number and bytes of their parts. The triggers keep it up to date.
 /// - `file` has the files, oldest first. `expires` is in seconds since 1970, and `parts` is as in [`StoredFile`].
+/// - `evicted` names the whole files that were deleted early, until they expire. So their senders do not deposit them again.
 const SCHEMA: &str = "
 BEGIN;
 CREATE TABLE total AS SELECT 0 AS files, 0 AS parts, 0 AS bytes;
@@ -36,6 +39,10 @@ CREATE TABLE file (
 );
 CREATE INDEX file_expiry ON file (expires);
 CREATE TABLE part (file INTEGER NOT NULL, number INTEGER NOT NULL, sealed BLOB NOT NULL, UNIQUE (file, number));
+CREATE TABLE evicted (
+    id INTEGER PRIMARY KEY, tag BLOB NOT NULL, size INTEGER NOT NULL, expires INTEGER NOT NULL, UNIQUE (tag, size)
+);
+CREATE INDEX evicted_expiry ON evicted (expires);
 CREATE TRIGGER file_added AFTER INSERT ON file BEGIN
     UPDATE total SET files = files + 1;
 END;
@@ -206,13 +213,33 @@ impl Database {
 
     /// Deletes the oldest file other than `spared`. Returns false if there is none.
     pub(super) fn remove_oldest(&self, spared: Option<StoredFile>) -> rusqlite::Result<bool> {
-        let query = "DELETE FROM file WHERE id = (SELECT id FROM file WHERE id IS NOT ? ORDER BY id LIMIT 1)";
-        let removed = self.conn.prepare_cached(query)?.execute([spared.map(|file| file.id)])?;
-        Ok(removed > 0)
+        let mut select =
+            self.conn.prepare_cached("SELECT id, size, parts FROM file WHERE id IS NOT ? ORDER BY id LIMIT 1")?;
+        let found = select.query_row([spared.map(|file| file.id)], |row| {
+            let size: i64 = row.get(1)?;
+            let parts: i64 = row.get(2)?;
+            Ok(StoredFile { id: row.get(0)?, size: size.cast_unsigned(), parts: parts.cast_unsigned() })
+        });
+        let Some(oldest) = found.optional()? else { return Ok(false) };
+        let transaction = self.conn.unchecked_transaction()?;
+        if oldest.is_whole() {
+            let remember = "INSERT OR REPLACE INTO evicted SELECT NULL, tag, size, expires FROM file WHERE id = ?";
+            transaction.execute(remember, [oldest.id])?;
+            transaction.execute("DELETE FROM evicted WHERE id <= (SELECT max(id) FROM evicted) - ?", [MAX_EVICTED])?;
+        }
+        transaction.execute("DELETE FROM file WHERE id = ?", [oldest.id])?;
+        transaction.commit()?;
+        Ok(true)
+    }
+
+    pub(super) fn was_evicted(&self, name: FileName) -> rusqlite::Result<bool> {
+        let mut statement = self.conn.prepare_cached("SELECT 1 FROM evicted WHERE tag = ? AND size = ?")?;
+        statement.exists(params![name.tag.0, name.size.cast_signed()])
     }
 
     /// Returns whether any file had expired.
     pub(super) fn remove_expired(&self, now_secs: u64) -> rusqlite::Result<bool> {
+        self.conn.prepare_cached("DELETE FROM evicted WHERE expires <= ?")?.execute([now_secs.cast_signed()])?;
         let removed =
             self.conn.prepare_cached("DELETE FROM file WHERE expires <= ?")?.execute([now_secs.cast_signed()])?;
         Ok(removed > 0)

@@ -180,6 +180,9 @@ impl FileStore {
         if let Some(file) = database.find(now_secs, name)? {
             return Ok(stored(file));
         }
+        if database.was_evicted(name)? {
+            return Ok(Response::Evicted);
+        }
         match self.refusal(name.size, &self.space(database)?) {
             Some(refusal) => Ok(Response::Refused(refusal)),
             None => Ok(Response::Stored { parts: 0, whole: false }),

@@ -81,9 +81,25 @@ fn oldest_file_is_evicted_whole_and_refusals_evict_nothing() {
         let misplaced = FileRequest::Deposit { number, keep: None, part: part(4, 0) };
         assert_eq!(ask(&mut store, 4, misplaced), Response::Refused(Refusal::Part));
     }
-    assert_eq!([1, 2, 3].map(|file| ask(&mut store, file, FileRequest::Status)), [ABSENT, WHOLE, WHOLE]);
+    assert_eq!([1, 2, 3].map(|file| ask(&mut store, file, FileRequest::Status)), [Response::Evicted, WHOLE, WHOLE]);
     assert_eq!(store.metrics.borrow().evicted_files, 1);
     assert_eq!(store.metrics.borrow().stored_file_bytes, 2 * (SIZE + overhead(SIZE)));
+}
+
+#[test]
+fn eviction_of_a_whole_file_is_remembered_until_it_expires() {
+    let directory = TempDir::new().unwrap();
+    let mut store = open(&directory, Limits { stored_files: Some(QUOTA), ..Limits::default() });
+    ask(&mut store, 1, deposit(1, 0));
+    for file in 2..=4 {
+        deposit_whole(&mut store, file);
+    }
+    drop(store);
+
+    let mut store = open(&directory, Limits::default());
+    assert_eq!([1, 2].map(|file| ask(&mut store, file, FileRequest::Status)), [ABSENT, Response::Evicted]);
+    store.clean(NOW + Limits::default().keep.as_secs()).unwrap();
+    assert_eq!(ask(&mut store, 2, FileRequest::Status), ABSENT);
 }
 
 #[test]
@@ -95,7 +111,7 @@ fn files_give_up_the_quota_that_messages_need() {
     store.metrics.send_modify(|metrics| metrics.stored_bytes = SIZE);
     store.clean(NOW).unwrap();
     assert_eq!(store.answer(NOW, Tag([3; 32]), 2 * SIZE, deposit(3, 0)), Ok(Response::Refused(Refusal::Stored)));
-    assert_eq!([1, 2].map(|file| ask(&mut store, file, FileRequest::Status)), [ABSENT, WHOLE]);
+    assert_eq!([1, 2].map(|file| ask(&mut store, file, FileRequest::Status)), [Response::Evicted, WHOLE]);
     assert!(fs::metadata(&store.path).unwrap().len() < QUOTA - SIZE);
     assert_eq!(max_file(&Limits { stored: 0, ..Limits::default() }), None);
 }
