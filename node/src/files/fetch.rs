@@ -1,4 +1,5 @@
-//! One attempt to fetch a file: carries out its [`FetchPlan`] until the copy is whole, or no peer has more.
+//! One attempt to fetch a file: carries out its [`FetchPlan`] until the copy is whole, or no peer has more. The room's relay
+//! is tried before far peers, whose uplinks are slow, and after near ones.
 //!
 //! There is *supply* while some peer holds bytes that are missing here.
 
@@ -20,6 +21,8 @@ use super::{
     lock,
     plan::{FetchPlan, PeerAnswer, QUESTION},
     ranges::{self, ByteRanges},
+    relay::search::whole_deposit,
+    transfer::TransferError,
     wants::FetchJob,
 };
 use crate::{
@@ -95,6 +98,56 @@ impl FetchLimits {
 }
 
 pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
+    if !has_near_peer(&service.shared.network, job) {
+        return match Box::pin(from_relay(service, job)).await? {
+            Some(end) => Ok(end),
+            None => Box::pin(from_peers(service, job)).await,
+        };
+    }
+    let with_peers = Box::pin(from_peers(service, job)).await?;
+    if matches!(with_peers, AttemptEnd::Whole) {
+        return Ok(with_peers);
+    }
+    let with_relay = Box::pin(from_relay(service, job)).await?;
+    Ok(with_relay.unwrap_or(with_peers))
+}
+
+fn has_near_peer(network: &Network, job: &FetchJob) -> bool {
+    let Some(links) = network.links() else { return false };
+    let far: Vec<PeerId> = links.far_peers().iter().map(|far| far.peer_id).collect();
+    job.peers().iter().any(|(peer, _)| !far.contains(peer))
+}
+
+/// Returns `None` unless the relay delivers all that is missing.
+async fn from_relay(service: &Arc<FileService>, job: &FetchJob) -> Result<Option<AttemptEnd>, FileError> {
+    let Some(remote) = Box::pin(whole_deposit(service, &job.slot, &job.file)).await else { return Ok(None) };
+    let id = job.id;
+    let rank_ms = job.rank_ms;
+    let copy = service.blocking(move |service| allocate(service, id, rank_ms)).await?;
+    let scanned = copy.clone();
+    let held = service.blocking(move |service| scanned.scan(&service.stop)).await?;
+
+    let mut meter = RateMeter { at: Instant::now(), done: ranges::bytes(&held), rate: None };
+    let progress = |done: u64| {
+        // A damaged range lowers `done`, and the meter counts only upwards.
+        let most_done = done.max(meter.done);
+        meter.record(Instant::now(), most_done);
+        service.report(job, FileState::Fetching { done, rate: meter.rate() });
+    };
+    match Box::pin(remote.fetch(&copy, progress)).await {
+        Ok(()) => {}
+        Err(TransferError::File(error)) if error != FileError::WrongBytes => return Err(error),
+        // Not even wrong bytes end the fetch: a relay must not be able to keep it from a later holder.
+        Err(error) => {
+            tracing::info!(%error, "the relay has not delivered a file");
+            return Ok(None);
+        }
+    }
+    let role = finished_role(service, job);
+    service.blocking(move |_| finish(&copy, role, rank_ms)).await.map(Some)
+}
+
+async fn from_peers(service: &Arc<FileService>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
     let id = job.id;
     let rank_ms = job.rank_ms;
     let existing_copy = service.catalog.get(&id);
@@ -165,9 +218,13 @@ pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Resul
     }
     // Nothing was allocated if the existing copy already had every byte.
     let copy = allocated_copy.or(existing_copy).ok_or(FileError::NotHeld)?;
-    // A file that the user has shared from another device counts as own, and is never evicted: that device may be gone.
-    let role = if job.file.author == service.shared.signer.author() { CopyRole::Own } else { CopyRole::Fetched };
+    let role = finished_role(service, job);
     service.blocking(move |_| finish(&copy, role, rank_ms)).await
+}
+
+/// A file that the user has shared from another device counts as own, and is never evicted: that device may be gone.
+fn finished_role(service: &FileService, job: &FetchJob) -> CopyRole {
+    if job.file.author == service.shared.signer.author() { CopyRole::Own } else { CopyRole::Fetched }
 }
 
 fn allocate(service: &FileService, id: CopyId, rank_ms: u64) -> Result<Arc<FileCopy>, FileError> {

@@ -16,6 +16,7 @@ use super::{
     plan::QUESTION,
     ranges,
     reader::{CopyOnDisk, blocks_at},
+    relay::search::whole_deposit,
     wants::{FetchCause, FetchJob},
 };
 use crate::{
@@ -94,12 +95,12 @@ impl Files {
     }
 
     /// Returns up to `limit` files, the newest first. With `before`, only those that are older than this key. Deleted and
-    /// hidden files are left out.
+    /// hidden files are left out. The relay gets up to a second to confirm that it has the user's own.
     ///
     /// # Errors
     /// If the room was left, or the history cannot be read.
     pub async fn list(&self, before: Option<Key>, limit: usize) -> Result<Vec<FileStatus>, FileError> {
-        let mut listed = Vec::new();
+        let mut listed: Vec<FileInPart> = Vec::new();
         let mut page_end = before;
         // Hidden files are left out only after a page is read, so further pages may be needed.
         loop {
@@ -111,6 +112,8 @@ impl Files {
             page_end = page.last().map(|oldest| oldest.stored.file.key);
             listed.extend(self.without_hidden(page).await?);
             if is_last_page || listed.len() == limit {
+                let lines: Vec<Key> = listed.iter().map(|found| found.stored.file.key).collect();
+                self.service.deposits.confirm(self.room.slot().access.lineage.topic, &lines).await;
                 return Ok(self.with_states(listed));
             }
         }
@@ -138,7 +141,7 @@ impl Files {
     /// the quota, and is the first to be evicted. The fetch does not go on after a restart.
     ///
     /// # Errors
-    /// As for [`Files::fetch`], and [`FileError::NotHeld`] if neither this node nor a peer has the whole file.
+    /// As for [`Files::fetch`], and [`FileError::NotHeld`] if neither this node nor a peer nor the relay has the whole file.
     #[doc(hidden)]
     pub async fn fetch_spare(&self, key: Key) -> Result<(), FileError> {
         let (slot, file) = self.source(key).await?;
@@ -146,7 +149,8 @@ impl Files {
             return Ok(());
         }
         let slot = slot.ok_or(FileError::NotHeld)?;
-        if !self.service.has_holder(&slot, &file).await {
+        let is_at_relay = Box::pin(whole_deposit(&self.service, &slot, &file)).await.is_some();
+        if !is_at_relay && !self.service.has_holder(&slot, &file).await {
             return Err(FileError::NotHeld);
         }
         self.begin_fetch(key, CopyRole::WantedOnce, SPARE_RANK).await
@@ -274,9 +278,9 @@ impl Files {
     fn with_states(&self, files: Vec<FileInPart>) -> Vec<FileStatus> {
         let status = |FileInPart { stored: StoredFile { file, .. }, earlier, .. }| FileStatus {
             state: self.service.state(self.room.slot(), &file),
+            relay: self.service.check_deposit(self.room.slot(), &file),
             file,
             earlier,
-            relay: None,
         };
         files.into_iter().map(status).collect()
     }

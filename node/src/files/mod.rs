@@ -1,10 +1,11 @@
 //! Shared files. A room holds only a file's *manifest*: a message with its name, its size, and its hash, the *root*. The
 //! content moves between the members in verified ranges. A *holder* is a peer that has some or all of it.
 //!
-//! The [`catalog`] lists this node's [copies](copy), each a [`blob`]. Three supervised tasks work on it:
+//! The [`catalog`] lists this node's [copies](copy), each a [`blob`]. Four supervised tasks work on it:
 //! * [`serve`] answers peers.
 //! * [`reconcile`] follows the rooms, and notes in [`wants`] what is to be fetched.
 //! * [`scheduler`] runs attempts to [`fetch`] those files, each by a [`plan`].
+//! * [`relay::deposits`] leaves the user's own files at their rooms' relays.
 
 mod blob;
 mod catalog;
@@ -16,8 +17,10 @@ mod plan;
 mod ranges;
 mod reader;
 mod reconcile;
+mod relay;
 mod scheduler;
 mod serve;
+mod transfer;
 mod upload;
 mod wants;
 mod window;
@@ -32,10 +35,12 @@ use distchat_crdt::{AuthorId, RoomId, RoomName, Timestamp, Topic, clock::Clocks,
 use tokio::sync::{Notify, mpsc};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-pub(crate) use self::catalog::Catalog;
+pub(crate) use self::{catalog::Catalog, relay::deposits::FetchedRosters};
 use self::{
     copy::{CopyId, FileCopy, ReadFn},
     fetch::FetchLimits,
+    relay::deposits::Deposits,
+    transfer::RelayWindows,
     wants::Wants,
 };
 pub use self::{
@@ -78,6 +83,8 @@ pub(crate) struct FileService {
     /// Wakes the scheduler.
     wanted: Notify,
     limits: FetchLimits,
+    deposits: Deposits,
+    relay_windows: RelayWindows,
     /// The peers' requests. They are kept here, so that [`serve`] finds them again after a crash.
     requests: tokio::sync::Mutex<mpsc::Receiver<FileRequest>>,
     /// Locked between adding an upload and posting its manifest. If the same content was deleted before, [`reconcile`]
@@ -90,6 +97,8 @@ pub(crate) struct FileService {
 /// A file in one of a room's *parts*: the room itself, an earlier room that it continues, or a period.
 struct FileInPart {
     stored: StoredFile,
+    /// The part that has its line.
+    part: Topic,
     /// The room in which it is fetched. A period's file is fetched in that period, so that the copy is erased with it. Any
     /// other file is fetched in the newest room, so that no peer needs to have an earlier room open.
     source: Topic,
@@ -112,6 +121,8 @@ impl FileService {
             wants: Mutex::default(),
             wanted: Notify::new(),
             limits: FetchLimits::default(),
+            deposits: Deposits::default(),
+            relay_windows: RelayWindows::default(),
             requests: requests.into(),
             posting: tokio::sync::Mutex::default(),
             tasks: TaskTracker::new(),
@@ -120,6 +131,7 @@ impl FileService {
         service.supervise(serve::run);
         service.supervise(reconcile::run);
         service.supervise(scheduler::run);
+        service.supervise(relay::deposits::run);
         service
     }
 
@@ -245,12 +257,15 @@ impl FileService {
         let is_single_part = slot.access.lineage.is_plain() || slot.access.period.is_some();
         if is_single_part {
             let files = self.stored(slot, selection).await?.into_iter();
-            return Ok(files.map(|stored| FileInPart { stored, source: current, earlier: None }).collect());
+            return Ok(files
+                .map(|stored| FileInPart { stored, part: current, source: current, earlier: None })
+                .collect());
         }
         let horizon = Clocks::default().read(self.shared.now()).horizon;
         let span = Span::of(slot, &self.shared, horizon).await?;
         let files = span.files(&selection).await?.into_iter().map(|(part, stored)| FileInPart {
             stored,
+            part: part.topic,
             source: if part.period.is_some() { part.topic } else { current },
             earlier: part.earlier.as_ref().map(|earlier| earlier.name.clone()),
         });

@@ -1,4 +1,4 @@
-//! The task that keeps copies and fetches in step with the rooms' manifests.
+//! The task that keeps copies, fetches and deposits in step with the rooms' manifests.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -8,6 +8,7 @@ use super::{
     FileService,
     copy::{CopyId, CopyRole, KEEP_RANK},
     lock,
+    relay::deposits,
     wants::{FetchCause, FetchJob},
 };
 use crate::{
@@ -35,7 +36,9 @@ pub(super) async fn run(service: Arc<FileService>) {
             }
         };
         for (topic, change) in rooms {
-            match reconcile(&service, topic, change).await {
+            let listed = Box::pin(deposits::list_files(&service, topic)).await;
+            let reconciled = reconcile(&service, topic, change).await;
+            match reconciled.and(listed) {
                 Ok(()) => {
                     failed.remove(&topic);
                 }

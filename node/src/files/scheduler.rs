@@ -14,7 +14,10 @@ use super::{
     lock,
     wants::{FetchCause, FetchJob},
 };
-use crate::model::file::{FileError, FileState};
+use crate::{
+    model::file::{FileError, FileState},
+    room::FileChange,
+};
 
 /// While files are wanted: how often the task checks whether a peer has come, or a pause is over.
 const TICK: Duration = Duration::from_millis(200);
@@ -23,7 +26,7 @@ pub(super) async fn run(service: Arc<FileService>) {
     lock(&service.wants).reset();
     let mut running = FuturesUnordered::new();
     loop {
-        let due = lock(&service.wants).begin_due_attempts(Instant::now());
+        let due = lock(&service.wants).begin_due_attempts(Instant::now(), &service.shared);
         for job in due {
             let stop = job.stop.clone();
             running.push(stop.run_until_cancelled_owned(attempt(&service, job)));
@@ -54,7 +57,12 @@ async fn attempt(service: &Arc<FileService>, job: FetchJob) {
             tracing::warn!(%error, "a failed fetch may be tried again at the next start");
         }
     }
+    let is_whole = result.is_ok();
     service.end(&job.id, result);
+    if is_whole && job.file.author == service.shared.signer.author() {
+        // The device that has shared it may not have deposited it.
+        service.shared.changed_files.mark(job.id.topic, FileChange::Shared);
+    }
 }
 
 impl FileService {

@@ -11,13 +11,13 @@ use distchat_crdt::Topic;
 use libp2p::PeerId;
 use tokio_util::sync::CancellationToken;
 
-use super::{AUTO_FETCH, copy::CopyId, fetch::AttemptEnd};
+use super::{AUTO_FETCH, copy::CopyId, fetch::AttemptEnd, relay::route::serving_relay};
 use crate::{
     model::{
         file::{FileError, FileState, FileStatus, SharedFile},
         update::Update,
     },
-    room::Slot,
+    room::{RoomContext, Slot},
 };
 
 /// How many fetches may be unfinished. The last tenth is reserved for the user's requests.
@@ -103,7 +103,7 @@ pub(super) struct Wants {
     wants: BTreeMap<CopyId, Want>,
     /// Fetches that have failed or were cancelled. They do not begin again by themselves.
     failures: BTreeMap<CopyId, FileError>,
-    /// The peers of the rooms with wants, as last seen.
+    /// The peers and relays of the rooms with wants, as last seen.
     peers: BTreeMap<Topic, BTreeSet<PeerId>>,
 }
 
@@ -176,9 +176,9 @@ impl Wants {
     }
 
     /// Returns the attempts to begin now, the newest files first, and counts them as running.
-    pub(super) fn begin_due_attempts(&mut self, now: Instant) -> Vec<FetchJob> {
+    pub(super) fn begin_due_attempts(&mut self, now: Instant, shared: &RoomContext) -> Vec<FetchJob> {
         self.wants.retain(|_, want| !want.job.stop.is_cancelled());
-        self.retry_in_rooms_with_new_peers(now);
+        self.retry_in_rooms_with_new_peers(now, shared);
 
         let mut running = BTreeMap::<Lane, usize>::new();
         for want in self.wants.values().filter(|want| want.is_running) {
@@ -200,13 +200,14 @@ impl Wants {
         jobs
     }
 
-    /// Ends the pauses in each room that has gained a peer since the last call, because that peer may be a holder.
-    fn retry_in_rooms_with_new_peers(&mut self, now: Instant) {
+    /// Ends the pauses in each room that has gained a peer or its relay since the last call, because either may have the file.
+    fn retry_in_rooms_with_new_peers(&mut self, now: Instant, shared: &RoomContext) {
         let before = std::mem::take(&mut self.peers);
         let mut rooms_with_new_peers = BTreeSet::new();
         for (id, want) in &mut self.wants {
             if let Entry::Vacant(entry) = self.peers.entry(id.topic) {
-                let peers: BTreeSet<PeerId> = want.job.peers().iter().map(|(peer, _)| *peer).collect();
+                let mut peers: BTreeSet<PeerId> = want.job.peers().iter().map(|(peer, _)| *peer).collect();
+                peers.extend(serving_relay(shared, &want.job.slot));
                 if before.get(&id.topic).is_some_and(|before| !peers.is_subset(before)) {
                     rooms_with_new_peers.insert(id.topic);
                 }

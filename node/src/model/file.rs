@@ -101,7 +101,8 @@ pub enum FileDeposit {
     Deposited,
     /// The relay does not keep it. Others get it only while somebody who has it is online.
     NotKept {
-        /// `too-large`, `old-relay`, `conversation`, `refused` or `expired`. Later releases may add others.
+        /// `too-large`, `old-relay`, `conversation`, `earlier-room`, `refused`, `unreadable` or `expired`.
+        /// Later releases may add others.
         code: String,
         /// Why, as a clause without advice: "the relay keeps only files of up to 25 MB".
         message: String,

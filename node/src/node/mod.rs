@@ -423,6 +423,7 @@ impl Overlay for NodeParts {
         line.muted = self.shared.state.read().state.is_muted(&room.name, line.author);
         if let Body::File(status) = &mut line.body {
             status.state = self.files.state(room, &status.file);
+            status.relay = self.files.check_deposit(room, &status.file);
         }
     }
 

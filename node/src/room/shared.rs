@@ -174,7 +174,7 @@ impl RoomContext {
         by_priority.into_iter().flatten().next().map(str::to_owned)
     }
 
-    pub(super) fn overlay(&self) -> Option<Arc<dyn Overlay>> {
+    pub(crate) fn overlay(&self) -> Option<Arc<dyn Overlay>> {
         self.overlay.get()?.upgrade()
     }
 

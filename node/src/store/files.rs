@@ -27,6 +27,12 @@ static WITH_CONTENT: LazyLock<String> = LazyLock::new(|| {
     WHERE room = ? AND {IN_KIND_INDEX} AND kind = {FILE} AND {CONTENT_ID} = ? ORDER BY time DESC, id DESC"
     )
 });
+static OWN_SINCE: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT time, id FROM message INDEXED BY message_kind
+    WHERE room = ? AND {IN_KIND_INDEX} AND kind = {FILE} AND time >= ? AND own"
+    )
+});
 static AT_KEY: LazyLock<String> = LazyLock::new(|| {
     format!("SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ? AND kind = {FILE}")
 });
@@ -39,6 +45,8 @@ pub(crate) enum Selection {
     Keys(Vec<Key>),
     /// All with this content, the newest first.
     Content(ContentId),
+    /// The user's own from this time on, in any order.
+    OwnSince(Timestamp),
 }
 
 #[derive(Clone, Debug)]
@@ -66,6 +74,11 @@ fn read(reader: &RoomReader<'_>, selection: &Selection, horizon: Timestamp) -> R
             let mut statement = reader.conn.prepare_cached(&BEFORE)?;
             let keys = statement.query_map(before, read_key)?;
             read_each(reader, keys, *count, horizon)
+        }
+        Selection::OwnSince(time) => {
+            let mut statement = reader.conn.prepare_cached(&OWN_SINCE)?;
+            let keys = statement.query_map(params![reader.room.0, time.0.cast_signed()], read_key)?;
+            read_each(reader, keys, usize::MAX, horizon)
         }
         Selection::Content(content) => {
             let mut statement = reader.conn.prepare_cached(&WITH_CONTENT)?;

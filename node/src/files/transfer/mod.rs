@@ -49,6 +49,8 @@ pub(super) enum TransferError {
     /// The relay lacks a part that a fetch needs, or has lost one during a deposit.
     #[error("it does not have the whole file")]
     Incomplete,
+    #[error("it has deleted the file to make space")]
+    Evicted,
     /// The copy cannot be read or written. [`FileError::WrongBytes`] says that the relay has sent a wrong part.
     #[error(transparent)]
     File(#[from] FileError),
@@ -78,28 +80,25 @@ impl RelayFile {
 
     /// Asks how much the relay has. That takes one round trip.
     pub(super) async fn status(&self) -> Result<AtRelay, TransferError> {
-        // An empty file's manifest is all that anybody needs.
-        if self.size == 0 {
-            return Ok(AtRelay { done: 0, is_whole: true });
-        }
         let response = self.ask(FileRequest::Status).await?;
+        if response == Response::Evicted {
+            return Err(TransferError::Evicted);
+        }
         self.read_status(&response)
     }
 
-    /// Asks what the relay lacks, and sends that. Returns once the whole file is on the relay's disk.
+    /// Sends what follows the first `done` bytes. Returns once the whole file is on the relay's disk.
     ///
     /// `keep` is in seconds from now. `progress` is told after each part how many bytes the relay has.
     pub(super) async fn deposit(
         &self,
         copy: &Arc<FileCopy>,
+        mut done: u64,
         keep: Option<u32>,
         mut progress: impl FnMut(u64),
     ) -> Result<(), TransferError> {
         let begun = Instant::now();
-        let AtRelay { mut done, mut is_whole } = self.status().await?;
-        if is_whole {
-            return Ok(());
-        }
+        let mut is_whole = false;
         progress(done);
 
         let count = part_count(self.size);

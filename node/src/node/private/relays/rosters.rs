@@ -22,6 +22,7 @@ use crate::{
             mail::{self, MailInput, Parcel},
         },
     },
+    files::FetchedRosters,
     model::{error::RoomError, private::relay::RelayState, team::JoinProgress, update::EventHub},
     net::{
         Network,
@@ -111,6 +112,16 @@ impl RosterMail {
 
     pub(in crate::node) fn is_fetched(&self, team: TeamId) -> bool {
         self.progress(team).fetched.is_some()
+    }
+
+    pub(super) fn fetched(&self) -> FetchedRosters {
+        let mut rosters = FetchedRosters::new();
+        for (team, progress) in self.progress.borrow().iter() {
+            if let Some(fetched) = progress.fetched {
+                rosters.insert(*team, fetched);
+            }
+        }
+        rosters
     }
 
     /// Whether a team has a relay that has not failed.

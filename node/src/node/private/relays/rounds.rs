@@ -34,6 +34,7 @@ use crate::{
         relays::{self, RelayInput},
         rooms::RoomEntry,
     },
+    files::FileService,
     model::{
         event::RoomState,
         private::{
@@ -96,6 +97,7 @@ pub(super) struct MailRounds {
     silent_hosts: watch::Sender<BTreeSet<RelayAddress>>,
     client: Arc<MailboxClient>,
     rosters: Arc<RosterMail>,
+    files: Arc<FileService>,
     gaps: Arc<Gaps>,
     account: Arc<AccountFile>,
     plan: watch::Receiver<Arc<AccessPlan>>,
@@ -116,6 +118,7 @@ impl MailRounds {
             silent_hosts: watch::Sender::default(),
             client: Arc::new(MailboxClient::new(wiring, rosters)),
             rosters: rosters.clone(),
+            files: wiring.files.clone(),
             gaps: gaps.clone(),
             account: wiring.account.clone(),
             plan: wiring.shared.plan.subscribe(),
@@ -285,6 +288,7 @@ impl MailRounds {
         let have_teams_changed = account_before.teams != self.account.read().teams;
         let has_more = have_teams_changed || new_progress.values().any(|progress| progress.has_more);
         self.progress.send_replace(new_progress);
+        self.files.note_round(self.rosters.fetched());
         for warning in warnings {
             self.events.warn("relay-mail", warning);
         }

@@ -1,0 +1,151 @@
+//! What is known about the deposits of one room, and which of them need a job. It does no I/O.
+
+use std::{
+    collections::BTreeMap,
+    mem::discriminant,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::{Key, Topic, private::Lifetime};
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use super::{
+    MAX_AGE,
+    route::{Route, Terms},
+};
+use crate::{files::copy::CopyId, model::file::FileDeposit};
+
+/// A recent file of the user, whose content is here.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct OwnFile {
+    pub(super) line: Key,
+    pub(super) copy: CopyId,
+    /// The part of the room that has the line.
+    pub(super) part: Topic,
+    /// The earlier room in which it was shared, if any.
+    pub(super) earlier: Option<Topic>,
+    /// After how long the line disappears.
+    pub(super) lifetime: Option<Lifetime>,
+}
+
+struct Deposit {
+    file: OwnFile,
+    state: FileDeposit,
+    /// When the present job has last reported.
+    reported_at: Option<Instant>,
+    /// Dropping it cancels the job. It stays when the job has ended, so `None` means that a job is due.
+    job: Option<DropGuard>,
+}
+
+impl Deposit {
+    fn new(file: OwnFile) -> Self {
+        Self { file, state: FileDeposit::Waiting, reported_at: None, job: None }
+    }
+
+    fn restart(&mut self) {
+        self.job = None;
+        self.reported_at = None;
+    }
+}
+
+#[derive(Default)]
+pub(super) struct RoomDeposits {
+    deposits: BTreeMap<Key, Deposit>,
+    /// The route that the jobs use.
+    route: Option<Route>,
+    /// The terms of the last welcome, to whose mailbox the states refer.
+    last_terms: Option<Terms>,
+}
+
+impl RoomDeposits {
+    pub(super) fn lines(&self) -> Vec<Key> {
+        self.deposits.keys().copied().collect()
+    }
+
+    pub(super) fn state(&self, line: Key) -> Option<FileDeposit> {
+        self.deposits.get(&line).map(|deposit| deposit.state.clone())
+    }
+
+    pub(super) fn keep(&self) -> Duration {
+        self.last_terms.map_or(MAX_AGE, |terms| terms.keep)
+    }
+
+    /// Adds the new files, and forgets those that are not among `files`.
+    pub(super) fn set_files(&mut self, files: Vec<OwnFile>) {
+        let mut before = std::mem::take(&mut self.deposits);
+        for file in files {
+            let known = before.remove(&file.line).filter(|deposit| deposit.file == file);
+            self.deposits.insert(file.line, known.unwrap_or_else(|| Deposit::new(file)));
+        }
+    }
+
+    /// If the route has changed, ends all jobs. Returns the lines whose states no longer hold.
+    pub(super) fn set_route(&mut self, route: &Route) -> Vec<Key> {
+        if self.route.as_ref() == Some(route) {
+            return Vec::new();
+        }
+        let is_other_relay = self.route.as_ref().is_some_and(|before| before.relay != route.relay);
+        let is_wiped = self.last_terms.zip(route.terms).is_some_and(|(before, now)| before.mailbox != now.mailbox);
+        if is_other_relay || route.terms.is_some() {
+            self.last_terms = route.terms;
+        }
+        self.route = Some(route.clone());
+
+        let mut changed = Vec::new();
+        for (line, deposit) in &mut self.deposits {
+            deposit.restart();
+            let is_interrupted = matches!(deposit.state, FileDeposit::Depositing { .. });
+            let is_outdated = is_other_relay || is_wiped || is_interrupted;
+            if is_outdated && deposit.state != FileDeposit::Waiting {
+                deposit.state = FileDeposit::Waiting;
+                changed.push(*line);
+            }
+        }
+        changed
+    }
+
+    /// Forgets the jobs of a task that has crashed.
+    pub(super) fn reset(&mut self) {
+        for deposit in self.deposits.values_mut() {
+            deposit.restart();
+        }
+    }
+
+    /// Returns the files that need a job, each with what cancels it. The oldest comes first, so that the relay evicts it first.
+    pub(super) fn begin_due_jobs(&mut self) -> Vec<(OwnFile, CancellationToken)> {
+        let mut due = Vec::new();
+        for deposit in self.deposits.values_mut().filter(|deposit| deposit.job.is_none()) {
+            let stop = CancellationToken::new();
+            deposit.job = Some(stop.clone().drop_guard());
+            due.push((deposit.file, stop));
+        }
+        due
+    }
+
+    /// Sets a file's state. Returns whether it is of another kind than before.
+    pub(super) fn report(&mut self, now: Instant, line: Key, state: FileDeposit) -> bool {
+        let Some(deposit) = self.deposits.get_mut(&line) else { return false };
+        let is_other_kind = discriminant(&deposit.state) != discriminant(&state);
+        deposit.state = state;
+        deposit.reported_at = Some(now);
+        is_other_kind
+    }
+
+    /// Makes a job due for a deposited file that the relay has not confirmed within `trust`. Returns whether it did.
+    pub(super) fn recheck(&mut self, now: Instant, line: Key, trust: Duration) -> bool {
+        let Some(deposit) = self.deposits.get_mut(&line) else { return false };
+        let is_stale = deposit.reported_at.is_some_and(|at| at + trust <= now);
+        let is_due = is_stale && deposit.state == FileDeposit::Deposited;
+        if is_due {
+            deposit.restart();
+        }
+        is_due
+    }
+
+    /// Whether the relay is connected, and has yet to answer about one of these files.
+    pub(super) fn awaits_answer(&self, lines: &[Key]) -> bool {
+        let is_connected = self.route.as_ref().is_some_and(|route| route.terms.is_some());
+        let mut deposits = lines.iter().filter_map(|line| self.deposits.get(line));
+        is_connected && deposits.any(|deposit| deposit.reported_at.is_none())
+    }
+}
