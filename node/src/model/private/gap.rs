@@ -154,8 +154,10 @@ impl Coverage {
             }
         }
         self.last = Some(reading);
+        // What was deposited again may have expired since.
+        let refilled_since = now_ms.saturating_sub(REFILLED_MS.min(reading.keep_ms));
         for gap in &mut self.gaps {
-            gap.weigh(evidence, now_ms);
+            gap.weigh(evidence, refilled_since);
         }
         self.gaps.retain(|gap| !gap.is_over(now_ms));
     }
@@ -214,9 +216,9 @@ impl Coverage {
 
 impl OpenGap {
     /// Stops waiting for those who have left, or whose messages have come.
-    fn weigh(&mut self, evidence: &Evidence, now_ms: u64) {
+    fn weigh(&mut self, evidence: &Evidence, refilled_since: u64) {
         let until = self.span.until;
-        let is_all_refilled = self.is_refilled && self.span.from >= now_ms.saturating_sub(REFILLED_MS);
+        let is_all_refilled = self.is_refilled && self.span.from >= refilled_since;
         self.awaited.retain(|author| {
             let is_complete = evidence.complete_until.get(author).is_some_and(|complete_ms| *complete_ms >= until);
             let has_refilled = is_all_refilled && evidence.depositors.contains(author);
