@@ -38,7 +38,11 @@ fn member_is_told_and_invited_after_35_days() {
     assert_has(&finding(&bob, "moved-on").unwrap().to_string(), "removed eve");
     assert_has(&run_plain(&bob, &["send", "p/team", "back again"], "", 0), "removed eve");
     run(&bob, &["accept", "p/team"]);
-    assert!(run(&bob, &["history", "p/team", "--sync"]).iter().any(|line| line["text"] == "a month on"));
+    let history = attempt(&bob, &["history", "p/team", "--sync"]);
+    assert_has(&history.stdout.concat(), "a month on");
+    // The relay has deleted the first five days, so a gap is no failure here.
+    let has_gap = history.code == Some(7) && history.stderr.concat().contains("the relay no longer has them");
+    assert!(history.code == Some(0) || has_gap, "{history:?}");
 }
 
 #[test]

@@ -3,6 +3,8 @@
 #[cfg(target_os = "linux")]
 mod apart;
 #[cfg(target_os = "linux")]
+mod gap;
+#[cfg(target_os = "linux")]
 mod joining;
 #[cfg(target_os = "linux")]
 mod unlisted;
