@@ -204,6 +204,8 @@ impl Catalog {
     pub(super) fn add_upload(&self, id: CopyId, mut location: Location, role: CopyRole) -> Result<bool, FileError> {
         let _changing = lock(&self.changing);
         let before = self.get(&id).map(|copy| copy.state().role);
+        // Peers do not fetch content again that they have from an earlier share.
+        let is_unserved = self.get(&id).is_none_or(|copy| copy.has_unserved());
         // If a guest shares what the user has shared before, the copy must stay safe from eviction.
         let role = if before == Some(CopyRole::Own) { CopyRole::Own } else { role };
         let is_new = before != Some(role);
@@ -230,7 +232,11 @@ impl Catalog {
 
         let held = Some(ByteRanges::from(0..id.content.size));
         let state = CopyState { role, held, is_allocated: true, rank_ms: now_ms() };
-        lock(&self.copies).insert(id, FileCopy::new(id, location, state));
+        let copy = FileCopy::new(id, location, state);
+        if is_unserved {
+            copy.mark_unserved();
+        }
+        lock(&self.copies).insert(id, copy);
         Ok(is_new)
     }
 

@@ -133,11 +133,33 @@ pub(super) struct FileCopy {
     /// Held during file operations, so only on blocking threads.
     location: Mutex<Location>,
     state: Mutex<CopyState>,
+    /// Of a file that was shared since the node started: the bytes that no peer has fetched.
+    unserved: Mutex<ByteRanges>,
 }
 
 impl FileCopy {
     pub(super) fn new(id: CopyId, location: Location, state: CopyState) -> Arc<Self> {
-        Arc::new(Self { id, location: location.into(), state: state.into() })
+        Arc::new(Self { id, location: location.into(), state: state.into(), unserved: Mutex::new(ByteRanges::empty()) })
+    }
+
+    pub(super) fn mark_unserved(&self) {
+        *lock(&self.unserved) = ByteRanges::from(0..self.id.content.size);
+    }
+
+    pub(super) fn mark_served(&self, range: Range<u64>) {
+        /// A peer that asks for scattered blocks must not make the set grow without limit.
+        const MAX_BOUNDARIES: usize = 4096;
+
+        let mut unserved = lock(&self.unserved);
+        let mut rest = unserved.clone();
+        rest -= ByteRanges::from(range);
+        if rest.boundaries().len() <= MAX_BOUNDARIES {
+            *unserved = rest;
+        }
+    }
+
+    pub(super) fn has_unserved(&self) -> bool {
+        !lock(&self.unserved).is_empty()
     }
 
     pub(super) fn state(&self) -> CopyState {

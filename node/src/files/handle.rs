@@ -22,7 +22,7 @@ use super::{
 use crate::{
     model::{
         error::RoomError,
-        file::{FileError, FileState, FileStatus, SharedFile},
+        file::{FileDeposit, FileError, FileState, FileStatus, SharedFile},
     },
     room::{Room, Slot},
     store::{Selection, StoredFile},
@@ -276,11 +276,10 @@ impl Files {
     }
 
     fn with_states(&self, files: Vec<FileInPart>) -> Vec<FileStatus> {
-        let status = |FileInPart { stored: StoredFile { file, .. }, earlier, .. }| FileStatus {
-            state: self.service.state(self.room.slot(), &file),
-            relay: self.service.check_deposit(self.room.slot(), &file),
-            file,
-            earlier,
+        let status = |FileInPart { stored: StoredFile { file, .. }, earlier, .. }| {
+            let mut status = FileStatus { file, state: FileState::Remote, earlier, relay: None, is_only_here: false };
+            self.service.fill_in(self.room.slot(), &mut status);
+            status
         };
         files.into_iter().map(status).collect()
     }
@@ -302,6 +301,21 @@ impl Files {
 }
 
 impl FileService {
+    /// Sets where a file's content is: here, at the relay, and with others.
+    pub(crate) fn fill_in(&self, room: &Slot, status: &mut FileStatus) {
+        status.state = self.state(room, &status.file);
+        status.relay = self.check_deposit(room, &status.file);
+        status.is_only_here = match &status.relay {
+            None => false,
+            // Members may have fetched it from the relay, which this node does not hear of.
+            Some(FileDeposit::NotKept { code, .. }) if code == "expired" => false,
+            Some(_) => {
+                let id = self.copy_id(room, status.file.content());
+                self.catalog.get(&id).is_some_and(|copy| copy.has_unserved())
+            }
+        };
+    }
+
     pub(crate) fn state(&self, room: &Slot, file: &SharedFile) -> FileState {
         let id = &self.copy_id(room, file.content());
         let fetching = lock(&self.wants).state(id);

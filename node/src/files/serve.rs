@@ -63,8 +63,11 @@ async fn answer(service: &Arc<FileService>, request: Request, memory: &Arc<Semap
     // The permits go with the reply, so that its bytes count until it is sent.
     let memory = memory.clone().acquire_many_owned((range.end - range.start) as u32).await.ok();
     let _read = reads.acquire().await;
-    let response = match service.read(copy, range, Blob::encode).await {
-        Ok(encoded) => Response::Data(encoded),
+    let response = match service.read(copy.clone(), range.clone(), Blob::encode).await {
+        Ok(encoded) => {
+            copy.mark_served(range);
+            Response::Data(encoded)
+        }
         Err(error) => {
             tracing::debug!(%error, "a range is not served");
             Response::Absent

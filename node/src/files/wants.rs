@@ -54,7 +54,7 @@ impl FetchJob {
     }
 
     pub(super) fn update(&self, state: FileState) -> Update {
-        let status = FileStatus { file: self.file.clone(), state, earlier: None, relay: None };
+        let status = FileStatus { file: self.file.clone(), state, earlier: None, relay: None, is_only_here: false };
         Update::Transfer { room: self.slot.name.clone(), status: status.into() }
     }
 }

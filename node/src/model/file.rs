@@ -125,6 +125,10 @@ pub struct FileStatus {
     /// For a file of the user whose content is here: whether the relay has it. `None` where no relay is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relay: Option<FileDeposit>,
+    /// Beside `relay`: whether no other member's node is known to have the content. It holds from sharing until peers have
+    /// fetched every byte, the file expires at the relay, or this node stops. Its changes are not reported.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_only_here: bool,
 }
 
 /// Why a file could not be shared, fetched or read.

@@ -197,7 +197,9 @@ fn text(body: &[u8]) -> Option<String> {
 
 fn file(key: Key, author: AuthorId, body: &[u8]) -> Option<Body> {
     let file = SharedFile::new(key, author, Manifest::read(body)?);
-    Some(Body::File(FileStatus { file, state: FileState::Remote, earlier: None, relay: None }.into()))
+    Some(Body::File(
+        FileStatus { file, state: FileState::Remote, earlier: None, relay: None, is_only_here: false }.into(),
+    ))
 }
 
 pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Revision) {

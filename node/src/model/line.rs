@@ -6,7 +6,7 @@ use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    file::{ByteSize, FileState, FileStatus},
+    file::{ByteSize, FileDeposit, FileState, FileStatus},
     inbox::{Concern, Mention},
     person::Person,
     serial::{is_default, shared},
@@ -217,13 +217,18 @@ impl Line {
         !self.body.is_deleted() && (self.concern.is_some() || room.is_conversation() || self.concerns(nick))
     }
 
-    /// Whether every further change of the line will be reported. Receipts and the progress of a fetch are not: while such
+    /// Whether every further change of the line will be reported. Receipts and the progress of a file are not: while such
     /// a line is on the screen, read it with [`Page::These`] about once a second.
     pub fn is_settled(&self) -> bool {
         let is_delivered = matches!(self.delivery, Some(Delivery::Stored { on, of }) if on > 0 && on == of);
         let awaits_receipts = self.own && !is_delivered;
         let awaits_content = self.body.file().is_some_and(|status| status.state != FileState::Held);
-        !awaits_receipts && !awaits_content
+        let is_being_passed_on = self.body.file().is_some_and(|status| match status.relay {
+            None | Some(FileDeposit::Deposited) => false,
+            Some(FileDeposit::Waiting | FileDeposit::Depositing { .. }) => true,
+            Some(FileDeposit::NotKept { .. }) => status.is_only_here,
+        });
+        !awaits_receipts && !awaits_content && !is_being_passed_on
     }
 }
 

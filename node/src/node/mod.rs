@@ -422,8 +422,7 @@ impl Overlay for NodeParts {
     fn apply(&self, room: &Slot, line: &mut Line) {
         line.muted = self.shared.state.read().state.is_muted(&room.name, line.author);
         if let Body::File(status) = &mut line.body {
-            status.state = self.files.state(room, &status.file);
-            status.relay = self.files.check_deposit(room, &status.file);
+            self.files.fill_in(room, status);
         }
     }
 

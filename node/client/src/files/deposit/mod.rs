@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use distchat_node::{Change, FileDeposit, FileStatus, Key, RelayState, Update};
+use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::report::FileReport;
@@ -18,6 +19,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const STALL_TIME: Duration = Duration::from_secs(30);
 /// How many files the node is asked about at once.
 const FILES_PER_REQUEST: usize = 100;
+/// How many rooms list their files at once. Each may wait for its relay.
+const ROOMS_PER_ROUND: usize = 32;
 /// How many unfinished deposits [`DepositNews`] remembers.
 const MAX_FOLLOWED: usize = 10_000;
 
@@ -83,17 +86,20 @@ pub async fn needing_sender(node: &Client) -> Vec<(Room, FileStatus)> {
     if relays.is_empty() {
         return found;
     }
+    let mut rooms = Vec::new();
     for info in node.rooms() {
         let may_use_relay = info.name.is_conversation() || relays.iter().any(|relay| relay.room == info.name);
-        if !may_use_relay {
-            continue;
+        if may_use_relay {
+            rooms.push(Room::new(node.clone(), info.name));
         }
-        let room = Room::new(node.clone(), info.name);
-        // A room that has failed sends nothing, whether the user stays or not.
-        for status in room.files(FILES_PER_REQUEST).await.unwrap_or_default() {
-            if words::needs_sender(&status) {
-                found.push((room.clone(), status));
-            }
+    }
+    for round in rooms.chunks(ROOMS_PER_ROUND) {
+        let listing: Vec<_> = round.iter().map(|room| room.files(FILES_PER_REQUEST)).collect();
+        let lists = join_all(listing).await;
+        for (room, list) in round.iter().zip(lists) {
+            // A room that has failed sends nothing, whether the user stays or not.
+            let files = list.unwrap_or_default().into_iter().filter(words::needs_sender);
+            found.extend(files.map(|status| (room.clone(), status)));
         }
     }
     found
