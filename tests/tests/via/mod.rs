@@ -3,6 +3,7 @@
 mod chats;
 mod commands;
 mod doctor;
+mod files;
 mod invitations;
 mod serving;
 
