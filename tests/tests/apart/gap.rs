@@ -146,13 +146,14 @@ fn missing_days_are_shown_until_a_member_brings_them() {
     let said = assert_gap(&bob, GENERAL);
     assert!(said.contains("hello from") && !said.contains(MENTION), "{said}");
 
-    let _bobs_chat = bob.clone().start();
+    let bobs_chat = bob.clone().start();
     assert_gap(&bob, "dm/ann");
     assert_gap(&bob, &deal);
     sync(&bob, &solo, 0);
     sync(&bob, "acme/brief", 0);
     assert_has(&run_plain(&bob, &["history", GENERAL], "", 0), MISSING);
-    assert_has(&run_plain(&bob, &["inbox"], "", 0), MISSING);
+    bobs_chat.ask("/inbox", "inbox");
+    bobs_chat.wait_told(MISSING, PATIENCE);
     let searched = attempt(&bob, &["search", "please"]);
     assert!(searched.stderr.concat().contains(MISSING) && !searched.stdout.concat().contains(MISSING), "{searched:?}");
     let bundle = bob.profile_dir().with_file_name("bundle");
