@@ -2,13 +2,13 @@
 
 use std::{fs, path::PathBuf};
 
-use distchat_tests::{Key, skip};
+use distchat_tests::{Key, Terminal, skip};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::*;
 use crate::{
     state::page,
-    tui::{enter, sit, stop},
+    tui::{enter, stop},
 };
 
 const WIDE: (u16, u16) = (200, 30);
@@ -39,7 +39,7 @@ fn chat_says_where_a_file_is_and_finishes_its_deposit_before_quitting() {
     run(&bob, &["accept", &relay.team(&ann)]);
     let share = |name: &str, size: usize| format!("/share {}", new_file(&ann, name, size).display());
 
-    let mut chat = sit(ann.clone().room("p/team"), WIDE);
+    let mut chat = Terminal::start(ann.clone().room("p/team"), WIDE);
     chat.wait_text("relay connected");
     signal(&relay, Signal::STOP);
     enter(&chat, &share("note.txt", 1000));
@@ -49,7 +49,7 @@ fn chat_says_where_a_file_is_and_finishes_its_deposit_before_quitting() {
     assert_eq!(chat.wait_exit(), Some(0));
     signal(&relay, Signal::CONT);
 
-    let mut chat = sit(ann.clone().room("p/team").options(["--linger", "0"]), WIDE);
+    let mut chat = Terminal::start(ann.clone().room("p/team").options(["--linger", "0"]), WIDE);
     chat.wait_text("safe at the relay");
     enter(&chat, &share("dump.bin", TOO_LARGE));
     chat.wait_text("stay online until somebody has downloaded it");
@@ -58,7 +58,7 @@ fn chat_says_where_a_file_is_and_finishes_its_deposit_before_quitting() {
     assert_eq!(chat.wait_exit(), Some(0));
 
     let downloads = bob.profile_dir().with_extension("in");
-    let mut chat = sit(bob.room("p/team").options(["--download-dir", downloads.to_str().unwrap()]), WIDE);
+    let mut chat = Terminal::start(bob.room("p/team").options(["--download-dir", downloads.to_str().unwrap()]), WIDE);
     chat.wait_text("[file] plan.bin");
     enter(&chat, "/get plan.bin");
     crate::files::eventually("it is saved", || downloads.join("plan.bin").exists());
