@@ -85,6 +85,8 @@ pub(crate) struct LinkStatus {
     pub(crate) addresses: BTreeSet<RelayAddress>,
     pub(crate) state: RelayState,
     pub(crate) problem: Option<String>,
+    /// Whether the relay has refused, or several attempts in a row have failed. One may fail by chance.
+    pub(crate) is_down: bool,
     /// Whether the present attempt has looked up the relay's host name, and has begun to dial.
     pub(crate) is_resolved: bool,
     /// Set while the relay serves this node: the token that it has accepted, and the id of its mailbox.
@@ -162,7 +164,7 @@ impl Links {
         if wanted.len() >= MAX_RELAYS && !wanted.values().any(|wanted| wanted.addresses.contains(address)) {
             // This relay is one too many, so it gets no link.
             let problem = Some(PrivateError::TooManyRelays.to_string());
-            return LinkStatus { state: RelayState::Full, problem, ..LinkStatus::default() };
+            return LinkStatus { state: RelayState::Full, problem, is_down: true, ..LinkStatus::default() };
         }
         self.status.borrow().values().find(|status| status.addresses.contains(address)).cloned().unwrap_or_default()
     }

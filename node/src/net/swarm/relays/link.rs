@@ -51,14 +51,20 @@ const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const MAX_PAUSE: Duration = Duration::from_secs(4);
 const REFUSED_PAUSE: Duration = Duration::from_secs(30);
 pub(super) const NO_PAUSE: Duration = Duration::ZERO;
+/// After this many failed attempts in a row, a relay [is down](LinkStatus::is_down).
+const FAILURES_UNTIL_DOWN: u32 = 3;
 /// The first and the longest pause between attempts by QUIC.
 const FIRST_QUIC_PAUSE: Duration = Duration::from_secs(1);
 const MAX_QUIC_PAUSE: Duration = Duration::from_secs(300);
 /// The pause before a lost reservation is made again.
 const RESERVE_PAUSE: Duration = Duration::from_secs(1);
 
-/// A relay, and the addresses of its hosts.
-pub(super) type Resolved = (PeerId, io::Result<Vec<Multiaddr>>);
+/// The result of looking up a relay's hosts.
+pub(super) struct Resolved {
+    pub(super) relay: PeerId,
+    hosts: BTreeSet<Multiaddr>,
+    found: io::Result<Vec<Multiaddr>>,
+}
 
 /// What a link needs of the network task.
 pub(super) struct LinkIo<'a> {
@@ -81,6 +87,8 @@ pub(super) struct RelayLink {
     pub(super) files: FileQueue,
     stage: LinkStage,
     pause: Duration,
+    /// How many attempts in a row have failed.
+    failures: u32,
     /// The failure that the user was told of last.
     warned: Option<RelayState>,
     warned_of_clock: bool,
@@ -200,6 +208,7 @@ impl RelayLink {
             files: FileQueue::default(),
             stage: LinkStage::Waiting(Instant::now()),
             pause: FIRST_PAUSE,
+            failures: 0,
             warned: None,
             warned_of_clock: false,
             location: None,
@@ -240,11 +249,22 @@ impl RelayLink {
         if self.must_reconnect(&old) {
             self.close(io, NO_PAUSE);
             self.status.state = RelayState::Connecting;
-            self.status.problem = None;
+            self.forget_failures();
             self.warned = None;
         } else if old.tags != self.wanted.tags && self.is_served() {
             self.send_hello(io);
         }
+    }
+
+    fn forget_failures(&mut self) {
+        self.status.problem = None;
+        self.status.is_down = false;
+        self.failures = 0;
+        self.pause = FIRST_PAUSE;
+    }
+
+    fn hosts(&self) -> BTreeSet<Multiaddr> {
+        self.wanted.addresses.iter().map(multiaddr).collect()
     }
 
     /// Whether what is wanted now calls for a new connection, compared with what was wanted before.
@@ -304,15 +324,17 @@ impl RelayLink {
         }
         self.stage = LinkStage::Resolving;
         let relay = self.relay;
-        let hosts = self.wanted.addresses.iter().map(multiaddr).collect();
-        Some(resolve_all(hosts).map(move |found| (relay, found)).boxed())
+        let hosts = self.hosts();
+        Some(resolve_all(hosts.clone()).map(move |found| Resolved { relay, hosts, found }).boxed())
     }
 
-    pub(super) fn on_resolved(&mut self, io: &mut LinkIo<'_>, found: io::Result<Vec<Multiaddr>>) {
-        if !matches!(self.stage, LinkStage::Resolving) {
+    pub(super) fn on_resolved(&mut self, io: &mut LinkIo<'_>, resolved: Resolved) {
+        // If the hosts have changed during the lookup, another one is under way.
+        let is_awaited = matches!(self.stage, LinkStage::Resolving) && resolved.hosts == self.hosts();
+        if !is_awaited {
             return;
         }
-        match found {
+        match resolved.found {
             Ok(addresses) => self.dial_next(io, addresses, None),
             Err(error) => self.on_unreachable(io, &error.to_string()),
         }
@@ -486,8 +508,7 @@ impl RelayLink {
         self.status.nat = Some(Nat::of(news.keeps_port));
         if self.status.state != RelayState::Connected {
             self.status.state = RelayState::Connected;
-            self.status.problem = None;
-            self.pause = FIRST_PAUSE;
+            self.forget_failures();
         }
         let was_reported_down = self.warned.take().is_some();
         if was_reported_down {
@@ -560,6 +581,8 @@ impl RelayLink {
         }
         self.status.state = state;
         self.status.problem = Some(problem);
+        self.failures = self.failures.saturating_add(1);
+        self.status.is_down = state != RelayState::Unreachable || self.failures >= FAILURES_UNTIL_DOWN;
         self.pause = (2 * self.pause).min(MAX_PAUSE);
         self.close(io, pause.mul_f64(rand::random_range(0.75..1.25)));
     }
@@ -567,8 +590,8 @@ impl RelayLink {
     /// Ends the connections, and dials again after a pause. The reservation ends with them.
     pub(super) fn close(&mut self, io: &mut LinkIo<'_>, pause: Duration) {
         // The other fields describe the connection, and are cleared.
-        let LinkStatus { addresses, state, problem, .. } = std::mem::take(&mut self.status);
-        self.status = LinkStatus { addresses, state, problem, ..LinkStatus::default() };
+        let LinkStatus { addresses, state, problem, is_down, .. } = std::mem::take(&mut self.status);
+        self.status = LinkStatus { addresses, state, problem, is_down, ..LinkStatus::default() };
         // Their callers learn that the waiting requests have failed.
         self.files = FileQueue::default();
         let previous = std::mem::replace(&mut self.stage, LinkStage::Waiting(Instant::now() + pause));

@@ -129,8 +129,9 @@ impl NetworkTask {
     pub(super) fn on_relays_due(&mut self, due: RelayWork) {
         match due {
             RelayWork::Wanted => self.follow_wanted(),
-            RelayWork::Resolved((relay, found)) => {
-                self.with_link(&relay, |link, io| link.on_resolved(io, found));
+            RelayWork::Resolved(resolved) => {
+                let relay = resolved.relay;
+                self.with_link(&relay, |link, io| link.on_resolved(io, resolved));
             }
             RelayWork::Deadline => {}
         }

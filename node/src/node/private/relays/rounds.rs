@@ -343,9 +343,8 @@ impl MailRounds {
             let message = format!("{place} does not answer, so nobody is asked through it: {remedy}");
             self.events.warn("host-changed", message);
         } else {
-            let has_failed = !matches!(link.state, RelayState::Connecting | RelayState::Offline);
             // A relay has only one link, so a silent old host must make way for the new one.
-            if former.is_old_host() && has_failed {
+            if former.is_old_host() && link.is_down {
                 let is_new = self.silent_hosts.send_if_modified(|silent_hosts| silent_hosts.insert(address.clone()));
                 if is_new {
                     self.relay_work.notify_one();
