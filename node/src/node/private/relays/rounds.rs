@@ -39,7 +39,7 @@ use crate::{
         event::RoomState,
         private::{
             gap::Reading,
-            relay::{MAX_RELAYS, RelayState},
+            relay::MAX_RELAYS,
         },
         update::EventHub,
     },
