@@ -41,6 +41,16 @@ impl TcpProxy {
         self.gate.update(|state| state.left = usize::MAX);
     }
 
+    /// Lets this many more bytes go to the program, and loses the rest. A connection that has lost bytes stays broken.
+    pub fn lose_input_after(&self, bytes: usize) {
+        self.gate.update(|state| state.input_left = Some(bytes));
+    }
+
+    /// Whether the bytes of [`TcpProxy::lose_input_after`] are used up.
+    pub fn loses_input(&self) -> bool {
+        self.gate.state().input_left == Some(0)
+    }
+
     /// Returns everything that has passed so far, to the program and from it.
     pub fn heard(&self) -> [Vec<u8>; 2] {
         let state = self.gate.state();
@@ -81,6 +91,8 @@ struct Gate {
 struct GateState {
     /// How many more bytes may come from the program.
     left: usize,
+    /// How many more bytes may go to the program, if that is limited.
+    input_left: Option<usize>,
     closed: bool,
     /// Whether to change what comes from the program next.
     alter_next: bool,
@@ -124,10 +136,16 @@ impl Gate {
         !state.closed
     }
 
-    /// Records what goes to the program. Always lets it pass.
-    fn note(&self, bytes: &[u8]) -> bool {
-        self.state().to_program.extend_from_slice(bytes);
-        true
+    /// Records what goes to the program. Returns how many of these bytes do.
+    fn note(&self, bytes: &[u8]) -> usize {
+        let mut state = self.state();
+        let mut passing = bytes.len();
+        if let Some(left) = &mut state.input_left {
+            passing = passing.min(*left);
+            *left -= passing;
+        }
+        state.to_program.extend_from_slice(&bytes[..passing]);
+        passing
     }
 }
 
@@ -145,9 +163,9 @@ fn relay(listener: &TcpListener, to: SocketAddr, gate: &Arc<Gate>) {
         let from_caller = near.try_clone().expect("a handle");
         let to_program = far.try_clone().expect("a handle");
         let inbound_gate = Arc::clone(gate);
-        copies.push(thread::spawn(move || copy(from_caller, to_program, |bytes| inbound_gate.note(bytes))));
+        copies.push(thread::spawn(move || copy(from_caller, to_program, |bytes| Some(inbound_gate.note(bytes)))));
         let outbound_gate = Arc::clone(gate);
-        copies.push(thread::spawn(move || copy(far, near, |bytes| outbound_gate.pass(bytes))));
+        copies.push(thread::spawn(move || copy(far, near, |bytes| outbound_gate.pass(bytes).then_some(bytes.len()))));
     }
     for copy in copies {
         // A panic needs no report here, for the same reason as in `TcpProxy::drop`.
@@ -155,12 +173,13 @@ fn relay(listener: &TcpListener, to: SocketAddr, gate: &Arc<Gate>) {
     }
 }
 
-/// Copies bytes from one socket to the other until one of them is closed, or `pass` returns false.
-fn copy(mut from: TcpStream, mut to: TcpStream, pass: impl Fn(&mut [u8]) -> bool) {
+/// Copies bytes from one socket to the other until one of them is closed. `pass` says how many go on, and `None` ends it.
+fn copy(mut from: TcpStream, mut to: TcpStream, pass: impl Fn(&mut [u8]) -> Option<usize>) {
     let mut buffer = [0; 4096];
     while let Ok(length @ 1..) = from.read(&mut buffer) {
         let bytes = &mut buffer[..length];
-        if !pass(bytes) || to.write_all(bytes).is_err() {
+        let Some(passing) = pass(bytes) else { break };
+        if to.write_all(&bytes[..passing]).is_err() {
             break;
         }
     }
