@@ -60,7 +60,7 @@ const MAX_QUIC_PAUSE: Duration = Duration::from_secs(300);
 const RESERVE_PAUSE: Duration = Duration::from_secs(1);
 
 /// The result of looking up a relay's hosts.
-pub(super) struct Resolved {
+pub(in crate::net::swarm) struct Resolved {
     pub(super) relay: PeerId,
     hosts: BTreeSet<Multiaddr>,
     found: io::Result<Vec<Multiaddr>>,
