@@ -38,12 +38,12 @@ impl<B> Scoped<B> {
         is_in_scope
     }
 
-    fn is_in_scope(&self, peer: &PeerId, id: ConnectionId) -> bool {
+    pub(crate) fn is_in_scope(&self, peer: &PeerId, id: ConnectionId) -> bool {
         self.connections.get(peer).is_some_and(|all| all.contains(&id))
     }
 
     /// If a connection is in the scope, returns how many others of its peer are.
-    fn others(&self, peer: &PeerId, id: ConnectionId) -> Option<usize> {
+    pub(crate) fn others(&self, peer: &PeerId, id: ConnectionId) -> Option<usize> {
         let all = self.connections.get(peer)?;
         if all.contains(&id) { Some(all.len() - 1) } else { None }
     }

@@ -107,6 +107,10 @@ impl<S: Socket> SocketTimeout<S> {
             self.stall = None;
             return result;
         }
+        // A connection that is closing only writes.
+        if self.is_cut(cx) {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
+        }
         let limit = self.stall_limit;
         let timer = self.stall.get_or_insert_with(|| Box::pin(sleep(limit)));
         ready!(timer.as_mut().poll(cx));

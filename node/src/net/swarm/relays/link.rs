@@ -383,7 +383,7 @@ impl RelayLink {
         if session.quic == Attempt::Begun(id) {
             session.quic_pause = FIRST_QUIC_PAUSE;
         } else if session.tcp == id {
-            self.send_hello(io);
+            self.send_first_hello(io);
         } else {
             return false;
         }
@@ -403,6 +403,8 @@ impl RelayLink {
                 Some(error) => self.dial_next(io, untried, Some(DialFailure::after(failure, error))),
                 None => self.on_unreachable(io, "the connection has ended"),
             }
+        } else {
+            self.send_first_hello(io);
         }
     }
 
@@ -414,6 +416,16 @@ impl RelayLink {
             && session.reservation == Some(Attempt::Begun(id))
         {
             session.reservation = Some(Attempt::DueAt(Instant::now() + RESERVE_PAUSE));
+        }
+    }
+
+    /// Does nothing until the session's TCP connection is the only one. libp2p gives a request to any of a peer's
+    /// connections, even to one that is closing.
+    fn send_first_hello(&mut self, io: &mut LinkIo<'_>) {
+        let Some(session) = self.session() else { return };
+        let is_only_connection = io.swarm.behaviour().link.others(&self.relay, session.tcp) == Some(0);
+        if is_only_connection && !self.is_served() {
+            self.send_hello(io);
         }
     }
 
@@ -595,7 +607,13 @@ impl RelayLink {
         // Their callers learn that the waiting requests have failed.
         self.files = FileQueue::default();
         let previous = std::mem::replace(&mut self.stage, LinkStage::Waiting(Instant::now() + pause));
-        if let LinkStage::Dialled(_) = previous {
+        if let LinkStage::Dialled(session) = previous {
+            // The next hello waits for this connection's end, which unsent data must not delay. Without a connection,
+            // the address may be that of another link's relay.
+            let is_connected = io.swarm.behaviour().link.is_in_scope(&self.relay, session.tcp);
+            if is_connected && let Some(remote) = tcp(&session.address) {
+                io.teardown.cut_to(remote);
+            }
             // This also gives up dials. It fails if there was no connection.
             let _ = io.swarm.disconnect_peer_id(self.relay);
         }
