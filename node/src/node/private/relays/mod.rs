@@ -256,7 +256,9 @@ impl Relays {
             }
         };
         // The rounds go on trying.
-        let _ = timeout(RESOLVE_WAIT, waiting).await;
+        if timeout(RESOLVE_WAIT, waiting).await.is_err() {
+            self.rounds.warn_of_old_hosts();
+        }
     }
 
     /// Checks an address for a new room, or in place of that of `room`.

@@ -6,7 +6,10 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     pin::pin,
-    sync::Arc,
+    sync::{
+        Arc, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -37,10 +40,7 @@ use crate::{
     files::FileService,
     model::{
         event::RoomState,
-        private::{
-            gap::Reading,
-            relay::MAX_RELAYS,
-        },
+        private::{gap::Reading, relay::MAX_RELAYS},
         update::EventHub,
     },
     net::{
@@ -89,6 +89,10 @@ impl FormerRelay {
 pub(super) struct MailRounds {
     /// Held during a round.
     turn: Mutex<()>,
+    /// Held while the wanted links are computed and published, so that an older result cannot replace a newer one.
+    links_turn: std::sync::Mutex<()>,
+    /// Whether the last round has failed to tell a former relay.
+    has_former_failed: AtomicBool,
     /// The result of the last round, by the id of the mailbox and the tag.
     progress: watch::Sender<BTreeMap<(u64, Tag), MailProgress>>,
     /// The addresses on [trial](super::trial), by the rooms' full names.
@@ -113,6 +117,8 @@ impl MailRounds {
     pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>, gaps: &Arc<Gaps>) -> Self {
         Self {
             turn: Mutex::default(),
+            links_turn: std::sync::Mutex::default(),
+            has_former_failed: AtomicBool::new(false),
             progress: watch::Sender::default(),
             trials: watch::Sender::default(),
             silent_hosts: watch::Sender::default(),
@@ -145,7 +151,8 @@ impl MailRounds {
                     break has_more;
                 }
             };
-            let has_failed = self.progress.borrow().values().any(|progress| progress.failure.is_some());
+            let has_mail_failed = self.progress.borrow().values().any(|progress| progress.failure.is_some());
+            let has_failed = has_mail_failed || self.has_former_failed.load(Ordering::Relaxed);
             sleep(PAUSE).await;
             let roster_at = self.rosters.deadline();
             tokio::select! {
@@ -224,6 +231,7 @@ impl MailRounds {
 
     /// Tells the network which links are needed, and returns their addresses.
     pub(super) fn want_links(&self) -> Vec<RelayAddress> {
+        let _turn = self.links_turn.lock().unwrap_or_else(PoisonError::into_inner);
         let mut former = self.former();
         former.retain(|relay| !self.silent_hosts.borrow().contains(&relay.address));
         let mut preferred: Vec<RelayAddress> = self.trials.borrow().values().cloned().collect();
@@ -292,11 +300,14 @@ impl MailRounds {
         for warning in warnings {
             self.events.warn("relay-mail", warning);
         }
+        let mut has_former_failed = false;
         for former in self.former() {
             if let Err(error) = Box::pin(self.tell_former(&former)).await {
                 tracing::debug!(relay = former.address.place(), %error, "a former relay is told in a later round");
+                has_former_failed = true;
             }
         }
+        self.has_former_failed.store(has_former_failed, Ordering::Relaxed);
         has_more
     }
 
@@ -364,6 +375,15 @@ impl MailRounds {
             mailbox.deposit(&bytes, key).await?;
         }
         Ok(())
+    }
+
+    /// Warns of each room whose old host still lacks the proposal.
+    pub(super) fn warn_of_old_hosts(&self) {
+        for FormerRelay { room, address } in self.former().into_iter().filter(FormerRelay::is_old_host) {
+            let remedy = format!("stay online, or send the members the new invitation (`invite {}`)", room.alias);
+            let message = format!("nobody has been asked through {} yet: {remedy}", address.place());
+            self.events.warn("host-changed", message);
+        }
     }
 
     /// Whether a former host has not answered, while the present one does.
