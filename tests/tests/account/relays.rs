@@ -6,7 +6,7 @@ use distchat_tests::{Chat, Machine, Nat::Preserving, PATIENCE, is_message, skip}
 
 use super::{has, remove_eve};
 use crate::{
-    common::{ask_until, talk},
+    common::{ask_until, objects, talk},
     private::{greet, run, texts, wait_event},
     relay::finding,
     via::{Relay, assert_has, first_of_kind, remote, run_plain},
@@ -133,7 +133,12 @@ fn members_are_asked_when_the_relay_moves_with_its_key() {
     let new = Chat::start(launch.options(["relay", "--public", &free.to_string()]));
     let address = wait_event(&new, "relay")["address"].as_str().unwrap().to_owned();
     assert_ne!(address, old.address);
-    let place = first_of_kind(&run(&ann, &["via", "p/team", &address]), "via")["relay"].clone();
+    let moved = ann.clone().without_rooms().options(["via", "p/team", address.as_str()]).run(b"");
+    // Shown if the test fails.
+    eprintln!("{moved:#?}");
+    let has_warning = moved.stderr.iter().any(|line| line.starts_with("* "));
+    assert!(!has_warning, "{moved:#?}");
+    let place = first_of_kind(&objects(&moved), "via")["relay"].clone();
 
     let bob = bob.room("p/team").start();
     bob.wait_for("the question", PATIENCE, |event| event["relay"] == place);
