@@ -62,6 +62,10 @@ impl Server {
         self.run(script).stdout.join("\n")
     }
 
+    fn service_command(&self) -> String {
+        self.output("xargs -0 </proc/$(cat /run/pid)/cmdline")
+    }
+
     /// Also checks that no address is printed.
     #[track_caller]
     fn fails(&self, script: &str, code: i32, why: &str) {
@@ -72,7 +76,8 @@ impl Server {
 
     /// Returns Ana's running relay, and its address.
     fn start_by_hand(&self, port: u16) -> (Chat, String) {
-        let script = format!("echo $$ >/run/by-hand; exec {AS_ANA} distchat relay --public 127.0.0.1:{port}");
+        let options = format!("--public 127.0.0.1:{port} --max-stored '50 GB' --keep '90 days'");
+        let script = format!("echo $$ >/run/by-hand; exec {AS_ANA} distchat relay {options}");
         let relay = Chat::start(self.shell.clone().options([script]));
         let line = relay.wait_for("the address", PATIENCE, |_| true);
         (relay, line.as_str().unwrap().to_owned())
@@ -132,10 +137,15 @@ fn relay_that_ran_by_hand_becomes_a_service_with_its_address_and_mail() {
     assert!(installed.stderr.concat().contains("systemctl disable --now distchat-relay"), "{installed:?}");
     server.run(&format!("test ! -e {ANAS_RELAY}; systemctl is-enabled distchat-relay"));
     server.fails(&own_address, 8, "relay is a service");
+    let running = server.service_command();
+    assert!(running.ends_with(" --max-stored=50000000000 --keep=90d"), "{running}");
 
-    // A change that fails leaves the service running, with the options of the last change.
+    // A change that fails leaves the service running, with the program and the options of the last change.
     assert_eq!(server.output(&format!("{INSTALL} --metrics 127.0.0.1:7001")), address);
+    let list_programs = "ls -A --inode /usr/local/bin";
+    let programs = server.output(list_programs);
     server.fails(&on_taken_port, 1, "as before");
+    assert_eq!(server.output(list_programs), programs);
     lan.on(0, || TcpStream::connect("127.0.0.1:7001")).unwrap();
 
     let (second, second_address) = server.start_by_hand(7002);
@@ -174,7 +184,7 @@ fn relay_service_that_was_set_up_by_hand_keeps_its_address_and_options() {
     ));
 
     assert_eq!(server.output(&format!("{INSTALL} --max-stored 2G")), address);
-    let running = server.output("xargs -0 </proc/$(cat /run/pid)/cmdline");
+    let running = server.service_command();
     assert!(running.starts_with("/usr/local/bin/distchat relay "), "{running}");
     assert!(running.ends_with(" --keep 7d --max-stored=2G"), "{running}");
     server.run(&format!("cmp '{packaged}' {UNIT}.old"));
@@ -183,4 +193,28 @@ fn relay_service_that_was_set_up_by_hand_keeps_its_address_and_options() {
     let fresh = server.output(&format!("{INSTALL} --public 127.0.0.1:7003"));
     assert!(fresh.starts_with("127.0.0.1:7003:"), "{fresh}");
     lan.on(0, || TcpStream::connect("127.0.0.1:7003")).unwrap();
+
+    // A service with a folder of its own is not replaced by a new relay.
+    server.run(&format!(
+        "systemctl stop distchat-relay
+        mv /var/lib/distchat-relay /var/lib/own
+        sed -i 's|--data-dir [^ ]*|--data-dir /var/lib/own|' {UNIT}
+        systemctl daemon-reload
+        systemctl start distchat-relay"
+    ));
+    server.fails(&format!("{INSTALL} --public 127.0.0.1:7003"), 2, "that relay's --data-dir");
+    lan.on(0, || TcpStream::connect("127.0.0.1:7003")).unwrap();
+    assert_eq!(server.output(&format!("systemctl stop distchat-relay; {INSTALL} --data-dir /var/lib/own")), fresh);
+
+    // Release 0.6 has not noted its options, but `listen` may be in the user's configuration.
+    server.run(&format!(
+        "systemctl stop distchat-relay
+        mv /var/lib/distchat-relay/.relay {ANAS_RELAY}
+        rm {ANAS_RELAY}/last-options
+        mkdir -p /run/ana/.config/distchat
+        echo 'listen = [\"127.0.0.1:7004\"]' >/run/ana/.config/distchat/config.toml"
+    ));
+    let moved = server.run(INSTALL);
+    assert!(moved.stderr.concat().contains("if you gave this relay limits"), "{moved:?}");
+    lan.on(0, || TcpStream::connect("127.0.0.1:7004")).unwrap();
 }

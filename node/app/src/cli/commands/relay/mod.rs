@@ -108,6 +108,13 @@ impl Relay {
             () = signals.recv() => return Ok(()),
         };
         let serving = async {
+            #[cfg(target_os = "linux")]
+            {
+                let options = options.clone();
+                if let Err(failure) = blocking(move || install::record_options(&options)).await {
+                    notice(&format!("a later --install needs these options again: {}", failure.message));
+                }
+            }
             let url = exporter.as_ref().map(Exporter::url);
             self.print(&relay.address(), url.as_deref(), json)?;
             for text in self.advice(&relay.address().place(), url) {

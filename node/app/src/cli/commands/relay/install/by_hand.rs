@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 
 use distchat_client::exit::{Failure, IN_USE};
 use distchat_node::relay::{self, RelayError};
-use distchat_node::{Config, RelayAddress};
+use distchat_node::{Config, Multiaddr, RelayAddress};
 
+use super::options::Options;
 use super::system::{self, if_found, unusable};
 use super::unit;
 use crate::cli::args::EarlyExit;
@@ -18,6 +19,15 @@ use crate::cli::settings;
 
 /// Holds the copy until it is whole.
 const UNFINISHED_COPY: &str = "/var/lib/distchat-relay/.relay.part";
+/// The file in a relay's folder that has the options of its last start.
+const LAST_OPTIONS: &str = "last-options";
+
+/// Notes the options of the relay that has just started, for a later move.
+pub(in crate::cli) fn record_options(config: &Config) -> Result<(), Failure> {
+    let path = directory(config)?.join(LAST_OPTIONS);
+    let text = Options::given(config)?.written_into("");
+    system::write(&path, text.as_bytes(), 0o600).map_err(unusable(&path))
+}
 
 /// A stopped relay outside of the service's folder.
 pub(super) struct HandRunRelay {
@@ -44,6 +54,19 @@ impl HandRunRelay {
 
     pub(super) fn folder(&self) -> &Path {
         &self.folder
+    }
+
+    /// Returns the options with which it ran. Of a relay up to release 0.6, only a configured `listen` is known.
+    pub(super) fn options(&self, notices: &mut Vec<String>) -> Result<Options, Failure> {
+        let path = self.folder.join(LAST_OPTIONS);
+        if let Some(text) = if_found(fs::read_to_string(&path), &path)? {
+            return Ok(Options::read(&text));
+        }
+        notices.push("if you gave this relay limits or --listen before, repeat this command with them".to_owned());
+        let Ok(user) = std::env::var("SUDO_USER") else { return Ok(Options::default()) };
+        let caller = settings_of(&user)?;
+        let is_callers = caller.relay_folder.canonicalize().is_ok_and(|folder| folder == self.folder);
+        if is_callers { Options::listening_on(&caller.listen) } else { Ok(Options::default()) }
     }
 
     pub(super) fn check_is_copy_of(&self, installed: &RelayAddress) -> Result<(), Failure> {
@@ -137,7 +160,7 @@ fn folders_to_search(config: &Config) -> Result<Vec<PathBuf>, Failure> {
     if config.data_dir.is_none()
         && let Ok(user) = std::env::var("SUDO_USER")
     {
-        candidates.push(data_dir_of(&user)?.join(DIRECTORY));
+        candidates.push(settings_of(&user)?.relay_folder);
     }
     let of_service = fs::canonicalize(unit::RELAY_FOLDER).ok();
     let mut folders = Vec::new();
@@ -150,18 +173,24 @@ fn folders_to_search(config: &Config) -> Result<Vec<PathBuf>, Failure> {
     Ok(folders)
 }
 
-/// Returns a user's data directory, as far as it is known without their variables, which sudo drops.
-fn data_dir_of(user: &str) -> Result<PathBuf, Failure> {
+struct UserSettings {
+    relay_folder: PathBuf,
+    listen: Vec<Multiaddr>,
+}
+
+/// Returns a user's settings, as far as they are known without their variables, which sudo drops.
+fn settings_of(user: &str) -> Result<UserSettings, Failure> {
     const HOME_FIELD: usize = 5;
     let account = system::run("getent", &["passwd", "--", user])?;
     let home = Path::new(account.split(':').nth(HOME_FIELD).unwrap_or("/"));
     let variable = |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.join(".config").into_os_string());
     let loaded = settings::load([OsString::from("distchat")], &variable, settings::read);
     let loaded = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?;
-    match loaded.args.data_dir {
-        Some(configured) => Ok(home.join(configured.strip_prefix("~").unwrap_or(&configured))),
-        None => Ok(home.join(".local/share/distchat")),
-    }
+    let data_dir = match loaded.args.data_dir {
+        Some(configured) => home.join(configured.strip_prefix("~").unwrap_or(&configured)),
+        None => home.join(".local/share/distchat"),
+    };
+    Ok(UserSettings { relay_folder: data_dir.join(DIRECTORY), listen: loaded.args.listen })
 }
 
 /// Takes the lock that a running relay holds.

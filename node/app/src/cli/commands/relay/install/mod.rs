@@ -1,7 +1,7 @@
 //! `distchat relay --install`: makes the relay a system service of systemd. Everything here blocks.
 //!
 //! The invariant: no relay's key is lost. A relay that ran by hand is copied, and its files are deleted only once the
-//! service runs with the copy. If the service does not start, its earlier settings come back.
+//! service runs with the copy. If the service does not start, its earlier settings and program come back.
 
 mod by_hand;
 mod options;
@@ -16,6 +16,7 @@ use distchat_node::relay;
 use distchat_node::{Config, RelayAddress};
 
 use self::by_hand::HandRunRelay;
+pub(super) use self::by_hand::record_options;
 use self::options::Options;
 use self::system::{SavedFile, unusable};
 pub(super) use self::unit::{hint_if_installed, report_ready};
@@ -36,18 +37,21 @@ pub(super) fn run(config: &Config) -> Result<Installed, Failure> {
     lock.lock().map_err(unusable(Path::new(LOCK)))?;
 
     let mut notices = Vec::new();
-    let to_move = choose_relay(config, &given, &mut notices)?;
     let earlier = EarlierService::read()?;
+    earlier.check_is_replaceable()?;
+    let to_move = choose_relay(config, &given, &mut notices)?;
     let mut options = Options::read(earlier.options.text());
-    if to_move.is_some() {
+    if let Some(relay) = &to_move {
+        options.merge(relay.options(&mut notices)?);
         // The host of a former service would change this relay's address.
         options.remove("--public");
     }
     options.merge(given);
 
     unit::add_user()?;
-    let program = unit::provide_program()?;
     notices.extend(unit::back_up_if_foreign(earlier.unit.text())?);
+    unit::save_program()?;
+    let program = unit::provide_program()?;
     if let Err(failure) = start(&earlier, &program, &options, to_move.as_ref()) {
         let outcome = match earlier.restore(to_move.as_ref()) {
             Ok(()) => "The relay and its options are as before".to_owned(),
@@ -56,11 +60,16 @@ pub(super) fn run(config: &Config) -> Result<Installed, Failure> {
         return Err(Failure::unexpected(format!("{}. {outcome}", failure.message)));
     }
 
+    if let Err(failure) = unit::delete_saved_program() {
+        notices.push(failure.message);
+    }
     let address = relay::address(Path::new(unit::RELAY_FOLDER))?;
     if let Some(moved) = to_move {
         notices.push(moved.delete_original());
     }
-    if !options.is_empty() {
+    if options.is_empty() {
+        notices.push("it runs with the default limits, and listens on all interfaces".to_owned());
+    } else {
         notices.push(format!("its options are in {}: {}", options::FILE, options.line()));
     }
     if program == Path::new(unit::PROGRAM_COPY) {
@@ -128,7 +137,22 @@ impl EarlierService {
         })
     }
 
+    /// Fails if the service runs a relay in another folder, whose users would be cut off.
+    fn check_is_replaceable(&self) -> Result<(), Failure> {
+        let has_key = by_hand::address_in(Path::new(unit::RELAY_FOLDER))?.is_some();
+        if has_key || !self.was_active {
+            return Ok(());
+        }
+        Err(Failure::usage(format!(
+            "the service runs a relay outside of {}, so nothing was changed. To keep its address, run `sudo systemctl \
+             stop {}`, and repeat this command with that relay's --data-dir",
+            unit::DATA_DIR,
+            unit::NAME
+        )))
+    }
+
     fn restore(&self, copied: Option<&HandRunRelay>) -> Result<(), Failure> {
+        unit::restore_program()?;
         self.options.restore()?;
         if Path::new(unit::FILE).exists() {
             unit::systemctl("stop")?;

@@ -2,9 +2,9 @@
 
 use std::ffi::OsString;
 
-use clap::{Args as _, Command};
+use clap::{ArgMatches, Args as _, Command};
 use distchat_client::exit::Failure;
-use distchat_node::Config;
+use distchat_node::{Config, Lifetime, Multiaddr};
 
 use crate::cli::args::{self, EarlyExit};
 use crate::cli::commands::relay::{Relay, sockets};
@@ -19,10 +19,7 @@ pub(super) struct Options(Vec<String>);
 impl Options {
     /// Returns where to listen, and all options of `relay` that have a value, as they were typed.
     pub(super) fn given(config: &Config) -> Result<Self, Failure> {
-        let mut options = Self::default();
-        for socket in sockets(&config.listen)? {
-            options.add("listen", &socket.to_string())?;
-        }
+        let mut options = Self::listening_on(&config.listen)?;
         let line: Vec<OsString> = std::env::args_os().collect();
         let typed =
             args::parse(&line).map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?;
@@ -30,17 +27,29 @@ impl Options {
         let command = Relay::augment_args(Command::new("relay"));
         for argument in command.get_arguments().filter(|argument| argument.get_action().takes_values()) {
             let Some(name) = argument.get_long() else { continue };
-            for value in typed.get_raw(argument.get_id().as_str()).into_iter().flatten() {
-                options.add(name, value.to_string_lossy().trim())?;
+            let id = argument.get_id().as_str();
+            for value in typed.get_raw(id).into_iter().flatten() {
+                let value = value.to_string_lossy();
+                match plain_amount(typed, id) {
+                    Some(amount) if !is_plain(&value) => options.add(name, &amount)?,
+                    _ => options.add(name, value.trim())?,
+                }
             }
+        }
+        Ok(options)
+    }
+
+    pub(super) fn listening_on(addresses: &[Multiaddr]) -> Result<Self, Failure> {
+        let mut options = Self::default();
+        for socket in sockets(addresses)? {
+            options.add("listen", &socket.to_string())?;
         }
         Ok(options)
     }
 
     /// Refuses a value that systemd would split or interpret.
     fn add(&mut self, name: &str, value: &str) -> Result<(), Failure> {
-        let is_plain = |character: char| character.is_ascii_alphanumeric() || ".:-_/[]%".contains(character);
-        if !value.chars().all(is_plain) {
+        if !is_plain(value) {
             return Err(Failure::usage(format!("write the value of --{name} without spaces or special characters")));
         }
         self.0.push(format!("--{name}={value}"));
@@ -95,6 +104,19 @@ impl Options {
     pub(super) fn line(&self) -> String {
         self.0.join(" ")
     }
+}
+
+fn is_plain(value: &str) -> bool {
+    value.chars().all(|character| character.is_ascii_alphanumeric() || ".:-_/[]%".contains(character))
+}
+
+/// Returns a size or a time, such as `4 GB` or `a week`, as one word. `None` for other options.
+fn plain_amount(typed: &ArgMatches, id: &str) -> Option<String> {
+    if let Ok(Some(bytes)) = typed.try_get_one::<u64>(id) {
+        return Some(bytes.to_string());
+    }
+    let time = typed.try_get_one::<Lifetime>(id).ok()?;
+    time.map(Lifetime::to_string)
 }
 
 fn flag_of(option: &str) -> &str {

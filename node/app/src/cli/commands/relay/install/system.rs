@@ -50,7 +50,7 @@ pub(super) fn run(tool: &str, arguments: &[&str]) -> Result<String, Failure> {
 }
 
 /// Replaces a file in one step, and durably.
-fn write(path: &Path, mut content: impl Read, mode: u32) -> io::Result<()> {
+pub(super) fn write(path: &Path, mut content: impl Read, mode: u32) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
     fs::create_dir_all(folder)?;
     let mut file = NamedTempFile::new_in(folder)?;

@@ -1,5 +1,6 @@
 //! The systemd unit, with the user and the program that it needs.
 
+use std::fs;
 use std::io;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
@@ -17,6 +18,8 @@ pub(super) const DATA_DIR: &str = "/var/lib/distchat-relay";
 pub(super) const RELAY_FOLDER: &str = "/var/lib/distchat-relay/.relay";
 /// It is not called `distchat`, which would hide the program of a package.
 pub(super) const PROGRAM_COPY: &str = "/usr/local/bin/distchat-relay";
+/// A second name for the earlier copy, until the new one has started.
+const SAVED_PROGRAM: &str = "/usr/local/bin/.distchat-relay.old";
 const SYSTEM_PROGRAMS: [&str; 2] = ["/usr/bin/distchat", "/usr/local/bin/distchat"];
 
 /// The file is in this crate so that cargo packages it. `node/systemd` has a link to it.
@@ -56,6 +59,22 @@ pub(super) fn provide_program() -> Result<PathBuf, Failure> {
     Ok(PathBuf::from(PROGRAM_COPY))
 }
 
+/// Keeps the present copy of the program, if there is one, for [`restore_program`].
+pub(super) fn save_program() -> Result<(), Failure> {
+    delete_saved_program()?;
+    system::if_found(fs::hard_link(PROGRAM_COPY, SAVED_PROGRAM), Path::new(SAVED_PROGRAM)).map(drop)
+}
+
+pub(super) fn restore_program() -> Result<(), Failure> {
+    system::if_found(fs::rename(SAVED_PROGRAM, PROGRAM_COPY), Path::new(PROGRAM_COPY))?;
+    // If the copy was not replaced, renaming leaves both of its names.
+    delete_saved_program()
+}
+
+pub(super) fn delete_saved_program() -> Result<(), Failure> {
+    system::if_found(fs::remove_file(SAVED_PROGRAM), Path::new(SAVED_PROGRAM)).map(drop)
+}
+
 pub(super) fn systemctl(verb: &str) -> Result<(), Failure> {
     system::run("systemctl", &[verb, NAME]).map(drop)
 }
@@ -93,7 +112,7 @@ pub(in crate::cli) fn report_ready() -> io::Result<()> {
 
 /// Says how to apply a flag to the service's relay, if there is a service.
 pub(in crate::cli) fn hint_if_installed(flag: &str) -> Option<String> {
-    let unit = std::fs::read_to_string(FILE).ok()?;
+    let unit = fs::read_to_string(FILE).ok()?;
     let command = unit.lines().find_map(|line| line.strip_prefix("ExecStart="))?;
     let (program, _) = command.split_once(' ')?;
     Some(format!(
