@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use distchat_crdt::team::TeamId;
+
 use crate::{
     account::{
         AccountInput,
@@ -40,6 +42,12 @@ impl Commander {
             return Err(PrivateError::Retired(me));
         }
         self.driver.upkeep.carry_out(input).await
+    }
+
+    /// Unlike [`Commander::carry_out`], this posts nothing, and works with a retired key.
+    pub(super) async fn commit(&self, team: TeamId, input: TeamInput) -> Result<(), PrivateError> {
+        self.driver.committer.commit(AccountInput::Team(team, input)).await?;
+        Ok(())
     }
 
     /// Opens the room that a command has created.

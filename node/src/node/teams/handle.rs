@@ -11,16 +11,17 @@ use distchat_crdt::{
     AuthorId, Key, RoomName, Timestamp,
     private::Lifetime,
     relay::RelayAddress,
-    team::{Invitation, Role, TeamId},
+    team::{Invitation, Role},
 };
-use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     TeamDriver,
     commander::Commander,
+    joining::Joiner,
     links::Links,
     private_rooms::PrivateTeamRooms,
     reach::{Audience, Reach},
+    retiring::{Heir, Retirer},
     tips::TipReader,
     titles::TitleReader,
     unlisted,
@@ -30,11 +31,10 @@ use crate::{
         Account, AccountInput,
         observed::People,
         teams::{
-            Founding, TeamInput, TeamRecord,
+            Founding, TeamRecord,
             commands::{self, TeamCommand},
             has_admin_rights, invitations, mail,
             report::{self, Report},
-            retiring::{self, Evidence, Verdict},
             rooms,
         },
     },
@@ -54,18 +54,12 @@ use crate::{
         private::relays::{Relays, Trial},
         registry::OpenRooms,
         rooms::stored::StoredRooms,
-        services::Services,
         state::UserState,
         wiring::Wiring,
     },
-    room::{HiddenLines, Retirements, Room, RoomContext},
+    room::{HiddenLines, Room, RoomContext},
     util::time::now_ms,
 };
-
-/// How long a newcomer waits for a member.
-const JOIN_WAIT: Duration = Duration::from_secs(15);
-/// How often [`Teams::outdated`] looks whether a member has confirmed the roster. No event reports that.
-const WITNESS_POLL: Duration = Duration::from_millis(40);
 
 /// The teams of a node's user. Each member has all rooms of a team but the private ones, and a removal holds in every room.
 ///
@@ -90,24 +84,22 @@ const WITNESS_POLL: Duration = Duration::from_millis(40);
 #[derive(Clone)]
 pub struct Teams {
     commander: Commander,
+    joiner: Arc<Joiner>,
+    retirer: Arc<Retirer>,
     private_rooms: Arc<PrivateTeamRooms>,
     links: Arc<Links>,
     tips: Arc<TipReader>,
     reach: Reach,
     titles: TitleReader,
     account: Arc<AccountFile>,
-    driver: Arc<AccountDriver>,
     relays: Arc<Relays>,
     observer: Arc<Observer>,
     rooms: OpenRooms,
     stored: Arc<StoredRooms>,
     periods: Arc<Periods>,
-    retirements: Arc<Retirements>,
     shared: Arc<RoomContext>,
     state: Arc<UserState>,
-    services: Services,
     default_nick: Option<String>,
-    is_online: bool,
 }
 
 impl std::fmt::Debug for Teams {
@@ -126,24 +118,22 @@ impl Teams {
     ) -> Self {
         Self {
             commander: Commander::new(wiring, driver),
+            joiner: Arc::new(Joiner::new(wiring, driver)),
+            retirer: Arc::new(Retirer::new(wiring, teams, driver, relays.rosters())),
             private_rooms: Arc::new(PrivateTeamRooms::new(wiring, driver, periods)),
             links: teams.links.clone(),
             tips: teams.tips.clone(),
             reach: Reach::new(wiring),
             titles: TitleReader::new(wiring),
             account: wiring.account.clone(),
-            driver: driver.clone(),
             relays: relays.clone(),
             observer: wiring.observer.clone(),
             rooms: wiring.rooms.clone(),
             stored: wiring.stored.clone(),
             periods: periods.clone(),
-            retirements: wiring.shared.retirements.clone(),
             shared: wiring.shared.clone(),
             state: wiring.state.clone(),
-            services: wiring.services.clone(),
             default_nick: wiring.shared.default_nick.clone(),
-            is_online: wiring.shared.network.gate().is_some(),
         }
     }
 
@@ -465,37 +455,7 @@ impl Teams {
     /// # Errors
     /// As for [`Teams::list`].
     pub async fn outdated(&self, patience: Duration) -> Result<Vec<OutdatedTeam>, RoomError> {
-        let started = Instant::now();
-        while !self.are_current() && started.elapsed() < patience {
-            sleep(WITNESS_POLL).await;
-        }
-
-        let people = self.observer.people(None).await?;
-        let account = self.account.read();
-        let mut outdated = Vec::new();
-        for record in account.teams.iter() {
-            let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
-            let witness = match self.verdict(&account, record) {
-                Verdict::Current => continue,
-                Verdict::OneWitness(author) => Some(report.person(author)),
-                Verdict::Outdated => None,
-            };
-            outdated.push(OutdatedTeam { name: record.alias.clone(), witness });
-        }
-        Ok(outdated)
-    }
-
-    fn are_current(&self) -> bool {
-        let account = self.account.read();
-        account.teams.iter().all(|record| self.verdict(&account, record) == Verdict::Current)
-    }
-
-    fn verdict(&self, account: &Account, record: &TeamRecord) -> Verdict {
-        let evidence = Evidence {
-            witnesses: self.links.witnesses(record.id()),
-            is_mailbox_fetched: self.relays.rosters().is_fetched(record.id()),
-        };
-        retiring::judge(account, record, &evidence)
+        self.retirer.outdated(patience).await
     }
 
     /// Takes a key that [`Node::retire`] has given up out of its teams. The owner hands over to the key of `new` first; any other
@@ -514,65 +474,16 @@ impl Teams {
     /// # Errors
     /// As for [`Teams::retire`].
     pub async fn retire_except(&self, new: &Node, waiting: &[String]) -> Result<(), PrivateError> {
-        let account = self.account.read();
-        if new.author() == account.me {
-            return Err(PrivateError::Key(account.me));
-        }
-        let until = self.retirements.since(&account.me).ok_or(PrivateError::Key(account.me))?;
-        let heir = new.teams();
-        let mut result = Ok(());
-        for team in account.teams.iter() {
-            if team.role(account.me).is_none() || waiting.contains(&team.alias) {
-                continue;
-            }
-            let nick = heir.own_nick().await?;
-            let tips = self.tips.read(team, &[account.me], until).await?;
-            let command = TeamCommand::Retire { heir: new.author(), nick, tips };
-            let committed = self.commit(team.id(), TeamInput::Command(command)).await;
-            result = result.and(committed);
-        }
-        let retired = self.account.read();
-        for team in retired.teams.iter() {
-            let entries = team.roster.entries().cloned().collect();
-            heir.commit(team.id(), TeamInput::Recover(entries)).await?;
-        }
-        result
+        let teams = new.teams();
+        let nick = teams.own_nick().await?;
+        let heir = Heir { author: new.author(), nick, commander: teams.commander.clone() };
+        self.retirer.retire(&heir, waiting).await
     }
 
     pub(in crate::node) async fn join(&self, invitation: Invitation) -> Result<Room, PrivateError> {
-        let id = invitation.team;
-        let key = invitation.key();
         self.relays.check(None, invitation.relay.as_ref())?;
         let nick = self.own_nick().await?;
-        self.commander.carry_out(AccountInput::JoinTeam(invitation, nick)).await?;
-        if self.is_online {
-            self.await_answer(id).await;
-        }
-        let record = self.account.read().teams.get(id).cloned().ok_or(PrivateError::NoInvitation)?;
-        if record.is_joining {
-            let Some(refusal) = record.refusal else { return Err(TeamError::Waiting(record.alias).into()) };
-            self.commit(id, TeamInput::Abandon).await?;
-            return Err(TeamError::Refused(refusal).into());
-        }
-        self.driver.upkeep.refresh().await?;
-        // The invitation is still open if the user was a member already.
-        let is_unused = invitations::open(&record, now_ms()).any(|(open, _)| *open == key);
-        if is_unused {
-            return Err(TeamError::Unused(record.alias).into());
-        }
-        // The first room that is not archived, or else the first of all.
-        let first = record.team().rooms.iter().min_by_key(|room| room.is_archived).ok_or(RoomError::Closed)?;
-        self.driver.join(&first.name).await
-    }
-
-    /// Waits until a member has let the user in, or has refused.
-    async fn await_answer(&self, team: TeamId) {
-        let is_answered = |account: &Arc<Account>| {
-            account.teams.get(team).is_none_or(|record| !record.is_joining || record.refusal.is_some())
-        };
-        let mut changes = self.account.changes();
-        let answered = timeout(JOIN_WAIT, changes.wait_for(is_answered));
-        self.services.until_stopped(answered).await;
+        self.joiner.join(invitation, nick).await
     }
 
     fn record(&self, team: &str) -> Result<TeamRecord, TeamError> {
@@ -615,12 +526,6 @@ impl Teams {
         if !has_messages {
             return Err(TeamError::Source(public.clone()).into());
         }
-        Ok(())
-    }
-
-    /// Unlike [`Commander::carry_out`], this posts nothing, and works with a retired key.
-    async fn commit(&self, team: TeamId, input: TeamInput) -> Result<(), PrivateError> {
-        self.driver.committer.commit(AccountInput::Team(team, input)).await?;
         Ok(())
     }
 }
