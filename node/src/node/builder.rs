@@ -15,6 +15,7 @@ pub struct Builder {
     pub(super) conversations: bool,
     pub(super) backlog: bool,
     pub(super) defer_rooms: bool,
+    pub(super) defer_joins: bool,
     pub(super) no_envelopes: bool,
     pub(super) home_guard: HomeGuard,
     pub(super) files: crate::files::FileSettings,
@@ -99,6 +100,14 @@ impl Builder {
     /// which reads one room and ends. Off by default.
     pub fn defer_rooms(mut self, defer: bool) -> Self {
         self.defer_rooms = defer;
+        self
+    }
+
+    /// Whether valid requests to join a team, which have come by mail, are kept for the next start. Only for the program,
+    /// whose command may be about to end their invitations.
+    #[doc(hidden)]
+    pub fn defer_joins(mut self, defer: bool) -> Self {
+        self.defer_joins = defer;
         self
     }
 

@@ -112,8 +112,16 @@ pub(super) fn start(builder: Builder) -> BoxFuture<'static, Result<Node, StartEr
 }
 
 async fn assemble(builder: Builder) -> Result<Node, StartError> {
-    let Builder { config, defer_rooms, conversations, backlog, no_envelopes, home_guard, files: file_settings } =
-        builder;
+    let Builder {
+        config,
+        defer_rooms,
+        defer_joins,
+        conversations,
+        backlog,
+        no_envelopes,
+        home_guard,
+        files: file_settings,
+    } = builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
@@ -234,6 +242,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         services: Services::new(shared.events.clone()),
         team_news: Arc::default(),
         is_in_memory: profile.dir().is_none(),
+        defer_joins,
         shared,
         account,
         rooms,

@@ -29,4 +29,6 @@ pub(super) struct Wiring {
     /// Cancelled when the rooms shut down.
     pub(super) stop: CancellationToken,
     pub(super) is_in_memory: bool,
+    /// Whether valid requests to join a team, which have come by mail, are kept for the next start.
+    pub(super) defer_joins: bool,
 }

@@ -56,7 +56,7 @@ fn newcomer_gets_all_kinds_of_rooms_by_commands_alone() {
     let deal = create_room(&ann, "acme/deal", &[]);
     run(&ann, &["send", &deal, "in private"]);
 
-    assert_has(&run_plain(&bob, &["accept"], &invite(&ann), WAITING), "you need not stay online");
+    leave_request(&bob, &invite(&ann));
     run(&ann, &["send", GENERAL, "under the second key"]);
     assert_eq!(fetch_texts(&bob, GENERAL), ["under the first key", "under the second key"]);
     assert_eq!(fetch_texts(&bob, "acme/brief"), ["for a day"]);
@@ -88,7 +88,9 @@ fn joining_survives_kills_and_a_wiped_relay_and_the_removed_can_return() {
         std::fs::remove_file(file).unwrap();
     }
     relay.restart();
-    assert_has(&run_plain(&bob, &["accept"], &invitation, WAITING), "waits at the relay");
+    // After this, only a new deposit counts as being at the relay. On a busy machine, the command may end before that.
+    run_plain(&bob, &["accept"], &invitation, WAITING);
+    leave_request(&bob, &invitation);
     relay.restart();
 
     let mut member = ann.clone().start();
@@ -105,7 +107,8 @@ fn joining_survives_kills_and_a_wiped_relay_and_the_removed_can_return() {
     leave_request(&bob, &invite(&ann));
     assert!(!is_on_disk(&bob, "swordfish"));
     run(&ann, &["team"]);
-    assert_eq!(fetch_texts(&bob, GENERAL), ["welcome", "swordfish"]);
+    run(&bob, &["send", GENERAL, "back"]);
+    assert_eq!(fetch_texts(&bob, GENERAL), ["welcome", "swordfish", "back"]);
 }
 
 #[test]
@@ -123,11 +126,15 @@ fn refusals_come_by_mail_and_a_week_of_silence_is_reported() {
     let shared = invite(&ann);
     let cancelled = invite(&ann);
     let expiring = invite(&ann);
-    run(&ann, &["team", "cancel", "acme", &cancelled]);
 
     leave_request(&bob, &shared);
     leave_request(&dan, &shared);
     leave_request(&eve, &cancelled);
+    assert_has(&run_plain(&eve, &history, "", WAITING), "you need not stay online");
+    // An admin who comes to cancel lets nobody in, and keeps the other requests for later.
+    let open = first_of_kind(&run(&ann, &["team", "invitations", "acme"]), "team_invitations");
+    assert_eq!(open["invitations"].as_array().unwrap().len(), 3);
+    run(&ann, &["team", "cancel", "acme", &cancelled]);
     fetch_texts(&ann, GENERAL);
     // Accepting again fetches the answer, too.
     run_plain(&patient(&bob), &["accept"], &shared, 0);

@@ -12,7 +12,6 @@ use crate::private::via::gaps;
 use crate::report::Report;
 use crate::rpc::{MAX_FOUND, Problem, Room};
 use crate::slash::HISTORY;
-use crate::team::joining;
 use crate::units::Moment;
 use crate::{catch_up, files, search};
 
@@ -76,7 +75,6 @@ async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     let node = run.node();
     let name = run.current()?;
     let room = node.visit_room(&name).await?;
-    Box::pin(joining::await_return(&node, &name, run.policy().waiting.for_members())).await;
     let caught_up = catch_up::wait(&node, &name, run.policy().waiting.for_members()).await;
     run.outcome.behind = caught_up.err().map(catch_up::behind);
     Ok(room)

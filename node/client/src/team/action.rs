@@ -273,6 +273,11 @@ impl TeamAction {
         matches!(self, Self::Remove { .. } | Self::Leave { .. } | Self::Owner { .. } | Self::Admin { off: true, .. })
     }
 
+    /// Whether the user may have come to end an invitation. An admin's invitations end with their role.
+    pub fn may_end_invitations(&self) -> bool {
+        self.revokes() || matches!(self, Self::Cancel { .. } | Self::Invitations { .. })
+    }
+
     /// Whether the other members have to hear of it.
     pub(crate) fn is_change(&self) -> bool {
         !matches!(

@@ -1,14 +1,8 @@
 //! The time between accepting an invitation to a team and a member's answer.
 
-use std::time::Duration;
+use distchat_node::{TeamError, TeamStanding};
 
-use distchat_node::{RoomName, TeamError, TeamStanding};
-use tokio::time::{sleep, timeout};
-
-use crate::private::via::mailbox;
 use crate::rpc::{Client, Problem};
-
-const POLL: Duration = Duration::from_millis(50);
 
 /// Rewords the problem that the user has not joined yet, to say how far their request has come. Any other problem stays.
 ///
@@ -26,23 +20,8 @@ pub(crate) async fn explain(node: &Client, problem: Problem) -> Problem {
     problem
 }
 
-/// Somebody who returns to a team still has its rooms. But these use the relay only once the answer is fetched from there.
-pub(crate) async fn await_return(node: &Client, room: &RoomName, patience: Duration) {
-    let waiting = async {
-        while is_relay_expected(node, room).await {
-            sleep(POLL).await;
-        }
-    };
-    // Without an answer, the room fails to catch up, which the caller reports.
-    let _ = timeout(patience, waiting).await;
-}
-
-async fn is_relay_expected(node: &Client, room: &RoomName) -> bool {
-    let Some(name) = room.team() else { return false };
-    if node.is_attached() || !mailbox::of(node, room).await.is_empty() {
-        return false;
-    }
-    let Ok(team) = node.team(name.to_owned()).await else { return false };
-    let may_be_member = matches!(team.standing, TeamStanding::Joining | TeamStanding::Member);
-    may_be_member && team.relay.is_some() && team.rooms.contains(room)
+/// Whether the answer to the user's request may be at the team's relay.
+pub(super) async fn awaits_mail(node: &Client, team: &str) -> bool {
+    let Ok(team) = node.team(team.to_owned()).await else { return false };
+    team.standing == TeamStanding::Joining && team.relay.is_some()
 }

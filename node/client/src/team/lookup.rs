@@ -117,7 +117,11 @@ pub async fn resolve_argument(
         Box::pin(sync::catch_up_all(node, patience)).await?;
         return resolve(node, typed, purpose).await;
     }
-    if found.is_ok() || node.is_attached() {
+    if node.is_attached() {
+        return found;
+    }
+    // Somebody who returns to a team still has its rooms, but needs the answer like any newcomer.
+    if found.is_ok() && !Box::pin(joining::awaits_mail(node, team)).await {
         return found;
     }
     // While this node was away, another member may have created the room, or added the user to it.

@@ -214,7 +214,10 @@ async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamRepo
             text: format!("the invitation {} is cancelled", open.id.short()),
         });
     }
-    let why = "no such invitation is open: `team invitations` lists those that are. If it was used, `team members` shows who has joined";
+    let why = format!(
+        "no such invitation is open: `team invitations {team}` lists those that are. If it was used, \
+         `team log {team}` shows who has joined, and `team remove {team} WHO` removes them"
+    );
     if reports.is_empty() { Err(Problem::new("no-invitation", why)) } else { Ok(reports) }
 }
 

@@ -102,17 +102,19 @@ pub(in crate::account) fn accept(step: &mut Step<'_>, invitation: &Invitation, n
     }
     let is_repeated =
         record.is_joining && record.claim.as_ref().is_some_and(|claim| claim.invitation == invitation.key());
-    if !is_repeated {
+    // A place may have become free, and another member may have a better clock.
+    let may_succeed_now = matches!(record.refusal, Some(JoinRefusal::Full | JoinRefusal::Expired));
+    if !is_repeated || may_succeed_now {
         record.claims.begin(step.context.now_ms);
     }
-    if record.claims.is_deposited() {
+    if record.claims.has_asked() {
         // The user is looking for the answer to that claim, which may have come already.
         record.claims.renew_now();
     } else {
-        record.claim = Some(invitation.claim(*me, nick));
-        record.is_joining = true;
         record.refusal = None;
     }
+    record.claim = Some(invitation.claim(*me, nick));
+    record.is_joining = true;
     if let Some(relay) = &invitation.relay {
         record.mail.relay = Some(relay.clone());
     }

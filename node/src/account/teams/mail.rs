@@ -15,7 +15,7 @@ use distchat_crdt::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{TeamRecord, claims, commands, greetings};
+use super::{TeamRecord, claims, commands, greetings, rooms};
 use crate::{
     account::{DAY_MS, Step, planted::Bug},
     model::{
@@ -98,23 +98,28 @@ pub(crate) enum MailInput {
     Claimed(Box<Claim>),
     /// The mailbox is fetched to its end, so the claims from there can be judged.
     Admit,
-    /// The relay has the refusals of the claims that `Admit` has left.
-    Refused,
+    /// The relay has the refusal of this claim.
+    Refused(Box<Claim>),
 }
 
 pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Result<(), PrivateError> {
     let now_ms = step.context.now_ms;
-    let TeamRecord { mail, roster, claim, claims, .. } = step.account.teams.get_or_add(id);
+    let TeamRecord { mail, roster, claim, claims, is_joining, .. } = step.account.teams.get_or_add(id);
     match input {
         MailInput::Fetched { mailbox, position, parcels } => {
             let (known_mailbox, _) = mail.cursor;
             if known_mailbox != mailbox {
                 mail.forget_deposit();
-                claims.note_new_mailbox();
+                claims.forget_deposit();
             }
             mail.cursor = (mailbox, position);
+            let was_joining = *is_joining;
             for (from, parcel) in parcels {
                 take_parcel(step, id, from, parcel);
+            }
+            if was_joining {
+                // Somebody who returns has the rooms already, and may use them before the next review.
+                rooms::follow_relays(&mut step.account);
             }
         }
         MailInput::Deposited(heads) => mail.deposited = (heads, now_ms),
@@ -134,7 +139,7 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Resul
             }
         }
         MailInput::Admit => claims::admit(step, id),
-        MailInput::Refused => claims.note_answered(),
+        MailInput::Refused(refused) => claims.remove(&refused),
     }
     Ok(())
 }

@@ -23,6 +23,10 @@ impl Team {
         matches!(self.action, Some(TeamAction::Create { .. } | TeamAction::Via { .. }))
     }
 
+    pub(in crate::cli) fn may_end_invitations(&self) -> bool {
+        self.action.as_ref().is_some_and(TeamAction::may_end_invitations)
+    }
+
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let mut action = self.action.clone().unwrap_or(TeamAction::List);
         if let TeamAction::Create { via: Some(address), .. } | TeamAction::Via { address: Some(address), .. } =

@@ -38,10 +38,10 @@ fn visit(mailbox: &mut TeamMailbox, device: &mut TeamDevice) -> usize {
     device.restart();
     take(device, MailInput::Admit);
     let refusals = claims::refusals(device.record().unwrap(), device.now_ms);
-    for refusal in &refusals {
+    for (claim, refusal) in &refusals {
         mailbox.deposit(device, refusal.clone());
+        take(device, MailInput::Refused(Box::new(claim.clone())));
     }
-    take(device, MailInput::Refused);
     let due = claims::due(device.record().unwrap(), device.me(), device.now_ms).cloned();
     if let Some(claim) = due {
         deposit_claim(mailbox, device, device);
@@ -145,8 +145,58 @@ fn newcomer_whose_answer_has_expired_gets_the_whole_roster() {
     visit(&mut mailbox, &mut newcomer);
     let progress = claims::progress(newcomer.record().unwrap(), newcomer.me(), newcomer.now_ms);
     assert_eq!(progress, Some(JoinProgress::Overdue));
+    let renewal = claims::due(newcomer.record().unwrap(), newcomer.me(), newcomer.now_ms + 2 * DAY_MS);
+    assert_eq!(renewal, None);
     assert_eq!(visit(&mut mailbox, &mut owner), 0);
     visit(&mut mailbox, &mut newcomer);
     assert_eq!(standing(&newcomer), TeamStanding::Member);
     assert_eq!(newcomer.record().unwrap().roster, owner.record().unwrap().roster);
+}
+
+#[test]
+fn refusal_undoes_a_join_only_if_that_is_void() {
+    for is_cancelled in [true, false] {
+        let mut mailbox = TeamMailbox::default();
+        let mut owner = founder(0);
+        let invitation = invite(&mut owner).unwrap();
+        let mut member = join(1, invite(&mut owner), &mut owner);
+        let mut newcomer = claimant(&mut mailbox, 2, &invitation);
+        mailbox.exchange(&mut owner).unwrap();
+        visit(&mut mailbox, &mut member);
+        let expected = if is_cancelled {
+            change(&mut owner, TeamChange::Cancel(invitation.key()));
+            TeamStanding::Refused(JoinRefusal::Cancelled)
+        } else {
+            owner.now_ms += 8 * DAY_MS;
+            TeamStanding::Member
+        };
+        let (_, refusal) = claims::refusals(owner.record().unwrap(), owner.now_ms).remove(0);
+        mailbox.deposit(&owner, refusal);
+        visit(&mut mailbox, &mut newcomer);
+        assert!(is_member(&newcomer, &newcomer), "the join has come first");
+        assert_eq!(standing(&newcomer), expected);
+
+        visit(&mut mailbox, &mut owner);
+        assert_eq!(is_member(&owner, &newcomer), !is_cancelled);
+    }
+}
+
+#[test]
+fn accepting_again_overcomes_a_refusal_by_a_wrong_clock() {
+    let mut mailbox = TeamMailbox::default();
+    let mut owner = founder(0);
+    let invitation = invite(&mut owner).unwrap();
+    let mut member = join(1, invite(&mut owner), &mut owner);
+    let mut newcomer = claimant(&mut mailbox, 2, &invitation);
+    member.now_ms += 8 * DAY_MS;
+    visit(&mut mailbox, &mut member);
+    visit(&mut mailbox, &mut newcomer);
+    assert_eq!(standing(&newcomer), TeamStanding::Refused(JoinRefusal::Expired));
+
+    assert!(newcomer.commit(AccountInput::JoinTeam(invitation, "bob".to_owned())).unwrap());
+    visit(&mut mailbox, &mut newcomer);
+    visit(&mut mailbox, &mut owner);
+    visit(&mut mailbox, &mut newcomer);
+    assert_eq!(standing(&newcomer), TeamStanding::Member);
+    assert_eq!(owner.record().unwrap().team().nicks[&newcomer.me()], "bob");
 }

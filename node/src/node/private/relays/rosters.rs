@@ -39,6 +39,8 @@ use crate::{
 const STEPPING_IN_MS: std::ops::Range<u64> = 1000..4000;
 /// How long a newcomer tries to meet a member before leaving a claim. A member has more history than the mailbox.
 const MEETING_WAIT: Duration = Duration::from_secs(5);
+/// The same if nobody else is at the relay, so that only a member on the LAN can come.
+const LAN_MEETING_WAIT: Duration = Duration::from_secs(2);
 /// How often it is checked whether a roster must be renewed.
 const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
@@ -73,6 +75,7 @@ pub(in crate::node) struct RosterMail {
     account: Arc<AccountFile>,
     network: Network,
     events: Arc<EventHub>,
+    defer_joins: bool,
 }
 
 impl RosterMail {
@@ -82,6 +85,7 @@ impl RosterMail {
             account: wiring.account.clone(),
             network: wiring.shared.network.clone(),
             events: wiring.shared.events.clone(),
+            defer_joins: wiring.defer_joins,
         }
     }
 
@@ -191,7 +195,16 @@ impl RosterMail {
         let relay = peer_id(address)?;
         let (_, id) = link.welcome?;
         let version = link.mail.get(&team.tag()).copied();
-        Some(RosterMailbox { account: &self.account, network: &self.network, team, relay, id, version })
+        Some(RosterMailbox {
+            account: &self.account,
+            network: &self.network,
+            team,
+            relay,
+            id,
+            version,
+            has_peers: link.peers > 0,
+            defer_joins: self.defer_joins,
+        })
     }
 }
 
@@ -203,6 +216,8 @@ struct RosterMailbox<'a> {
     id: u64,
     /// Changes whenever the mailbox may have new items.
     version: Option<u64>,
+    has_peers: bool,
+    defer_joins: bool,
 }
 
 impl RosterMailbox<'_> {
@@ -223,8 +238,8 @@ impl RosterMailbox<'_> {
         }
         progress.fetched = Some((self.id, self.version));
 
-        // A node that has just connected may be gone in a moment, so it leaves no answer to others.
-        let answers_at_once = is_urgent || last_fetched.is_none();
+        // A node that has just connected, or runs for one command, may be gone in a moment. So it waits for nobody.
+        let answers_at_once = is_urgent || last_fetched.is_none() || self.defer_joins;
         Box::pin(self.answer_claims(progress, answers_at_once)).await?;
         Box::pin(self.deposit_claim(progress, is_urgent)).await?;
 
@@ -255,18 +270,25 @@ impl RosterMailbox<'_> {
     }
 
     /// Writes the joins, and deposits the refusals. The roster then carries the joins.
-    async fn answer_claims(&self, progress: &mut RosterProgress, is_urgent: bool) -> Result<(), MailError> {
+    async fn answer_claims(&self, progress: &mut RosterProgress, at_once: bool) -> Result<(), MailError> {
         let record = self.record()?;
         if !self.is_present_relay(&record) || !claims::owes_answers(&record, self.account.me()) {
             progress.answer_at = None;
             return Ok(());
         }
-        if !take_if_due(&mut progress.answer_at, is_urgent, time_to_step_in()) {
+        let answer_at = progress.answer_at.take().unwrap_or_else(time_to_step_in);
+        if !at_once && Instant::now() < answer_at {
+            progress.answer_at = Some(answer_at);
             return Ok(());
         }
-        self.note(MailInput::Admit).await?;
+        if !self.defer_joins {
+            self.note(MailInput::Admit).await?;
+        }
         let refusals = claims::refusals(&self.record()?, now_ms());
-        self.deposit(refusals, MailInput::Refused).await
+        for (claim, refusal) in refusals {
+            self.deposit(vec![refusal], MailInput::Refused(Box::new(claim))).await?;
+        }
+        Ok(())
     }
 
     async fn deposit_claim(&self, progress: &mut RosterProgress, is_urgent: bool) -> Result<(), MailError> {
@@ -277,7 +299,10 @@ impl RosterMailbox<'_> {
             progress.claim_at = None;
             return Ok(());
         };
-        if !take_if_due(&mut progress.claim_at, is_urgent, Instant::now() + MEETING_WAIT) {
+        let meeting_wait = if self.has_peers { MEETING_WAIT } else { LAN_MEETING_WAIT };
+        let claim_at = progress.claim_at.take().unwrap_or_else(|| Instant::now() + meeting_wait);
+        if !is_urgent && Instant::now() < claim_at {
+            progress.claim_at = Some(claim_at);
             return Ok(());
         }
         let item = claim_item(self.team, self.account.key(), claim).ok_or(MailError::ParcelTooLong)?;
@@ -324,12 +349,4 @@ impl RosterMailbox<'_> {
 
 fn time_to_step_in() -> Instant {
     Instant::now() + Duration::from_millis(rand::random_range(STEPPING_IN_MS))
-}
-
-/// Returns whether a step is to be taken now. Otherwise it stays `planned`, for the time `otherwise` if it is new.
-fn take_if_due(planned: &mut Option<Instant>, is_urgent: bool, otherwise: Instant) -> bool {
-    let at = planned.unwrap_or(otherwise);
-    let is_due = is_urgent || at <= Instant::now();
-    *planned = if is_due { None } else { Some(at) };
-    is_due
 }
