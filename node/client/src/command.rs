@@ -144,8 +144,9 @@ pub enum Listing {
     Files {
         newest: usize,
     },
-    /// Only open the room, and with `sync` catch up. The front end then reads it itself.
-    Nothing,
+    /// Only open the room, and with `sync` catch up. The front end then reads this selection itself. `None` if it
+    /// resumes at a cursor, which also brings the messages that arrive late.
+    Deferred(Option<HistorySelection>),
 }
 
 /// Which messages of a room are shown.

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{AuthorId, RoomName, Topic, relay::RelayAddress};
+use distchat_crdt::{AuthorId, RoomName, Topic, relay::RelayAddress, team::Team};
 
 use super::{
     Account, DAY_MS, invitations, members, moves,
@@ -145,12 +145,23 @@ fn common_rooms(account: &Account, people: &People, to: AuthorId) -> BTreeSet<To
     let mut common = people.rooms_of(to);
     common.retain(|room| account.rooms.get(*room).is_none_or(|room| room.team.is_none()));
     for record in account.teams.shared_with(account.me, to) {
-        let rooms = &record.team().rooms;
-        // A room that forgets carries no envelope: see `AccessPlan::carriers`.
-        let lasting = rooms.iter().filter(|room| room.name.lifetime().is_none() && !account.rooms.is_left(room.topic));
-        common.extend(lasting.map(|room| room.topic).take(CARRIERS_PER_TEAM));
+        common.extend(team_carriers(account, record.team()));
     }
     common
+}
+
+fn team_carriers(account: &Account, team: &Team) -> Vec<Topic> {
+    // A room that forgets carries no envelope: see `AccessPlan::carriers`.
+    let lasting = team.rooms.iter().filter(|room| room.name.lifetime().is_none() && !account.rooms.is_left(room.topic));
+    lasting.map(|room| room.topic).take(CARRIERS_PER_TEAM).collect()
+}
+
+/// Whether others may leave envelopes for the user in a room, or did so before it got a successor.
+pub(crate) fn carries_envelopes(account: &Account, room: &RoomEntry) -> bool {
+    match account.teams.state(room.team) {
+        Some(team) if room.departure().is_none() => team_carriers(account, team).contains(&room.topic()),
+        _ => room.name.expose().lifetime().is_none(),
+    }
 }
 
 /// The rooms that can carry an envelope, by their full names.

@@ -62,8 +62,8 @@ pub(crate) struct RoomContext {
     pub(crate) mail: Arc<Notify>,
     /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
     pub(crate) relay_work: Arc<Notify>,
-    /// Wakes the task that compares gaps with peers: there is a new one, or a room with one has synced.
-    pub(crate) gap_work: Notify,
+    /// The rooms whose gaps are to be compared with those of their peers.
+    pub(crate) gap_work: ChangedRooms<()>,
     pub(crate) changed_files: ChangedRooms<super::FileChange>,
     /// The rooms in which others have written since the inbox last looked.
     pub(crate) arrived: Arc<ChangedRooms<()>>,

@@ -5,12 +5,13 @@ use std::{
     fs::{self, OpenOptions},
     io::{self, BufReader, ErrorKind},
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::{
-    sync::watch,
+    sync::{Mutex, watch},
     task::spawn_blocking,
     time::{Instant, sleep_until},
 };
@@ -53,6 +54,8 @@ pub(crate) struct Saved<T> {
     value: watch::Sender<T>,
     /// When the file must be written, if there are unsaved changes.
     due: watch::Sender<Option<Instant>>,
+    /// Held during a write, so that an older value cannot replace a newer one.
+    writing: Arc<Mutex<()>>,
     /// `None` if the profile is kept only in memory.
     path: Option<PathBuf>,
 }
@@ -69,7 +72,10 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
                 Err(error) => warning = Some(set_aside(path, &error, consequence)),
             }
         }
-        (Self { value: watch::Sender::new(value), due: watch::Sender::default(), path }, warning)
+        (
+            Self { value: watch::Sender::new(value), due: watch::Sender::default(), writing: Arc::default(), path },
+            warning,
+        )
     }
 
     /// Returns the value. Edits wait until the result is dropped.
@@ -105,6 +111,18 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
         });
     }
 
+    /// Returns once the present value is on disk.
+    pub(crate) async fn write_now(&self) -> io::Result<()> {
+        let Some(path) = self.path.clone() else { return Ok(()) };
+        let turn = self.writing.clone().lock_owned().await;
+        let value = self.read().clone();
+        let writing = spawn_blocking(move || {
+            let _turn = turn;
+            write(&path, &value)
+        });
+        writing.await?
+    }
+
     /// Writes the changes until `stop`, and then the last ones. Passes the first of consecutive failures to `warn`.
     pub(crate) async fn save(&self, stop: &CancellationToken, warn: impl Fn(String)) {
         let Some(path) = &self.path else { return };
@@ -125,9 +143,7 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
                 continue;
             }
 
-            let file = path.clone();
-            let value = self.read().clone();
-            let written = spawn_blocking(move || write(&file, &value)).await.unwrap_or_else(|error| Err(error.into()));
+            let written = self.write_now().await;
             let was_failing = is_failing;
             is_failing = written.is_err();
             if let Err(error) = written {

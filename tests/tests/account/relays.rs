@@ -25,6 +25,7 @@ fn member_is_told_and_invited_after_35_days() {
         [(0, "ann"), (1, "eve"), (2, "bob")].map(|(at, name)| net.host(at).chat(name).start());
     relay.team(&[&ann, &bob, &eve]);
     greet(&[&ann, &bob, &eve]);
+    run(bob.launch(), &["history", "p/team", "--sync"]);
     ann.stop();
     bob.stop();
     run(ann.launch(), &["remove", "p/team", "eve", "--yes"]);
@@ -40,9 +41,9 @@ fn member_is_told_and_invited_after_35_days() {
     run(&bob, &["accept", "p/team"]);
     let history = attempt(&bob, &["history", "p/team", "--sync"]);
     assert_has(&history.stdout.concat(), "a month on");
-    // The relay has deleted the first five days, so a gap is no failure here.
-    let has_gap = history.code == Some(7) && history.stderr.concat().contains("the relay no longer has them");
-    assert!(history.code == Some(0) || has_gap, "{history:?}");
+    // The relay has deleted the first five days.
+    assert_eq!(history.code, Some(7), "{history:?}");
+    assert_has(&history.stderr.concat(), "the relay no longer has them");
 }
 
 #[test]

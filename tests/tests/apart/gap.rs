@@ -82,7 +82,8 @@ pub(crate) fn assert_gap(launch: &Launch, room: &str) -> String {
 #[track_caller]
 pub(crate) fn wait_no_gap(launch: &Launch, room: &str) {
     eventually(&format!("{room} has no gap"), || {
-        attempt(launch, &["history", room, "--sync", "--linger", "0"]).code == Some(0)
+        let history = attempt(launch, &["history", room, "--sync", "--linger", "0"]);
+        history.code == Some(0) && !history.stderr.concat().contains(MISSING)
     });
 }
 
@@ -199,10 +200,13 @@ fn wiped_relay_and_short_keep_leave_gaps_also_for_a_backup_and_a_newcomer() {
         }
     }
     relay.restart();
-    assert_gap(&bob, "p/team");
-    // Each deposits again, which ends the other's gap although they never meet.
+    // Members deposit again, so scripts do not fail. The notice stays until they meet.
+    assert_has(&sync(&bob, "p/team", 0), MISSING);
     sync(&ann, "p/team", 0);
     assert_has(&sync(&bob, "p/team", 0), "before the wipe");
+    let mut chats = [ann.clone(), bob.clone()].map(Launch::start);
+    wait_no_gap(&bob, "p/team");
+    go_away(&mut chats, "p/team");
 
     calendar.turn_to(4);
     run(&ann, &["send", "p/team", "expired"]);
@@ -210,6 +214,19 @@ fn wiped_relay_and_short_keep_leave_gaps_also_for_a_backup_and_a_newcomer() {
     run(&ann, &["send", "p/team", "still there"]);
     calendar.turn_to(13);
     assert_has(&assert_gap(&bob, "p/team"), "still there");
+    // Only a selection that reaches into those days fails.
+    let cursor = bob.profile_dir().with_file_name("cursor");
+    for (command, option, value, exit) in [
+        ("history", "--since", "1h", 0),
+        ("history", "--since", "9d", UNCONFIRMED),
+        ("history", "--until", "11d", 0),
+        ("tail", "-n", "1", 0),
+        ("tail", "--cursor", cursor.to_str().unwrap(), UNCONFIRMED),
+        ("tail", "--cursor", cursor.to_str().unwrap(), 0),
+    ] {
+        let said = run_plain(&bob, &[command, "p/team", option, value, "--sync", "--linger", "0"], "", exit);
+        assert_has(&said, MISSING);
+    }
     let via = first_of_kind(&run(&bob, &["via", "p/team"]), "via");
     let ends = ["until", "from"].map(|end| via["gaps"][0][end].as_str().unwrap());
     let calculator = Connection::open_in_memory().unwrap();
@@ -219,7 +236,36 @@ fn wiped_relay_and_short_keep_leave_gaps_also_for_a_backup_and_a_newcomer() {
     run(&restored, &["restore", backup.to_str().unwrap()]);
     assert_gap(&restored, "p/team");
     run(&dan, &["accept", &invitation]);
-    assert_has(&sync(&dan, "p/team", UNCONFIRMED), "messages up to");
+    assert_has(&sync(&dan, "p/team", 0), "messages up to");
+}
+
+#[test]
+#[ignore = "slow"]
+fn gap_outlasts_a_late_move() {
+    let Some(net) = skip::internet_or_skip(&[(Preserving, 1); 3]) else { return };
+    let Some(calendar) = Calendar::new() else { return };
+    let relay = calendar.relay(&net, &[]);
+    let [ann, bob, eve] =
+        [(0, "ann"), (1, "bob"), (2, "eve")].map(|(at, name)| calendar.dated(net.host(at).chat(name)));
+    let mut chats = [ann.clone(), bob.clone(), eve].map(Launch::start);
+    relay.team(&chats.each_ref());
+    greet(&chats.each_ref());
+    go_away(&mut chats, "p/team");
+
+    calendar.turn_to(2);
+    run(&ann, &["send", "p/team", MENTION]);
+    calendar.turn_to(25);
+    sync(&ann, "p/team", 0);
+    calendar.turn_to(40);
+    run(&ann, &["remove", "p/team", "eve", "--yes"]);
+    calendar.turn_to(TODAY);
+    assert_gap(&bob, "p/team");
+    run(&bob, &["accept", "p/team"]);
+    assert_gap(&bob, "p/team");
+
+    let _chats = [ann, bob.clone()].map(Launch::start);
+    wait_no_gap(&bob, "p/team");
+    assert_has(&sync(&bob, "p/team", 0), MENTION);
 }
 
 fn field<'a>(map: &'a Cbor, name: &str) -> Option<&'a Cbor> {
@@ -228,7 +274,7 @@ fn field<'a>(map: &'a Cbor, name: &str) -> Option<&'a Cbor> {
 }
 
 /// Whether a profile has saved that all its rooms have their mail up to this day.
-fn has_saved_reading(launch: &Launch, day: i32) -> bool {
+fn has_saved_checkpoint(launch: &Launch, day: i32) -> bool {
     let now_ms = i128::try_from(SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
     let day_before_ms = now_ms + i128::from(day - 1 - TODAY) * 24 * 60 * 60 * 1000;
     let bytes = fs::read(launch.profile_dir().join("state.cbor")).unwrap();
@@ -259,7 +305,7 @@ fn quiet_room_has_a_gap_only_after_the_computer_has_slept() {
         calendar.turn_to(day);
         eventually("Bob hears from the relay", || {
             run(&cyd, &["send", "p/busy", "tick"]);
-            has_saved_reading(&bob, day)
+            has_saved_checkpoint(&bob, day)
         });
     };
 

@@ -81,7 +81,7 @@ impl LateNotices {
 }
 
 async fn read_gaps((node, room): (Client, RoomName)) -> Option<Option<String>> {
-    let open = gaps::of(&node, &room).await;
+    let open = gaps::of(&node, &room).await.ok()?;
     Some(gaps::notice(&open))
 }
 

@@ -120,7 +120,8 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
     let is_uncarried_direct_message = name.is_conversation() && !is_carried(node, name, Some(last)).await;
     // It is not known which of several rooms has the envelope, so the relays of all must be up to date.
     if let Some(lacking) = relays.iter().find(|relay| !relay.is_deposited) {
-        let state = RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()) };
+        let state =
+            RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()), gaps: Vec::new() };
         run.tell(Report::Private(PrivateReport::Relay(state))).await;
         let when = if node_keeps_running { "distchat keeps trying" } else { "it is sent when you next start distchat" };
         run.notice(format!("the relay does not have it yet; {when}")).await;

@@ -42,7 +42,7 @@ pub(super) async fn show(run: &mut Run) -> Result<(), Problem> {
         inbox.items.retain(|item| requests.iter().all(|request| request.room != item.room));
     }
     run.tell(Report::Inbox(inbox)).await;
-    Box::pin(mention_gaps(run, &[])).await;
+    Box::pin(mention_gaps(run, &[])).await?;
     Ok(())
 }
 

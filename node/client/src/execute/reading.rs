@@ -1,5 +1,6 @@
 //! Reading and searching rooms.
 
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use distchat_node::{Found, Key, Line, Page, Query, RoomName};
@@ -53,7 +54,7 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
         let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
         run.notice(hint.to_owned()).await;
     }
-    Box::pin(report_gaps(run, room.name(), sync)).await;
+    Box::pin(report_gaps(run, &room, &listing, sync)).await?;
     if room.name().is_conversation() {
         point_to_old_key(run).await;
     }
@@ -65,7 +66,7 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
             let files = files::list(&room, newest).await?;
             run.tell(Report::File(files.into())).await;
         }
-        Listing::Nothing => {}
+        Listing::Deferred(_) => {}
     }
     Ok(())
 }
@@ -80,32 +81,76 @@ async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     Ok(room)
 }
 
-/// Says which days a room may lack. With `sync`, the command then fails, because the user has asked for everything.
-async fn report_gaps(run: &mut Run, room: &RoomName, sync: bool) {
+/// Says which days a room may lack. With `sync`, the command fails if it lists a time that a long absence has cost.
+async fn report_gaps(run: &mut Run, room: &Room, listing: &Listing, sync: bool) -> Result<(), Problem> {
     let node = run.node();
     if sync {
-        gaps::settle(&node).await;
+        gaps::settle(&node, room.name()).await?;
     }
-    let open = gaps::of(&node, room).await;
-    let Some(notice) = gaps::notice(&open) else { return };
+    let open = gaps::of(&node, room.name()).await?;
+    let Some(notice) = gaps::notice(&open) else { return Ok(()) };
     if sync && run.outcome.behind.is_none() {
-        run.outcome.behind = Some(Problem::new("unconfirmed", notice));
-    } else {
-        run.notice(notice).await;
+        let listed = listed_times(room, listing, run.policy().is_for_people()).await?;
+        for gap in open.iter().filter(|gap| gap.is_long_absence) {
+            let from_ms = listed.start.max(gap.from_ms.unwrap_or(0));
+            let until_ms = listed.end.min(gap.until_ms);
+            if from_ms < until_ms {
+                run.outcome.behind = Some(Problem::new("unconfirmed", notice));
+                return Ok(());
+            }
+        }
+    }
+    run.notice(notice).await;
+    Ok(())
+}
+
+/// Returns the times at which a further message could change a listing, in milliseconds since 1970.
+async fn listed_times(room: &Room, listing: &Listing, is_for_people: bool) -> Result<Range<u64>, Problem> {
+    match listing {
+        Listing::History(history) => selected_times(room, history, history.with_earlier || is_for_people).await,
+        Listing::Deferred(Some(history)) => selected_times(room, history, history.with_earlier).await,
+        Listing::Deferred(None) => Ok(Range::default()),
+        Listing::Pins => Ok(0..u64::MAX),
+        Listing::Files { newest } => {
+            let files = room.files(*newest).await?;
+            let keys: Vec<Key> = files.iter().map(|file| file.key).collect();
+            Ok(page_start_ms(&keys, *newest)..u64::MAX)
+        }
     }
 }
 
+async fn selected_times(room: &Room, history: &HistorySelection, with_earlier: bool) -> Result<Range<u64>, Problem> {
+    let until_ms = history.until.map_or(u64::MAX, Moment::millis);
+    if let Some(since) = history.since {
+        return Ok(since.millis()..until_ms);
+    }
+    let count = history.newest.unwrap_or(HISTORY);
+    let page = history.until.map_or(Page::Newest(count), |until| Page::Before(until.place(), count));
+    let lines = room.clone().with_earlier(with_earlier).lines(page).await?;
+    let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
+    Ok(page_start_ms(&keys, count)..until_ms)
+}
+
+/// Returns how far back a page of the newest `count` reaches. One that is not full has space for any older message.
+fn page_start_ms(keys: &[Key], count: usize) -> u64 {
+    if keys.len() < count {
+        return 0;
+    }
+    keys.iter().min().map_or(u64::MAX, |oldest| oldest.time.millis())
+}
+
 /// Says which days these rooms may lack. An empty list stands for all rooms.
-pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) {
+pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) -> Result<(), Problem> {
     if run.context.guest.is_some() {
-        return;
+        return Ok(());
     }
     let node = run.node();
-    let mut open = if rooms.is_empty() { gaps::all(&node).await } else { Vec::new() };
+    let mut open = if rooms.is_empty() { gaps::all(&node).await? } else { Vec::new() };
     for room in rooms {
-        open.extend(gaps::of(&node, room).await);
+        open.extend(gaps::of(&node, room).await?);
     }
     run.notices(gaps::notice(&open)).await;
+    Ok(())
 }
 
 async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) -> Result<(), Problem> {
@@ -152,7 +197,7 @@ pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> 
     let found = search::run(&run.node(), &words).await?;
     run.tell(Report::Found(found)).await;
     point_to_old_key(run).await;
-    Box::pin(mention_gaps(run, &[])).await;
+    Box::pin(mention_gaps(run, &[])).await?;
     Ok(())
 }
 
@@ -176,7 +221,7 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
         point_to_old_key(run).await;
     }
-    Box::pin(mention_gaps(run, &query.rooms)).await;
+    Box::pin(mention_gaps(run, &query.rooms)).await?;
     match hits {
         0 if is_complete => Err(Problem::already_told("nothing-found")),
         0 => Err(Problem::new("search", "nothing was found so far; try again later")),

@@ -122,7 +122,7 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
 }
 
 async fn of_gaps(node: &Client, room: &RoomName) -> Option<Alert> {
-    let gaps = via::gaps::of(node, room).await;
+    let gaps = via::gaps::of(node, room).await.ok()?;
     let notice = via::gaps::notice(&gaps)?;
     let alert = Alert::notice("missing days", room, via::gaps::summary(&gaps), format!("Some {notice}."));
     Some(Alert { hint: via::gaps::REMEDY, ..alert })

@@ -2,17 +2,15 @@
 //!
 //! All times are by this computer's clock, in milliseconds since 1970.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use distchat_crdt::{AuthorId, RoomName};
+use distchat_crdt::{AuthorId, Fingerprint, RoomName, sync::List};
 use serde::{Deserialize, Serialize};
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 /// How many gaps a room has at most. A further one extends the last.
-pub(crate) const MAX_GAPS: usize = 8;
-/// How far back a node deposits its messages again when the relay has lost them.
-const REFILLED_MS: u64 = 30 * DAY_MS;
+const MAX_GAPS: usize = 8;
 /// How long a gap stays once another member has been found to have it, too. The others may never return.
 const SHARED_GAP_MS: u64 = 30 * DAY_MS;
 /// The beginning of a newcomer's gap.
@@ -32,6 +30,9 @@ pub struct Gap {
     pub authors: Vec<AuthorId>,
     /// Whether their direct messages and invitations may be missing, too, because this room carries those.
     pub affects_direct: bool,
+    /// Whether this node was away for longer than the relay keeps mail. Otherwise the room is new here, or the relay has
+    /// lost its mailbox, which the members fill again.
+    pub is_long_absence: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,7 +61,7 @@ impl Span {
 
 /// A room has fetched a mailbox to its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Reading {
+pub(crate) struct Checkpoint {
     /// The mailbox's id.
     pub(crate) mailbox: u64,
     /// How long the relay keeps mail.
@@ -69,25 +70,34 @@ pub(crate) struct Reading {
     pub(crate) at_ms: u64,
 }
 
-/// What a room's history and mail say about who may have written in a gap.
+/// What a node tells a peer about its own copy of a room.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Lacked {
+    /// Its gaps, and the time since its last checkpoint.
+    pub(crate) spans: List<Span, { MAX_GAPS + 1 }>,
+    /// Of the messages that it held after it had looked up the spans.
+    pub(crate) fingerprint: Fingerprint,
+    /// Whether its user has no other device, so that it has all their messages.
+    pub(crate) only_device: bool,
+}
+
+/// What a room's history says about who may have written in a gap.
 #[derive(Default)]
 pub(crate) struct Evidence {
     /// The earliest time at which the room is known to have existed.
     pub(crate) begun_ms: Option<u64>,
     /// Everybody who can write in the room on another computer.
     pub(crate) members: BTreeSet<AuthorId>,
-    /// The times up to which the room has all messages of these authors.
-    pub(crate) complete_until: BTreeMap<AuthorId, u64>,
-    /// Who has deposited in the present mailbox.
-    pub(crate) depositors: BTreeSet<AuthorId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct OpenGap {
     span: Span,
+    /// The members with whose only device the room has been in sync since.
+    settled: BTreeSet<AuthorId>,
+    /// The other members, as last known. While no member is known at all, the gap is kept, but not shown.
     awaited: BTreeSet<AuthorId>,
-    /// Whether the mailbox was replaced, so that the members deposit their recent messages again.
-    is_refilled: bool,
+    is_long_absence: bool,
     /// When another member was first found to have this gap, too.
     shared_ms: Option<u64>,
 }
@@ -95,19 +105,34 @@ struct OpenGap {
 /// How much of a room's mail this node has got.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Coverage {
-    /// `None` until a room that is new here has fetched its mail.
-    last: Option<Reading>,
+    /// When the room got its relay, or [`EVER_MS`] if it was joined with one.
+    start_ms: u64,
+    /// `None` until the room has fetched its mail.
+    last: Option<Checkpoint>,
     /// The oldest first.
     gaps: Vec<OpenGap>,
 }
 
 impl Coverage {
-    /// Returns that of a room that lacks nothing from before a reading.
-    pub(crate) fn up_to(reading: Reading) -> Self {
-        Self { last: Some(reading), gaps: Vec::new() }
+    /// Returns that of a room that lacks nothing from before a checkpoint.
+    pub(crate) fn up_to(checkpoint: Checkpoint) -> Self {
+        Self { last: Some(checkpoint), ..Self::default() }
     }
 
-    pub(crate) fn last(&self) -> Option<Reading> {
+    /// Notes that a room without a relay has got one. Its history so far is from peers.
+    pub(crate) fn start_at(&mut self, now_ms: u64) {
+        self.start_ms = now_ms;
+        self.last = None;
+    }
+
+    /// Notes that the history knows of no exchange. If there was one, the history is lost, and the room is like a new one.
+    pub(crate) fn forget_checkpoint(&mut self) {
+        if self.last.is_some() {
+            self.start_at(EVER_MS);
+        }
+    }
+
+    pub(crate) fn last(&self) -> Option<Checkpoint> {
         self.last
     }
 
@@ -119,70 +144,90 @@ impl Coverage {
         self.gaps == other.gaps
     }
 
-    /// Dates the last reading back, if it is later than this.
+    /// Dates the last checkpoint back, if it is later than this.
     pub(crate) fn limit_to(&mut self, latest_ms: u64) {
         if let Some(last) = &mut self.last {
             last.at_ms = last.at_ms.min(latest_ms);
         }
     }
 
-    /// Returns the time since the last reading whose mail this one cannot have brought.
-    pub(crate) fn missed_by(&self, reading: Reading, now_ms: u64) -> Option<Span> {
-        let Some(last) = self.last else {
-            return Some(Span { from: EVER_MS, until: now_ms.saturating_sub(reading.keep_ms) });
-        };
-        if last == reading {
+    /// Returns the time since the last checkpoint whose mail this one cannot have brought.
+    pub(crate) fn missed_by(&self, checkpoint: Checkpoint, now_ms: u64) -> Option<Span> {
+        if self.last == Some(checkpoint) {
             return None;
         }
-        // The rounded times of a node that has stayed online differ by an hour at most.
-        let was_away = reading.at_ms.saturating_sub(last.at_ms) > HOUR_MS;
-        if last.mailbox != reading.mailbox && was_away {
-            return Some(Span { from: last.at_ms, until: reading.at_ms });
-        }
-        // An item expires by the limit that held when it was deposited.
-        let kept_since = now_ms.saturating_sub(last.keep_ms.min(reading.keep_ms));
-        (last.at_ms < kept_since).then_some(Span { from: last.at_ms, until: kept_since })
-    }
-
-    /// Opens a gap if the reading has missed something, and ends those for which nobody is awaited any more.
-    pub(crate) fn note_reading(&mut self, reading: Reading, evidence: &Evidence, now_ms: u64) {
-        if let Some(span) = self.missed_by(reading, now_ms) {
-            let has_existed = self.last.is_some() || evidence.begun_ms.is_some_and(|begun_ms| begun_ms < span.until);
-            let is_refilled = self.last.is_some_and(|last| last.mailbox != reading.mailbox);
-            if has_existed {
-                self.open(OpenGap { span, awaited: evidence.members.clone(), is_refilled, shared_ms: None });
+        if let Some(last) = self.last {
+            // The rounded times of a node that has stayed online differ by an hour at most.
+            let was_away = checkpoint.at_ms.saturating_sub(last.at_ms) > HOUR_MS;
+            if last.mailbox != checkpoint.mailbox && was_away {
+                return Some(Span { from: last.at_ms, until: checkpoint.at_ms });
             }
         }
-        self.last = Some(reading);
-        // What was deposited again may have expired since.
-        let refilled_since = now_ms.saturating_sub(REFILLED_MS.min(reading.keep_ms));
+        self.expired(checkpoint, now_ms)
+    }
+
+    /// Returns the time since the last checkpoint whose mail is too old for the relay.
+    fn expired(&self, checkpoint: Checkpoint, now_ms: u64) -> Option<Span> {
+        // An item expires by the limit that held when it was deposited.
+        let keep_ms = self.last.unwrap_or(checkpoint).keep_ms.min(checkpoint.keep_ms);
+        self.unread().overlap(Span { from: EVER_MS, until: now_ms.saturating_sub(keep_ms) })
+    }
+
+    /// Opens a gap if the checkpoint has missed something.
+    pub(crate) fn note_checkpoint(&mut self, checkpoint: Checkpoint, evidence: &Evidence, now_ms: u64) {
+        if let Some(span) = self.missed_by(checkpoint, now_ms) {
+            let was_member = span.from != EVER_MS;
+            let has_existed = was_member || evidence.begun_ms.is_some_and(|begun_ms| begun_ms < span.until);
+            if has_existed {
+                self.open(OpenGap {
+                    span,
+                    settled: BTreeSet::new(),
+                    awaited: BTreeSet::new(),
+                    is_long_absence: was_member && self.expired(checkpoint, now_ms).is_some(),
+                    shared_ms: None,
+                });
+            }
+        }
+        self.last = Some(checkpoint);
+        self.review(&evidence.members, now_ms);
+    }
+
+    /// Works out whom each gap awaits, and ends those that are over.
+    fn review(&mut self, members: &BTreeSet<AuthorId>, now_ms: u64) {
         for gap in &mut self.gaps {
-            gap.weigh(evidence, refilled_since);
+            gap.awaited = members - &gap.settled;
         }
         self.gaps.retain(|gap| !gap.is_over(now_ms));
     }
 
-    fn open(&mut self, gap: OpenGap) {
+    fn open(&mut self, mut gap: OpenGap) {
         let is_full = self.gaps.len() >= MAX_GAPS;
         let joined = self.gaps.pop_if(|last| is_full || last.span.overlap(gap.span).is_some());
-        match joined {
-            Some(last) => self.gaps.push(OpenGap { span: last.span.hull(gap.span), ..gap }),
-            None => self.gaps.push(gap),
+        if let Some(last) = joined {
+            gap.span = last.span.hull(gap.span);
+            gap.is_long_absence |= last.is_long_absence;
         }
+        self.gaps.push(gap);
     }
 
-    /// Notes that the room has all that a peer of this author has. Only the times that both lack remain.
-    pub(crate) fn note_sync(&mut self, author: AuthorId, lacked_by_peer: &[Span], now_ms: u64) {
+    /// Notes that the room has all that a peer has. Only the times that both lack remain. `settled` is the peer's author,
+    /// if that is their only device.
+    pub(crate) fn note_sync(
+        &mut self,
+        settled: Option<AuthorId>,
+        lacked_by_peer: &[Span],
+        members: &BTreeSet<AuthorId>,
+        now_ms: u64,
+    ) {
         for mut gap in std::mem::take(&mut self.gaps) {
             let common = lacked_by_peer.iter().filter_map(|span| span.overlap(gap.span)).reduce(Span::hull);
             let Some(common) = common else { continue };
             gap.span = common;
-            gap.awaited.remove(&author);
+            gap.settled.extend(settled);
             gap.shared_ms.get_or_insert(now_ms);
-            if !gap.is_over(now_ms) {
-                self.gaps.push(gap);
-            }
+            self.gaps.push(gap);
         }
+        self.review(members, now_ms);
     }
 
     /// Returns the times of the gaps.
@@ -190,16 +235,16 @@ impl Coverage {
         self.gaps.iter().map(|gap| gap.span).collect()
     }
 
-    /// Returns the time since the last reading.
+    /// Returns the time since the last checkpoint.
     pub(crate) fn unread(&self) -> Span {
-        self.last.map_or(Span::ALWAYS, |last| Span::since(last.at_ms))
+        Span::since(self.last.map_or(self.start_ms, |last| last.at_ms))
     }
 
     /// Returns the gaps for users. In a room that forgets, the lines up to `expired_ms` would be gone anyway.
     pub(crate) fn describe(&self, room: &RoomName, expired_ms: Option<u64>, carries_envelopes: bool) -> Vec<Gap> {
         let shown = expired_ms.map_or(Span::ALWAYS, Span::since);
         let mut described = Vec::new();
-        for gap in &self.gaps {
+        for gap in self.gaps.iter().filter(|gap| !gap.awaited.is_empty()) {
             let Some(span) = gap.span.overlap(shown) else { continue };
             let from_ms = (span.from != EVER_MS).then_some(span.from);
             described.push(Gap {
@@ -208,6 +253,7 @@ impl Coverage {
                 until_ms: span.until,
                 authors: gap.awaited.iter().copied().collect(),
                 affects_direct: carries_envelopes && from_ms.is_some(),
+                is_long_absence: gap.is_long_absence,
             });
         }
         described
@@ -215,21 +261,11 @@ impl Coverage {
 }
 
 impl OpenGap {
-    /// Stops waiting for those who have left, or whose messages have come.
-    fn weigh(&mut self, evidence: &Evidence, refilled_since: u64) {
-        let until = self.span.until;
-        let is_all_refilled = self.is_refilled && self.span.from >= refilled_since;
-        self.awaited.retain(|author| {
-            let is_complete = evidence.complete_until.get(author).is_some_and(|complete_ms| *complete_ms >= until);
-            let has_refilled = is_all_refilled && evidence.depositors.contains(author);
-            evidence.members.contains(author) && !is_complete && !has_refilled
-        });
-    }
-
     fn is_over(&self, now_ms: u64) -> bool {
         let is_given_up = self.shared_ms.is_some_and(|shared_ms| now_ms.saturating_sub(shared_ms) > SHARED_GAP_MS);
         let is_by_wrong_clock = self.span.until.saturating_sub(now_ms) > DAY_MS;
-        self.awaited.is_empty() || is_given_up || is_by_wrong_clock
+        let has_met_all = self.shared_ms.is_some() && self.awaited.is_empty();
+        has_met_all || is_given_up || is_by_wrong_clock
     }
 }
 
@@ -248,26 +284,26 @@ mod tests {
         Span { from: day(from), until: day(until) }
     }
 
-    fn reading(on_day: u64, keep_days: u64) -> Reading {
-        Reading { mailbox: 1, keep_ms: keep_days * DAY_MS, at_ms: day(on_day) }
+    fn checkpoint(on_day: u64, keep_days: u64) -> Checkpoint {
+        Checkpoint { mailbox: 1, keep_ms: keep_days * DAY_MS, at_ms: day(on_day) }
     }
 
     fn colleagues() -> Evidence {
-        Evidence { members: [ANN, CYD].into(), begun_ms: Some(day(0)), ..Evidence::default() }
+        Evidence { members: [ANN, CYD].into(), begun_ms: Some(day(0)) }
     }
 
-    /// Takes the day of each reading, and for how many days the relay then keeps mail.
-    fn after(readings: &[(u64, u64)]) -> Coverage {
+    /// Takes the day of each checkpoint, and for how many days the relay then keeps mail.
+    fn after(checkpoints: &[(u64, u64)]) -> Coverage {
         let mut coverage = Coverage::default();
-        for &(on_day, keep_days) in readings {
-            coverage.note_reading(reading(on_day, keep_days), &colleagues(), day(on_day));
+        for &(on_day, keep_days) in checkpoints {
+            coverage.note_checkpoint(checkpoint(on_day, keep_days), &colleagues(), day(on_day));
         }
         coverage
     }
 
     #[track_caller]
-    fn check(readings: &[(u64, u64)], expected: &[Span]) {
-        assert_eq!(after(readings).spans(), expected);
+    fn check(checkpoints: &[(u64, u64)], expected: &[Span]) {
+        assert_eq!(after(checkpoints).spans(), expected);
     }
 
     #[test]
@@ -287,8 +323,8 @@ mod tests {
 
     #[test]
     fn further_absences_extend_the_last_gap() {
-        let readings: Vec<(u64, u64)> = (0..=10).map(|number| (40 * number, 30)).collect();
-        let spans = after(&readings).spans();
+        let checkpoints: Vec<(u64, u64)> = (0..=10).map(|number| (40 * number, 30)).collect();
+        let spans = after(&checkpoints).spans();
         assert_eq!(spans.len(), MAX_GAPS);
         assert_eq!(spans.last(), Some(&days(280, 370)));
     }
@@ -296,38 +332,49 @@ mod tests {
     #[test]
     fn sync_leaves_only_what_both_lack() {
         let mut coverage = after(&[(0, 30), (45, 30), (80, 30)]);
-        coverage.note_sync(CYD, &[days(5, 20)], day(80));
+        coverage.note_sync(Some(CYD), &[days(5, 20)], &colleagues().members, day(80));
         assert_eq!(coverage.spans(), [days(5, 15)]);
 
         let mut all_were_away = coverage.clone();
-        all_were_away.note_sync(ANN, &[Span::ALWAYS], day(80));
+        all_were_away.note_sync(None, &[Span::ALWAYS], &colleagues().members, day(80));
+        assert!(all_were_away.has_gaps(), "one of several devices does not speak for its user");
+        all_were_away.note_sync(Some(ANN), &[Span::ALWAYS], &colleagues().members, day(80));
         assert!(!all_were_away.has_gaps());
 
         // Ann never returns.
-        coverage.note_sync(CYD, &[days(5, 20)], day(111));
+        coverage.note_sync(Some(CYD), &[days(5, 20)], &colleagues().members, day(111));
         assert!(!coverage.has_gaps());
     }
 
-    #[test]
-    fn gap_ends_once_every_member_is_complete_beyond_it() {
-        let mut coverage = after(&[(0, 30), (45, 30)]);
-        for (author, until_day, remains) in [(ANN, 40, true), (CYD, 10, true), (CYD, 16, false)] {
-            let evidence = Evidence { complete_until: [(author, day(until_day))].into(), ..colleagues() };
-            coverage.note_reading(reading(45, 30), &evidence, day(45));
-            assert_eq!(coverage.has_gaps(), remains);
-        }
+    fn shown(coverage: &Coverage) -> Vec<Gap> {
+        coverage.describe(&"general".parse().unwrap(), None, true)
     }
 
     #[test]
-    fn wiped_mailbox_is_refilled_only_with_recent_messages() {
-        let refilled = Evidence { depositors: [ANN, CYD].into(), ..colleagues() };
-        for (on_day, opens, remains) in [(0, false, false), (5, true, false), (45, true, true)] {
+    fn gap_is_shown_once_a_member_is_known() {
+        let mut coverage = after(&[(0, 30)]);
+        coverage.note_checkpoint(checkpoint(45, 30), &Evidence::default(), day(45));
+        assert!(shown(&coverage).is_empty());
+        coverage.note_checkpoint(checkpoint(46, 30), &colleagues(), day(46));
+        assert_eq!(shown(&coverage)[0].authors, [ANN, CYD]);
+    }
+
+    #[test]
+    fn new_relay_counts_from_its_choice_and_keeps_open_gaps() {
+        let mut coverage = after(&[(0, 30), (45, 30)]);
+        coverage.start_at(day(100));
+        coverage.forget_checkpoint();
+        coverage.note_checkpoint(checkpoint(140, 30), &colleagues(), day(140));
+        assert_eq!(coverage.spans(), [days(0, 15), days(100, 110)]);
+    }
+
+    #[test]
+    fn wiped_mailbox_alone_is_no_long_absence() {
+        for (on_day, expected) in [(0, None), (5, Some(false)), (45, Some(true))] {
             let mut coverage = after(&[(0, 30)]);
-            let wiped = Reading { mailbox: 2, ..reading(on_day, 30) };
-            coverage.note_reading(wiped, &colleagues(), day(on_day));
-            assert_eq!(coverage.has_gaps(), opens, "day {on_day}");
-            coverage.note_reading(wiped, &refilled, day(on_day));
-            assert_eq!(coverage.has_gaps(), remains, "day {on_day}");
+            let wiped = Checkpoint { mailbox: 2, ..checkpoint(on_day, 30) };
+            coverage.note_checkpoint(wiped, &colleagues(), day(on_day));
+            assert_eq!(shown(&coverage).first().map(|gap| gap.is_long_absence), expected, "day {on_day}");
         }
     }
 }

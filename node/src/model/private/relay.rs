@@ -5,7 +5,7 @@ use libp2p::PeerId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{Person, gap::Gap};
+use super::Person;
 use crate::model::serial;
 
 /// How many relays the open rooms of a node can use.
@@ -38,9 +38,6 @@ pub struct RoomRelay {
     pub round_trip_ms: Option<u64>,
     /// How far the relay's clock is ahead of this computer's, if they differ by more than 3 minutes.
     pub clock_offset_ms: Option<i64>,
-    /// The times whose mail the relay no longer had.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub gaps: Vec<Gap>,
 }
 
 impl RoomRelay {

@@ -1,20 +1,15 @@
 //! The frames in which a node asks a peer of which times it may lack a room's messages, too.
 
-use distchat_crdt::{Topic, sync::List};
+use distchat_crdt::Topic;
 use libp2p::{PeerId, StreamProtocol};
 use tokio::sync::oneshot;
 
-use crate::{
-    model::private::gap::{MAX_GAPS, Span},
-    net::sync::short_frames::ShortFrames,
-};
+use crate::{model::private::gap::Lacked, net::sync::short_frames::ShortFrames};
 
 pub(in crate::net) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/gaps/1");
 /// How many requests may wait for the node. A further one fails, and is repeated after the next sync.
 pub(super) const QUEUE_CAPACITY: usize = 64;
 
-/// A room's gaps, and the time since it last fetched its mail.
-pub(crate) type Lacked = List<Span, { MAX_GAPS + 1 }>;
 pub(in crate::net) type GapsCodec = ShortFrames<Topic, Lacked, 1024>;
 
 /// A request of a peer. Dropping `reply` fails it.

@@ -115,12 +115,12 @@ impl RoomTask {
     pub(super) fn report_synced(&mut self, peer: &Peer, received: u64, sent: u64, mut fingerprint: Fingerprint) {
         self.end_catch_up();
         let previous = self.synced.insert(peer.clone(), fingerprint);
-        self.review_gaps();
         // Sync rounds never end, so users are only told what is new.
         let is_news = received + sent > 0 || previous != Some(fingerprint);
         if !is_news {
             return;
         }
+        self.review_gaps();
         let Some(peer_id) = peer_id(peer) else { return };
 
         // Users see all periods of a room that forgets as one room.
@@ -142,7 +142,7 @@ impl RoomTask {
         let has_gaps = self.shared.state.read().coverage.get(&topic).is_some_and(Coverage::has_gaps);
         if has_gaps {
             self.show_status();
-            self.shared.gap_work.notify_one();
+            self.shared.gap_work.mark(topic, ());
         }
     }
 

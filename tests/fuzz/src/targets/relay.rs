@@ -6,7 +6,6 @@ mod gap;
 mod wire;
 
 use distchat_crdt::relay::{RelayAddress, Via};
-use distchat_crdt::sync::List;
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::codec::{decode, encode};
@@ -15,7 +14,7 @@ use crate::codec::{decode, encode};
 pub(super) fn run(bytes: &[u8]) {
     frame::<wire::Request>(bytes);
     frame::<wire::Response>(bytes);
-    frame::<List<gap::Span, { gap::MAX_GAPS + 1 }>>(bytes);
+    frame::<gap::Lacked>(bytes);
     part_numbers(bytes);
     assert!(Via::read(bytes).is_none_or(|via| via.body() == bytes));
     let text = String::from_utf8_lossy(bytes);

@@ -106,7 +106,7 @@ impl Export {
         if let Some(earlier) = roll::earlier_messages(&context.client, &self.target).await {
             context.notice(format!("this export lacks {earlier}: export each room")).await?;
         }
-        let open_gaps = gaps::of(&context.client, &self.target).await;
+        let open_gaps = gaps::of(&context.client, &self.target).await?;
         if let Some(notice) = gaps::notice(&open_gaps) {
             context.notice(notice).await?;
         }

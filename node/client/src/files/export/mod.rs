@@ -63,8 +63,10 @@ pub async fn run(
     // This is read only now, because the node notes a room's lifetime when it opens the room.
     let disappearing: Vec<RoomName> = node.profile_state().await?.lifetimes().map(|(room, _)| room.clone()).collect();
     left_out.rooms_behind = Box::pin(catch_up_rooms(node, &team, &rooms)).await?;
-    gaps::settle(node).await;
-    let mut open_gaps = gaps::all(node).await;
+    for room in &rooms {
+        gaps::settle(node, room.name()).await?;
+    }
+    let mut open_gaps = gaps::all(node).await?;
     open_gaps.retain(|gap| rooms.iter().any(|room| *room.name() == gap.room) && !disappearing.contains(&gap.room));
     left_out.missing_days = gaps::days(&open_gaps);
     left_out.rooms_with_gaps = open_gaps.into_iter().map(|gap| gap.room).collect();

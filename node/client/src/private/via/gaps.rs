@@ -6,7 +6,7 @@ use distchat_node::{Gap, RoomName};
 use serde_json::{Value, json};
 
 use crate::clock::{self, Clock};
-use crate::rpc::Client;
+use crate::rpc::{Client, Problem};
 
 pub(crate) const REMEDY: &str = "they come when a member who has them is online with you";
 /// How many rooms a notice names.
@@ -15,37 +15,36 @@ const MAX_NAMED: usize = 3;
 const LONG_AGO_MS: u64 = 300 * 24 * 60 * 60 * 1000;
 
 /// Returns the gaps of all rooms.
-pub async fn all(node: &Client) -> Vec<Gap> {
+pub async fn all(node: &Client) -> Result<Vec<Gap>, Problem> {
     if !node.capabilities().gaps {
-        return Vec::new();
+        return Ok(Vec::new());
     }
-    node.gaps().await.unwrap_or_default()
+    node.gaps().await
 }
 
 /// Returns the gaps of a room. A conversation has those of the rooms that carry the other person's envelopes.
-pub async fn of(node: &Client, room: &RoomName) -> Vec<Gap> {
-    let mut gaps = if room.is_alias() { all(node).await } else { Vec::new() };
+pub async fn of(node: &Client, room: &RoomName) -> Result<Vec<Gap>, Problem> {
+    let mut gaps = if room.is_alias() { all(node).await? } else { Vec::new() };
     if gaps.is_empty() || !room.is_conversation() || room.is_notes() {
         gaps.retain(|gap| gap.room == *room);
-        return gaps;
+        return Ok(gaps);
     }
-    let contacts = node.contacts().await.unwrap_or_default();
-    let Some(contact) = contacts.iter().find(|contact| contact.room == *room) else { return Vec::new() };
+    let contacts = node.contacts().await?;
+    let Some(contact) = contacts.iter().find(|contact| contact.room == *room) else { return Ok(Vec::new()) };
     gaps.retain(|gap| gap.affects_direct && gap.authors.contains(&contact.author));
     for gap in &mut gaps {
         gap.room = room.clone();
         gap.affects_direct = false;
     }
-    gaps
+    Ok(gaps)
 }
 
-/// Waits until the node has ended the gaps that a catch-up has just filled.
-pub(crate) async fn settle(node: &Client) {
-    if node.capabilities().gaps
-        && let Err(problem) = node.settle_gaps().await
-    {
-        tracing::debug!(%problem, "gaps may be reported that have ended");
+/// Waits until the node has ended those of a room's gaps that a catch-up has just filled.
+pub(crate) async fn settle(node: &Client, room: &RoomName) -> Result<(), Problem> {
+    if node.capabilities().gaps && room.is_alias() {
+        node.settle_gaps(room.clone()).await?;
     }
+    Ok(())
 }
 
 /// Returns one sentence about all these gaps, if there are any.

@@ -87,7 +87,9 @@ pub(crate) async fn resolve(node: &Client, source: Option<&RelaySource>) -> Resu
 }
 
 async fn state(node: &Client, room: RoomName) -> RelayReport {
-    RelayReport::State { relay: mailbox::of(node, &room).await.pop().map(Box::new), room }
+    let relay = mailbox::of(node, &room).await.pop().map(Box::new);
+    let gaps = gaps::of(node, &room).await.unwrap_or_default();
+    RelayReport::State { room, relay, gaps }
 }
 
 /// If these reports say that a room has got a relay, tries to reach it for at most `patience`, and reports its state.

@@ -1,6 +1,6 @@
 //! What users are told about the relays of their rooms, as text and as JSON. None of it has the secret part of an address.
 
-use distchat_node::{RelayProposal, RelayState, RoomName, RoomRelay};
+use distchat_node::{Gap, RelayProposal, RelayState, RoomName, RoomRelay};
 use serde_json::{Value, json};
 
 use crate::private::report::person;
@@ -14,6 +14,7 @@ pub enum RelayReport {
     State {
         room: RoomName,
         relay: Option<Box<RoomRelay>>,
+        gaps: Vec<Gap>,
     },
     /// The user has chosen a relay, or none.
     Set(RoomName),
@@ -38,10 +39,10 @@ impl RelayReport {
     /// The result is not yet escaped. `prefix` stands before a command's name.
     pub fn notice(&self, prefix: &str) -> String {
         match self {
-            Self::State { room, relay: None } => {
+            Self::State { room, relay: None, .. } => {
                 format!("{room} has no relay; `{prefix}via {room} ADDRESS` gives it one")
             }
-            Self::State { relay: Some(relay), .. } => match super::gaps::notice(&relay.gaps) {
+            Self::State { relay: Some(relay), gaps, .. } => match super::gaps::notice(gaps) {
                 Some(missing) => format!("{}. Some {missing}", state(relay)),
                 None => state(relay),
             },
@@ -77,9 +78,9 @@ impl RelayReport {
             })
         };
         match self {
-            Self::State { room, relay: None } => ("via", json!({"room": room, "relay": null})),
-            Self::State { room, relay: Some(relay) } => {
-                let RoomRelay { relay, state, problem, is_deposited, peers, clock_offset_ms, gaps, .. } = &**relay;
+            Self::State { room, relay: None, .. } => ("via", json!({"room": room, "relay": null})),
+            Self::State { room, relay: Some(relay), gaps } => {
+                let RoomRelay { relay, state, problem, is_deposited, peers, clock_offset_ms, .. } = &**relay;
                 let mut object = json!({
                     "room": room, "relay": relay, "state": state, "problem": problem,
                     "deposited": is_deposited, "peers": peers, "clock_offset_ms": clock_offset_ms,

@@ -44,9 +44,10 @@ operations! {
         Ok(self.node.gaps())
     }
 
-    #[operation("settle-gaps", Read, answer = "gaps")]
-    fn settle_gaps(&self) -> Vec<Gap> {
-        Ok(self.node.settle_gaps().await)
+    #[operation("settle-gaps", Idempotent)]
+    fn settle_gaps(&self, room: RoomName) {
+        self.node.settle_gaps(&room).await;
+        Ok(())
     }
 
     #[operation("far-peers", Read)]

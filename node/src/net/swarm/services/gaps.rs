@@ -12,7 +12,10 @@ use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::NetworkTask;
-use crate::net::relay::gaps::{GapsRequest, Lacked, PeerGaps};
+use crate::{
+    model::private::gap::Lacked,
+    net::relay::gaps::{GapsRequest, PeerGaps},
+};
 
 /// `None` if the node has dropped the request.
 pub(super) type GapsAnswer = Option<(ResponseChannel<Lacked>, Lacked)>;

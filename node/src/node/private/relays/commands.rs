@@ -33,10 +33,10 @@ impl Node {
         self.inner.private.relays.gaps.list()
     }
 
-    /// Like [`Node::gaps`], but first ends those that a sync has just filled, and opens the direct messages that it has
-    /// brought. That takes 10 s at most. A running node does the same by itself. Cancel safe.
-    pub async fn settle_gaps(&self) -> Vec<Gap> {
-        self.inner.private.relays.settle_gaps().await
+    /// Ends those of a room's [gaps](Node::gaps) that a sync has just filled. For a conversation, also opens the direct
+    /// messages that the sync has brought. That takes 10 s at most. A running node does the same by itself. Cancel safe.
+    pub async fn settle_gaps(&self, room: &RoomName) {
+        self.inner.private.relays.settle_gaps(room.clone()).await;
     }
 
     /// Those of the [peers](Node::peers) that were met through a relay.

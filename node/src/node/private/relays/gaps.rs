@@ -1,27 +1,26 @@
 //! Finds the [gaps](crate::model::private::gap) of rooms with a relay, and ends them.
 //!
-//! The invariant: a room's last reading and its gaps are saved together, and only after the messages are on disk. So a kill
-//! can bring a gap back, but loses none.
+//! The invariant: a room's last checkpoint and its gaps are saved together, and only after the messages are on disk. So a kill
+//! can bring a gap back, but loses none, as long as the state can be written.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Timestamp, Topic,
+    AuthorId, RoomName, Timestamp, Topic,
     sync::{List, SyncState},
     team::{Action, Team},
 };
 use futures::future::join_all;
-use libp2p::PeerId;
 use tokio::{
-    sync::Mutex,
+    sync::watch,
     time::{sleep, timeout},
 };
 
 use crate::{
-    account::DAY_MS,
+    account::{Account, DAY_MS, plan::carries_envelopes},
     model::{
         error::RoomError,
-        private::gap::{Coverage, Evidence, Gap, Reading, Span},
+        private::gap::{Checkpoint, Coverage, Evidence, Gap, Lacked},
         update::Update,
     },
     net::relay::gaps::{GapsRequest, PeerGaps},
@@ -30,7 +29,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// How long a later reading may wait for its write, so that those of all rooms cost one.
+/// How long a later checkpoint may wait for its write, so that those of all rooms cost one.
 const WRITE_DELAY: Duration = Duration::from_secs(1);
 /// The pause between two comparisons with the peers, in which further syncs gather.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -38,36 +37,39 @@ const PAUSE: Duration = Duration::from_secs(1);
 const ANSWER_WAIT: Duration = Duration::from_secs(5);
 
 pub(super) struct Gaps {
-    /// Held while peers are asked, so that each has one request at a time.
-    turn: Mutex<()>,
+    /// The account as of the last [`Self::note_new_relays`].
+    seen_account: watch::Sender<Arc<Account>>,
     shared: Arc<RoomContext>,
     rooms: OpenRooms,
 }
 
 impl Gaps {
     pub(super) fn new(wiring: &Wiring) -> Self {
-        Self { turn: Mutex::default(), shared: wiring.shared.clone(), rooms: wiring.rooms.clone() }
+        Self {
+            seen_account: watch::Sender::new(wiring.account.read()),
+            shared: wiring.shared.clone(),
+            rooms: wiring.rooms.clone(),
+        }
     }
 
     /// See [`crate::Node::gaps`].
     pub(super) fn list(&self) -> Vec<Gap> {
+        self.incomplete().iter().flat_map(|(topic, coverage)| self.describe(*topic, coverage)).collect()
+    }
+
+    fn describe(&self, topic: Topic, coverage: &Coverage) -> Vec<Gap> {
         let account = self.shared.account();
-        let plan = self.shared.plan();
-        let mut gaps = Vec::new();
-        for (topic, coverage) in self.incomplete() {
-            let Some(entry) = account.rooms.get(topic) else { continue };
-            // A successor shows the lines of its earlier rooms.
-            let shown_in = account.rooms.last_of(topic).unwrap_or(entry);
-            let is_in_use = shown_in.is_joined() || self.rooms.is_open(&shown_in.alias);
-            if !is_in_use || plan.relay(&account, entry).is_none() {
-                continue;
-            }
-            let lifetime = entry.name.expose().lifetime();
-            let expired_ms = lifetime.map(|lifetime| now_ms().saturating_sub(lifetime.millis()));
-            let carries_envelopes = lifetime.is_none() && !account.is_unlisted(topic);
-            gaps.extend(coverage.describe(&shown_in.alias.name(), expired_ms, carries_envelopes));
+        let Some(entry) = account.rooms.get(topic) else { return Vec::new() };
+        // A successor shows the lines of its earlier rooms, which still sync after they have left the relay.
+        let shown_in = account.rooms.last_of(topic).unwrap_or(entry);
+        let is_in_use = shown_in.is_joined() || self.rooms.is_open(&shown_in.alias);
+        let has_relay = self.shared.plan().relay(&account, shown_in).is_some();
+        if !is_in_use || !has_relay || account.thinned.contains(&topic) {
+            return Vec::new();
         }
-        gaps
+        let lifetime = entry.name.expose().lifetime();
+        let expired_ms = lifetime.map(|lifetime| now_ms().saturating_sub(lifetime.millis()));
+        coverage.describe(&shown_in.alias.name(), expired_ms, carries_envelopes(&account, entry))
     }
 
     /// Returns the rooms with gaps.
@@ -81,11 +83,11 @@ impl Gaps {
         self.shared.state.read().coverage.get(&topic).cloned()
     }
 
-    /// Changes a room's coverage, and tells front ends if its gaps are others now.
-    fn edit(&self, slot: &Slot, delay: Duration, change: impl FnOnce(&mut Coverage)) {
+    /// Changes a room's coverage, and tells front ends if its gaps are others now. Returns whether anything has changed.
+    fn edit(&self, slot: &Slot, delay: Duration, change: impl FnOnce(&mut Coverage)) -> bool {
         let topic = slot.id.topic();
         let mut has_other_gaps = false;
-        self.shared.state.edit_within(delay, |stored| {
+        let has_changed = self.shared.state.edit_within(delay, |stored| {
             let is_new = !stored.coverage.contains_key(&topic);
             let coverage = stored.coverage.entry(topic).or_default();
             let before = coverage.clone();
@@ -95,7 +97,27 @@ impl Gaps {
         });
         if has_other_gaps {
             self.shared.events.emit(Update::Gaps { room: slot.name.clone() });
-            self.shared.gap_work.notify_one();
+            self.shared.gap_work.mark(topic, ());
+        }
+        has_changed
+    }
+
+    /// Starts the coverage of the rooms that had no relay at the last call, and have one now.
+    pub(super) fn note_new_relays(&self) {
+        let account = self.shared.account();
+        let before = self.seen_account.send_replace(account.clone());
+        if Arc::ptr_eq(&before, &account) {
+            return;
+        }
+        for entry in account.rooms.iter().filter(|entry| entry.via.relay.is_some()) {
+            let had_none =
+                before.rooms.get(entry.topic()).is_some_and(|old| old.is_joined() && old.via.relay.is_none());
+            if had_none {
+                self.shared.state.edit(|stored| {
+                    stored.coverage.entry(entry.topic()).or_default().start_at(now_ms());
+                    true
+                });
+            }
         }
     }
 
@@ -110,64 +132,50 @@ impl Gaps {
     }
 
     /// Makes a room's coverage agree with its history, which may be new, restored, or from an earlier release. This must
-    /// precede the exchange, which overwrites the time of the last one.
-    pub(super) async fn prepare(&self, slot: &Slot, upcoming: Reading) -> Result<(), RoomError> {
+    /// be on disk before the exchange, which overwrites the time of the last one.
+    pub(super) async fn prepare(&self, slot: &Slot, upcoming: Checkpoint) -> Result<(), RoomError> {
         if !is_tracked(slot) {
             return Ok(());
         }
-        let is_known = self.coverage(slot.id.topic()).is_some();
-        let initial = match slot.store.last_renewal(slot.number).await? {
-            Some((_, renewed_ms)) if is_known => {
-                self.edit(slot, Duration::ZERO, |coverage| coverage.limit_to(renewed_ms.saturating_add(DAY_MS)));
-                return Ok(());
-            }
-            Some((mailbox, renewed_ms)) => Coverage::up_to(Reading { mailbox, at_ms: renewed_ms, ..upcoming }),
-            None => {
-                let added_ms = slot.store.added_ms(vec![slot.access.full_name.expose().clone()]).await?;
-                // A room that has been here for long without a relay has its history from peers.
-                let is_new_here = now_ms().saturating_sub(added_ms) < upcoming.keep_ms;
-                if is_new_here { Coverage::default() } else { Coverage::up_to(upcoming) }
-            }
-        };
-        self.edit(slot, Duration::ZERO, |coverage| *coverage = initial);
+        let topic = slot.id.topic();
+        let renewal = slot.store.last_renewal(slot.number).await?;
+        let is_first_relay_on_trial =
+            self.shared.account().rooms.get(topic).is_some_and(|entry| entry.via.relay.is_none());
+        self.note_new_relays();
+        let is_known = self.coverage(topic).is_some();
+        let has_changed = self.edit(slot, WRITE_DELAY, |coverage| match renewal {
+            Some((_, renewed_ms)) if is_known => coverage.limit_to(renewed_ms.saturating_add(DAY_MS)),
+            Some((mailbox, at_ms)) => *coverage = Coverage::up_to(Checkpoint { mailbox, at_ms, ..upcoming }),
+            None if is_first_relay_on_trial => coverage.start_at(now_ms()),
+            None => coverage.forget_checkpoint(),
+        });
+        // Mail matters more than the notice. The background write tries again, and warns the user.
+        if has_changed && let Err(error) = self.shared.state.write_now().await {
+            tracing::debug!(room = %slot.name, %error, "the time of the last exchange is saved later");
+        }
         Ok(())
     }
 
-    /// Whether a reading that has brought no mail says anything new.
-    pub(super) fn is_news(&self, slot: &Slot, reading: Reading) -> bool {
-        is_tracked(slot) && self.coverage(slot.id.topic()).is_some_and(|coverage| coverage.last() != Some(reading))
+    /// Whether a checkpoint that has brought no mail says anything new.
+    pub(super) fn is_news(&self, slot: &Slot, checkpoint: Checkpoint) -> bool {
+        is_tracked(slot) && self.coverage(slot.id.topic()).is_some_and(|coverage| coverage.last() != Some(checkpoint))
     }
 
-    /// Notes that a room has fetched its mail to the end, and found that of the `depositors`.
-    pub(super) async fn note_reading(
-        &self,
-        slot: &Arc<Slot>,
-        reading: Reading,
-        depositors: BTreeSet<AuthorId>,
-    ) -> Result<(), RoomError> {
+    /// Notes that a room has fetched its mail to the end.
+    pub(super) async fn note_checkpoint(&self, slot: &Slot, checkpoint: Checkpoint) -> Result<(), RoomError> {
         if !is_tracked(slot) {
             return Ok(());
         }
         let Some(coverage) = self.coverage(slot.id.topic()) else { return Ok(()) };
         let now = now_ms();
-        let missed = coverage.missed_by(reading, now);
-        let mut evidence = Evidence { depositors, ..Evidence::default() };
-        // The user's own deposits and messages may be this device's, and so say nothing about another one.
-        let own = self.shared.signer.author();
-        evidence.depositors.remove(&own);
+        let missed = coverage.missed_by(checkpoint, now);
+        let mut evidence = Evidence::default();
         if missed.is_some() || coverage.has_gaps() {
             evidence.begun_ms = self.begun_ms(slot).await?;
             evidence.members = self.members(slot).await?;
-            let mut last_written = slot.store.last_written_ms(slot.number, now).await?;
-            last_written.remove(&own);
-            // Each message refers to its author's previous one. An anchor has none of its room's lines.
-            let may_prove = !slot.access.is_anchor() && !last_written.is_empty();
-            if may_prove && self.rooms.handle(slot.clone()).fingerprint().await?.missing == 0 {
-                evidence.complete_until = last_written;
-            }
         }
         let delay = if missed.is_some() { Duration::ZERO } else { WRITE_DELAY };
-        self.edit(slot, delay, |coverage| coverage.note_reading(reading, &evidence, now));
+        self.edit(slot, delay, |coverage| coverage.note_checkpoint(checkpoint, &evidence, now));
         Ok(())
     }
 
@@ -196,38 +204,48 @@ impl Gaps {
             let facts = slot.store.unlisted_facts(names, record.roster.clone(), horizon).await?;
             members.retain(|member| facts.iter().any(|facts| facts.people.contains(member)));
         }
+        if let Some(earlier) = self.shared.plan().earlier.get(&slot.id.topic()) {
+            members.retain(|member| earlier.admitted.contains(member));
+        }
         if !self.shared.own_peers.are_several() {
             members.remove(&self.shared.signer.author());
         }
         Ok(members)
     }
 
-    /// Compares whenever a room with gaps has synced.
+    /// Compares a room whenever its gaps have changed, or a sync has had a new result.
     pub(super) async fn follow_syncs(self: Arc<Self>) {
         loop {
-            self.shared.gap_work.notified().await;
-            self.compare().await;
+            for topic in self.shared.gap_work.take().await.into_keys() {
+                self.compare(topic).await;
+            }
             sleep(PAUSE).await;
         }
     }
 
-    /// Narrows each gap to what the peers lack, too, with whom its room is in sync.
-    pub(super) async fn compare(&self) {
-        let _turn = self.turn.lock().await;
-        let mut silent = BTreeSet::new();
-        for (topic, _) in self.incomplete() {
-            let Some(slot) = self.slot(topic) else { continue };
-            if let Err(error) = Box::pin(self.compare_room(&slot, &mut silent)).await {
-                tracing::debug!(room = %slot.name, %error, "gaps are compared after the next sync");
+    /// Compares the rooms whose gaps this room or conversation shows.
+    pub(super) async fn settle(&self, room: &RoomName) {
+        for (topic, coverage) in self.incomplete() {
+            let gaps = self.describe(topic, &coverage);
+            let is_shown = gaps.iter().any(|gap| gap.room == *room || (room.is_conversation() && gap.affects_direct));
+            if is_shown {
+                self.compare(topic).await;
             }
         }
     }
 
-    /// `silent` gathers the peers that have not answered in time, so that they delay no further room.
-    async fn compare_room(&self, slot: &Arc<Slot>, silent: &mut BTreeSet<PeerId>) -> Result<(), RoomError> {
-        let mut peers = slot.status.borrow().peers.clone();
-        peers.retain(|peer| peer.has_synced && !silent.contains(&peer.peer));
-        if peers.is_empty() || slot.info().sync != SyncState::InSync {
+    /// Narrows a room's gaps to what the peers lack, too, with whom it is in sync.
+    async fn compare(&self, topic: Topic) {
+        let Some(slot) = self.slot(topic) else { return };
+        let has_gaps = self.coverage(topic).is_some_and(|coverage| coverage.has_gaps());
+        if has_gaps && let Err(error) = Box::pin(self.ask_peers(&slot)).await {
+            tracing::debug!(room = %slot.name, %error, "gaps are compared after the next sync");
+        }
+    }
+
+    async fn ask_peers(&self, slot: &Arc<Slot>) -> Result<(), RoomError> {
+        let peers = slot.status.borrow().peers.clone();
+        if peers.is_empty() {
             return Ok(());
         }
         let mut requests = Vec::new();
@@ -235,48 +253,56 @@ impl Gaps {
             requests.push(timeout(ANSWER_WAIT, self.shared.network.ask_gaps(peer.peer, slot.id.topic())));
         }
         let answers = join_all(requests).await;
+        let is_in_sync = slot.info().sync == SyncState::InSync;
         // The room answers this only once the peers' messages are on disk.
-        self.rooms.handle(slot.clone()).fingerprint().await?;
+        let fingerprint = self.rooms.handle(slot.clone()).fingerprint().await?.fingerprint;
+        let members = self.members(slot).await?;
         for (peer, answer) in peers.iter().zip(answers) {
-            let lacked = match answer {
-                Ok(Some(PeerGaps::Lacked(spans))) => spans.to_vec(),
-                // The user's own device has probably been away with them.
-                Ok(Some(PeerGaps::Unknown)) if peer.author == self.shared.signer.author() => vec![Span::ALWAYS],
-                Ok(Some(PeerGaps::Unknown)) => Vec::new(),
-                Ok(None) => continue,
-                Err(_) => {
-                    silent.insert(peer.peer);
-                    continue;
+            let Ok(Some(answer)) = answer else { continue };
+            let is_own = peer.author == self.shared.signer.author();
+            let (settled, spans) = match answer {
+                PeerGaps::Lacked(lacked) if lacked.fingerprint == fingerprint => {
+                    (lacked.only_device.then_some(peer.author), lacked.spans.to_vec())
                 }
+                // The user's own device has probably been away with them.
+                PeerGaps::Unknown if is_in_sync && peer.has_synced && !is_own => (None, Vec::new()),
+                PeerGaps::Lacked(_) | PeerGaps::Unknown => continue,
             };
-            self.edit(slot, Duration::ZERO, |coverage| coverage.note_sync(peer.author, &lacked, now_ms()));
+            self.edit(slot, Duration::ZERO, |coverage| coverage.note_sync(settled, &spans, &members, now_ms()));
         }
         Ok(())
     }
 
-    /// Tells peers what this node may lack.
+    /// Tells members what this node may lack.
     pub(super) async fn answer_peers(self: Arc<Self>) {
         let Some(links) = self.shared.network.links() else { return };
         let mut requests = links.gaps_requests();
         while let Some(GapsRequest { peer, topic, reply }) = requests.recv().await {
             let Some(slot) = self.slot(topic) else { continue };
-            let has_entered = slot.status.borrow().peers.iter().any(|entered| entered.peer == peer);
-            if has_entered {
+            let author =
+                slot.status.borrow().peers.iter().find(|entered| entered.peer == peer).map(|entered| entered.author);
+            let Some(author) = author else { continue };
+            // An earlier room also lets in those who were removed, to tell them so.
+            let is_removed =
+                self.shared.plan().earlier.get(&topic).is_some_and(|earlier| !earlier.admitted.contains(&author));
+            if !is_removed && let Ok(Ok(lacked)) = timeout(ANSWER_WAIT, self.lacked(slot)).await {
                 // The peer may be gone.
-                reply.send(List::cut(self.lacked(&slot))).ok();
+                reply.send(lacked).ok();
             }
         }
     }
 
-    fn lacked(&self, slot: &Slot) -> Vec<Span> {
-        let topic = slot.id.topic();
-        let coverage = self.coverage(topic).unwrap_or_default();
-        let has_relay = self.shared.account().rooms.get(topic).is_some_and(|entry| entry.via.relay.is_some());
+    async fn lacked(&self, slot: Arc<Slot>) -> Result<Lacked, RoomError> {
+        let coverage = self.coverage(slot.id.topic()).unwrap_or_default();
         let mut spans = coverage.spans();
-        if has_relay && is_tracked(slot) {
+        // Nobody writes in an earlier room, so its last checkpoint is final.
+        let is_final = slot.access.is_replaced && coverage.last().is_some();
+        if !is_final {
             spans.push(coverage.unread());
         }
-        spans
+        // This comes second, so that it includes the messages that have ended a gap.
+        let fingerprint = self.rooms.handle(slot).fingerprint().await?.fingerprint;
+        Ok(Lacked { spans: List::cut(spans), fingerprint, only_device: !self.shared.own_peers.are_several() })
     }
 
     fn slot(&self, topic: Topic) -> Option<Arc<Slot>> {

@@ -13,7 +13,7 @@ use std::{
 };
 
 use distchat_crdt::{
-    AuthorId, Key, Message, Timestamp, kind,
+    Key, Message, Timestamp,
     relay::{RelayAddress, Tag, mailbox_key},
     sync::MAX_GOSSIP,
     team::Roster,
@@ -41,8 +41,6 @@ use crate::{
 
 /// How many messages of the outbox are deposited in one round.
 const BATCH: usize = 256;
-/// How many depositors are remembered during one fetch of a mailbox.
-const MAX_DEPOSITORS: usize = 4096;
 /// The pause after a failure.
 pub(super) const RETRY: Duration = Duration::from_secs(10);
 
@@ -87,8 +85,6 @@ pub(super) struct MailProgress {
     pub(super) fetched: Option<u64>,
     pub(super) has_more: bool,
     pub(super) failure: Option<MailError>,
-    /// Whose names have come since the room was last at the end of the mailbox. A node deposits no other name than its own.
-    pub(super) depositors: BTreeSet<AuthorId>,
     /// When and why a deposit was refused. No other is tried until [`RETRY`] has passed.
     refused: Option<(Instant, Refusal)>,
     skipped: Option<Skipped>,
@@ -165,13 +161,12 @@ impl RemoteMailbox {
         let has_news = self.version != before.fetched;
         let cursor = self.prepare_fetch(always_fetch || may_open_skipped || has_news).await;
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
-        let mut depositors = before.depositors.clone();
         let fetching = async {
             let Some(cursor) = cursor? else { return Ok(false) };
             // Mail is new, and no backlog, if the room had reached the end of this mailbox before.
             let was_read_before = cursor > 0;
             let is_new_mail = was_read_before && !before.has_more;
-            self.fetch(cursor, is_new_mail, &mut skipped, &mut depositors).await
+            self.fetch(cursor, is_new_mail, &mut skipped).await
         };
         let depositing = async {
             match refused {
@@ -189,7 +184,6 @@ impl RemoteMailbox {
             fetched: if is_at_end { self.version } else { None },
             has_more: more_to_fetch == Ok(true) || more_to_deposit == Ok(true),
             failure: more_to_deposit.and(more_to_fetch).err(),
-            depositors,
             refused,
             skipped,
         }
@@ -235,13 +229,7 @@ impl RemoteMailbox {
     }
 
     /// Imports one page of the mailbox. Returns whether there is more.
-    async fn fetch(
-        &self,
-        cursor: u64,
-        is_new_mail: bool,
-        skipped: &mut Option<Skipped>,
-        depositors: &mut BTreeSet<AuthorId>,
-    ) -> Result<bool, MailError> {
+    async fn fetch(&self, cursor: u64, is_new_mail: bool, skipped: &mut Option<Skipped>) -> Result<bool, MailError> {
         let after = match *skipped {
             Some(skipped) => skipped.position,
             None => cursor,
@@ -260,11 +248,6 @@ impl RemoteMailbox {
             let messages = opened.iter().flatten().map(|message| message.bytes().to_vec()).collect();
             let room = self.client.rooms.handle(self.slot.clone());
             room.import_as(messages, is_new_mail).await?;
-        }
-        for message in opened.iter().flatten() {
-            if message.kind() == kind::NICK && depositors.len() < MAX_DEPOSITORS {
-                depositors.insert(message.author());
-            }
         }
         let has_skipped = skipped.is_some() || unopened > 0;
         if has_skipped && let Some(roster) = roster {

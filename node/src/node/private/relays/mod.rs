@@ -30,7 +30,6 @@ use crate::{
     account::{relays::Offer, teams},
     model::private::{
         PrivateError,
-        gap::Gap,
         relay::{MAX_RELAYS, RelayState, RoomRelay},
     },
     net::{
@@ -96,29 +95,25 @@ impl Relays {
                 all.push(status);
             }
         }
-        for gap in self.gaps.list() {
-            if let Some(status) = all.iter_mut().find(|status| status.room == gap.room) {
-                status.gaps.push(gap);
-            }
-        }
         all
     }
 
     /// See [`crate::Node::settle_gaps`].
-    async fn settle_gaps(self: &Arc<Self>) -> Vec<Gap> {
+    async fn settle_gaps(self: &Arc<Self>, room: RoomName) {
         if self.rounds.relayed().is_empty() {
-            return self.gaps.list();
+            return;
         }
         let relays = self.clone();
         let settling = Box::pin(async move {
-            relays.gaps.compare().await;
-            relays.courier.run_once().await;
+            relays.gaps.settle(&room).await;
+            if room.is_conversation() {
+                relays.courier.run_once().await;
+            }
         });
-        // Both steps hold a lock, and the caller might stop polling. After a timeout, the gaps simply stay.
+        // The courier holds a lock, and the caller might stop polling. After a timeout, the gaps simply stay.
         if let Err(error) = self.services.spawn(timeout(EXCHANGE_WAIT, settling)).await {
             tracing::error!(%error, "the comparison of gaps crashed");
         }
-        self.gaps.list()
     }
 
     /// `all` includes the room and its periods.
@@ -164,7 +159,6 @@ impl Relays {
             nat: link.nat,
             round_trip_ms: link.round_trip.and_then(|time| time.as_millis().try_into().ok()),
             clock_offset_ms: link.clock_offset_ms,
-            gaps: Vec::new(),
         }
     }
 

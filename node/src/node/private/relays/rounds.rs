@@ -40,7 +40,7 @@ use crate::{
     files::FileService,
     model::{
         event::RoomState,
-        private::{gap::Reading, relay::MAX_RELAYS},
+        private::{gap::Checkpoint, relay::MAX_RELAYS},
         update::EventHub,
     },
     net::{
@@ -265,6 +265,7 @@ impl MailRounds {
     /// Exchanges a part of each room's mail. Returns whether there is more.
     pub(super) async fn round(&self, scope: FetchScope) -> bool {
         let _turn = self.turn.lock().await;
+        self.gaps.note_new_relays();
         let fetches_all = matches!(scope, FetchScope::All);
         let is_urgent = fetches_all || self.services.is_stopped();
         Box::pin(self.rosters.round(is_urgent)).await;
@@ -274,9 +275,9 @@ impl MailRounds {
             let link = link_status(&self.network, &address);
             let Some(mailbox) = self.client.mailbox(slot, &address, &link) else { continue };
             let before = self.progress(mailbox.id, mailbox.tag);
-            let reading = Reading { mailbox: mailbox.id, keep_ms: link.keep_ms(), at_ms: link.current_ms };
+            let checkpoint = Checkpoint { mailbox: mailbox.id, keep_ms: link.keep_ms(), at_ms: link.current_ms };
             exchanges.push(async move {
-                let after = self.exchange(&mailbox, &before, reading, fetches_all).await;
+                let after = self.exchange(&mailbox, &before, checkpoint, fetches_all).await;
                 (mailbox, before, after)
             });
         }
@@ -316,12 +317,12 @@ impl MailRounds {
         &self,
         mailbox: &RemoteMailbox,
         before: &MailProgress,
-        reading: Reading,
+        checkpoint: Checkpoint,
         always_fetch: bool,
     ) -> MailProgress {
         let slot = &mailbox.slot;
         if before.fetched.is_none()
-            && let Err(error) = Box::pin(self.gaps.prepare(slot, reading)).await
+            && let Err(error) = Box::pin(self.gaps.prepare(slot, checkpoint)).await
         {
             let mut failed = before.clone();
             failed.has_more = false;
@@ -330,9 +331,9 @@ impl MailRounds {
         }
         let mut after = mailbox.exchange(before, always_fetch).await;
         let may_have_mail = always_fetch || after.fetched != before.fetched;
-        if after.fetched.is_some() && (may_have_mail || self.gaps.is_news(slot, reading)) {
-            let depositors = std::mem::take(&mut after.depositors);
-            if let Err(error) = Box::pin(self.gaps.note_reading(slot, reading, depositors)).await {
+        if after.fetched.is_some() && (may_have_mail || self.gaps.is_news(slot, checkpoint)) {
+            let noted = Box::pin(self.gaps.note_checkpoint(slot, checkpoint)).await;
+            if let Err(error) = noted {
                 after.fetched = None;
                 after.failure = Some(error.into());
             }

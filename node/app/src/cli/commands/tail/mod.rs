@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use distchat_client::command::Listing;
+use distchat_client::command::{HistorySelection, Listing};
 use distchat_client::exit::Failure;
 use distchat_client::question::room_name;
 use distchat_client::report::Report;
@@ -79,7 +79,7 @@ impl Tail {
         // catching up: of the fetched messages, only those that -n or --since selects are to be printed.
         let subscribes_first = self.follow && !self.catch_up.sync;
         let early_events = if subscribes_first { Some(context.client.events_from_start().await) } else { None };
-        let (room, caught_up) = self.open(context).await?;
+        let (room, caught_up) = self.open(context, Some(self.selection())).await?;
         let events = match early_events {
             Some(events) => events,
             None => context.client.events().await,
@@ -104,6 +104,10 @@ impl Tail {
         }
     }
 
+    fn selection(&self) -> HistorySelection {
+        HistorySelection { newest: Some(self.newest), since: self.since, until: None, with_earlier: false }
+    }
+
     /// Prints the messages that `-n` selects.
     async fn show_newest(&self, context: &mut Context, room: &Room, printed: &mut Printed) -> Result<(), Failure> {
         // Read at least one message, even if none is to be printed: it tells where to continue.
@@ -124,10 +128,14 @@ impl Tail {
 
     /// Opens the room. The inner result becomes the command's result once the messages are printed. It is an error if
     /// `--sync` has failed, except with `--follow`, which only warns.
-    async fn open(&self, context: &mut Context) -> Result<(Room, Result<(), Failure>), Failure> {
+    async fn open(
+        &self,
+        context: &mut Context,
+        selection: Option<HistorySelection>,
+    ) -> Result<(Room, Result<(), Failure>), Failure> {
         // A room that is followed need not be stored here yet: somebody may begin to write in it.
         let only_follows = self.follow && !self.catch_up.sync;
-        let sync_problem = if only_follows { None } else { self.sync_or_check_stored(context).await? };
+        let sync_problem = if only_follows { None } else { self.sync_or_check_stored(context, selection).await? };
         let caught_up = match sync_problem {
             Some(problem) if self.follow => {
                 context.notice(problem.message).await?;
@@ -142,9 +150,13 @@ impl Tail {
     }
 
     /// With `--sync`, catches up, and returns why the room may still be behind. Otherwise fails unless the room is stored here.
-    async fn sync_or_check_stored(&self, context: &mut Context) -> Result<Option<Problem>, Failure> {
-        // Every listing begins with this step, so an empty listing does nothing else.
-        let command = self.catch_up.then_print(Listing::Nothing);
+    async fn sync_or_check_stored(
+        &self,
+        context: &mut Context,
+        selection: Option<HistorySelection>,
+    ) -> Result<Option<Problem>, Failure> {
+        // Every listing begins with this step, so a deferred listing does nothing else.
+        let command = self.catch_up.then_print(Listing::Deferred(selection));
         let outcome = context.execute(context.execution_in(Some(&self.target)), command).await?;
         Ok(outcome.behind)
     }

@@ -19,7 +19,8 @@ const WAIT_MS: u64 = 3_600_000;
 
 pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Result<(), Failure> {
     let file = block_in_place(|| CursorFile::open(path))?;
-    let (room, caught_up) = tail.open(context).await?;
+    let selection = file.saved().is_none().then(|| tail.selection());
+    let (room, caught_up) = tail.open(context, selection).await?;
     let mut events = if tail.follow { Some(context.client.events().await) } else { None };
     let saved = file.saved().cloned();
     let mut delivery = TailDelivery::new(file);
