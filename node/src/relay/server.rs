@@ -17,7 +17,7 @@ use libp2p::{
 use tokio::{
     sync::watch,
     task::spawn_blocking,
-    time::{sleep, timeout},
+    time::{sleep, sleep_until, timeout},
 };
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -31,10 +31,10 @@ use super::{
 };
 use crate::{
     net::{
-        Teardown,
+        Bandwidth, Teardown,
         relay::{
             LONGEST_WAIT,
-            wire::{FileRequest, Refusal, Request, Response},
+            wire::{FileRequest, Refusal, Request, Response, part_len},
         },
         tcp,
     },
@@ -53,7 +53,7 @@ type Channel = ResponseChannel<Response>;
 /// The result of work on the disk.
 enum DiskResult {
     Mail { channel: Channel, tag: Tag, result: Result<Response, String> },
-    File { channel: Channel, tag: Tag, is_deposit: bool, result: Result<Response, String> },
+    File { channel: Channel, result: Result<Response, String> },
     Expired(Result<(), String>),
     FilesCleaned(Result<(), String>),
     Address(Result<RelayAddress, String>),
@@ -73,6 +73,8 @@ pub(super) struct Server {
     circuits: BTreeMap<(PeerId, PeerId), u64>,
     disk_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
     file_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
+    /// Limits the parts that are sent. The transport limits only what is received.
+    fetch_bandwidth: Bandwidth,
     /// Whether files may have expired, or may hold space that new mail needs.
     files_need_cleaning: bool,
     is_cleaning_files: bool,
@@ -120,6 +122,7 @@ impl Server {
             metrics.circuits = 0;
             metrics.tags = 0;
         });
+        let fetch_bandwidth = Bandwidth::new(shared.config.limits.bandwidth);
         Ok(Self {
             shared,
             swarm,
@@ -130,6 +133,7 @@ impl Server {
             circuits: BTreeMap::new(),
             disk_jobs: FuturesUnordered::new(),
             file_jobs: FuturesUnordered::new(),
+            fetch_bandwidth,
             files_need_cleaning: false,
             is_cleaning_files: false,
             logged: BTreeSet::new(),
@@ -189,13 +193,8 @@ impl Server {
                 self.log_once(format!("the mailbox fails: {error}"));
                 self.respond(channel, Response::Refused(Refusal::Disk));
             }
-            DiskResult::File { channel, tag, is_deposit, result: Ok(response) } => {
-                if is_deposit && matches!(response, Response::Stored { whole: true, .. }) {
-                    self.rendezvous.deposited(tag);
-                }
-                self.respond_for_file(channel, response);
-            }
-            DiskResult::File { channel, result: Err(error), .. } => {
+            DiskResult::File { channel, result: Ok(response) } => self.respond_for_file(channel, response),
+            DiskResult::File { channel, result: Err(error) } => {
                 self.log_once(error);
                 self.respond_for_file(channel, Response::Refused(Refusal::Disk));
             }
@@ -369,9 +368,19 @@ impl Server {
         if self.file_jobs.len() >= MAX_FILE_JOBS {
             return self.respond_for_file(channel, Response::Refused(Refusal::Busy));
         }
-        let is_deposit = matches!(request, FileRequest::Deposit { .. });
+        let fetched_bytes = match request {
+            FileRequest::Fetch { number } => part_len(size, number),
+            FileRequest::Status | FileRequest::Deposit { .. } => None,
+        };
+        let pause_end = fetched_bytes.and_then(|bytes| self.fetch_bandwidth.spend(Instant::now().into(), bytes));
         let work = self.shared.files.clone().with(move |store, now_secs| store.answer(now_secs, tag, size, request));
-        self.file_jobs.push(work.map(move |result| DiskResult::File { channel, tag, is_deposit, result }).boxed());
+        let job = async move {
+            if let Some(pause_end) = pause_end {
+                sleep_until(pause_end).await;
+            }
+            DiskResult::File { channel, result: work.await }
+        };
+        self.file_jobs.push(job.boxed());
     }
 
     fn on_hello(&mut self, peer: PeerId, token: Token, tags: &[Tag], port: Option<u16>) -> Response {

@@ -118,7 +118,7 @@ pub(crate) enum Response {
         parts: u64,
         whole: bool,
     },
-    /// Answers [`FileRequest::Status`] for a file that was whole, and was deleted to make space.
+    /// Answers [`FileRequest::Status`] for a file that was whole, and has expired or was deleted to make space.
     Evicted,
     /// `None` if the relay lacks the part.
     Part(Option<Part>),
@@ -133,7 +133,7 @@ pub(crate) struct News {
     pub(crate) keeps_port: Option<bool>,
     /// All nodes with a tag in common, if they have changed.
     pub(crate) peers: Option<List<Listed, MAX_PEERS>>,
-    /// The tags with new items, or with a file that has become whole.
+    /// The tags with new items.
     pub(crate) mail: List<Tag, MAX_TAGS>,
     /// The relay's clock, in milliseconds since 1970.
     pub(crate) time: Option<u64>,

@@ -31,6 +31,7 @@ fn frames_are_encoded_as_the_protocol_says() {
     check("status", file(FileRequest::Status));
     check("deposit", file(FileRequest::Deposit { number: 0, keep: None, part: part.clone() }));
     check("stored", Response::Stored { parts: 1, whole: true });
+    check("evicted", Response::Evicted);
     check("fetch", file(FileRequest::Fetch { number: 0 }));
     check("part", Response::Part(Some(part)));
     check("refused", Response::Refused(Refusal::FileSize));

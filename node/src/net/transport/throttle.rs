@@ -39,7 +39,7 @@ impl Bandwidth {
     }
 
     /// Returns until when the reader of these bytes must pause.
-    fn spend(&self, now: Instant, bytes: usize) -> Option<Instant> {
+    pub(crate) fn spend(&self, now: Instant, bytes: usize) -> Option<Instant> {
         let Usage { total_bytes, paid_until } = &mut *self.usage.lock().unwrap_or_else(PoisonError::into_inner);
         *total_bytes += bytes as u64;
         *paid_until = now.max(*paid_until) + Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64);

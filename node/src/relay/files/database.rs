@@ -10,7 +10,7 @@ use rusqlite::{Connection, ErrorCode, OptionalExtension, params};
 use thiserror::Error;
 
 use crate::{
-    net::relay::wire::{MAX_PART_EXTRA, Part, part_count},
+    net::relay::wire::{MAX_PART_EXTRA, PART_LEN, Part, part_count},
     util::{durable, private},
 };
 
@@ -18,6 +18,8 @@ use crate::{
 const PART_OVERHEAD: u64 = 640;
 /// How many evicted files are remembered. They take about 12 MB.
 const MAX_EVICTED: i64 = 100_000;
+/// For how long after its expiry a file is remembered. By then, its sender no longer offers it.
+const REMEMBER_SECS: u64 = 30 * 24 * 60 * 60;
 const VERSION: i64 = 1;
 /// SQLite's `user_version` of a database without a schema.
 const NEW_DATABASE: i64 = 0;
@@ -29,7 +31,7 @@ const SETTINGS: &str = "
 PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA fullfsync = ON; PRAGMA secure_delete = FAST;";
 /// - `total` has one row: the number of files, and the number and bytes of their parts. The triggers keep it up to date.
 /// - `file` has the files, oldest first. `expires` is in seconds since 1970, and `parts` is as in [`StoredFile`].
-/// - `evicted` names the whole files that were deleted early, until they expire. So their senders do not deposit them again.
+/// - `evicted` names the whole files that were deleted, early or not. So their senders do not deposit them again.
 const SCHEMA: &str = "
 BEGIN;
 CREATE TABLE total AS SELECT 0 AS files, 0 AS parts, 0 AS bytes;
@@ -69,11 +71,17 @@ pub(super) enum DatabaseError {
 }
 
 impl DatabaseError {
-    /// Whether only deleting the database helps. On a full disk, SQLite cannot even delete a row.
-    pub(super) fn needs_reset(&self) -> bool {
-        let Self::Sqlite(error) = self else { return false };
-        let code = error.sqlite_error_code();
-        matches!(code, Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::DiskFull))
+    pub(super) fn is_damage(&self) -> bool {
+        matches!(self.code(), Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase))
+    }
+
+    pub(super) fn is_disk_full(&self) -> bool {
+        self.code() == Some(ErrorCode::DiskFull)
+    }
+
+    fn code(&self) -> Option<ErrorCode> {
+        let Self::Sqlite(error) = self else { return None };
+        error.sqlite_error_code()
     }
 }
 
@@ -213,36 +221,39 @@ impl Database {
 
     /// Deletes the oldest file other than `spared`. Returns false if there is none.
     pub(super) fn remove_oldest(&self, spared: Option<StoredFile>) -> rusqlite::Result<bool> {
-        let mut select =
-            self.conn.prepare_cached("SELECT id, size, parts FROM file WHERE id IS NOT ? ORDER BY id LIMIT 1")?;
-        let found = select.query_row([spared.map(|file| file.id)], |row| {
-            let size: i64 = row.get(1)?;
-            let parts: i64 = row.get(2)?;
-            Ok(StoredFile { id: row.get(0)?, size: size.cast_unsigned(), parts: parts.cast_unsigned() })
-        });
-        let Some(oldest) = found.optional()? else { return Ok(false) };
-        let transaction = self.conn.unchecked_transaction()?;
-        if oldest.is_whole() {
-            let remember = "INSERT OR REPLACE INTO evicted SELECT NULL, tag, size, expires FROM file WHERE id = ?";
-            transaction.execute(remember, [oldest.id])?;
-            transaction.execute("DELETE FROM evicted WHERE id <= (SELECT max(id) FROM evicted) - ?", [MAX_EVICTED])?;
+        let mut select = self.conn.prepare_cached("SELECT id FROM file WHERE id IS NOT ? ORDER BY id LIMIT 1")?;
+        let oldest: Option<i64> = select.query_row([spared.map(|file| file.id)], |row| row.get(0)).optional()?;
+        match oldest {
+            Some(id) => self.remove_where("id = ?", id),
+            None => Ok(false),
         }
-        transaction.execute("DELETE FROM file WHERE id = ?", [oldest.id])?;
-        transaction.commit()?;
-        Ok(true)
     }
 
-    pub(super) fn was_evicted(&self, name: FileName) -> rusqlite::Result<bool> {
-        let mut statement = self.conn.prepare_cached("SELECT 1 FROM evicted WHERE tag = ? AND size = ?")?;
-        statement.exists(params![name.tag.0, name.size.cast_signed()])
+    /// Deletes files, and remembers the whole ones. Returns whether there were any.
+    fn remove_where(&self, condition: &'static str, value: i64) -> rusqlite::Result<bool> {
+        let whole =
+            format!("SELECT NULL, tag, size, expires FROM file WHERE {condition} AND parts * {PART_LEN} >= size");
+        let transaction = self.conn.unchecked_transaction()?;
+        transaction.execute(&format!("INSERT OR REPLACE INTO evicted {whole}"), [value])?;
+        transaction.execute("DELETE FROM evicted WHERE id <= (SELECT max(id) FROM evicted) - ?", [MAX_EVICTED])?;
+        let removed = transaction.execute(&format!("DELETE FROM file WHERE {condition}"), [value])?;
+        transaction.commit()?;
+        Ok(removed > 0)
+    }
+
+    /// Whether the relay has had all of a file. That includes one which has expired, and is not deleted yet.
+    pub(super) fn was_whole(&self, name: FileName) -> rusqlite::Result<bool> {
+        let query = "SELECT 1 FROM evicted WHERE tag = ?1 AND size = ?2
+            UNION ALL SELECT 1 FROM file WHERE tag = ?1 AND size = ?2 AND parts = ?3";
+        let mut statement = self.conn.prepare_cached(query)?;
+        statement.exists(params![name.tag.0, name.size.cast_signed(), part_count(name.size).cast_signed()])
     }
 
     /// Returns whether any file had expired.
     pub(super) fn remove_expired(&self, now_secs: u64) -> rusqlite::Result<bool> {
-        self.conn.prepare_cached("DELETE FROM evicted WHERE expires <= ?")?.execute([now_secs.cast_signed()])?;
-        let removed =
-            self.conn.prepare_cached("DELETE FROM file WHERE expires <= ?")?.execute([now_secs.cast_signed()])?;
-        Ok(removed > 0)
+        let forgotten_secs = now_secs.saturating_sub(REMEMBER_SECS);
+        self.conn.prepare_cached("DELETE FROM evicted WHERE expires <= ?")?.execute([forgotten_secs.cast_signed()])?;
+        self.remove_where("expires <= ?", now_secs.cast_signed())
     }
 
     /// Gives the space of deleted files back, so that neither the database nor its log has their bytes.

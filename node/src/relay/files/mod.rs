@@ -3,6 +3,7 @@
 //! The invariant: files never stand in the way of messages. They have a [`database`] and a lock of their own, their failures
 //! stop nothing else, and they give up the space that messages need.
 
+mod ballast;
 mod database;
 #[cfg(test)]
 mod tests;
@@ -33,7 +34,9 @@ const RESERVED_DISK_BYTES: u64 = 100_000_000;
 pub(super) fn max_file(limits: &Limits) -> Option<u64> {
     let quota = limits.stored_files.unwrap_or(limits.stored);
     let largest = quota.saturating_sub(overhead(quota)).min(limits.file);
-    (largest > 0).then_some(largest)
+    // Without its message, nobody finds a file.
+    let keeps_messages = limits.stored > 0 && limits.stored_per_tag > 0;
+    (keeps_messages && largest > 0).then_some(largest)
 }
 
 #[derive(Clone)]
@@ -120,7 +123,7 @@ impl FileStore {
     }
 
     fn with_database<T>(&mut self, work: impl FnOnce(&Self, &Database) -> rusqlite::Result<T>) -> Result<T, String> {
-        self.attempt(work).map_err(|error| self.recover(&error))
+        self.attempt(work).map_err(|error| self.recover(error))
     }
 
     /// A failure closes the database.
@@ -136,9 +139,15 @@ impl FileStore {
     }
 
     /// Deletes the database if nothing else helps: it has only copies of what senders hold. Returns the text for the log.
-    fn recover(&self, error: &DatabaseError) -> String {
+    fn recover(&mut self, mut error: DatabaseError) -> String {
+        if error.is_disk_full() {
+            match self.free_disk() {
+                Ok(()) => return "the disk was full, so the oldest files were deleted".to_owned(),
+                Err(next) => error = next,
+            }
+        }
         let trouble = format!("{} cannot be used: {error}", self.path.display());
-        if !error.needs_reset() {
+        if !error.is_damage() && !error.is_disk_full() {
             return format!("{trouble}; files are refused meanwhile");
         }
         if let Err(error) = Database::delete(&self.path) {
@@ -146,6 +155,26 @@ impl FileStore {
         }
         self.report_stored(0, 0);
         format!("{trouble}; it was deleted, so its files must come from their senders")
+    }
+
+    /// Evicts enough for a new ballast, and as much again for messages.
+    fn free_disk(&mut self) -> Result<(), DatabaseError> {
+        ballast::release(&self.path)?;
+        self.attempt(|store, database| {
+            let kept_bytes = database.used_bytes()?.saturating_sub(2 * ballast::BYTES);
+            store.evict_down_to(database, kept_bytes, None)?;
+            database.shrink()?;
+            if database.file_count()? > 0 {
+                store.hold_ballast();
+            }
+            Ok(())
+        })
+    }
+
+    fn hold_ballast(&self) {
+        if let Err(error) = ballast::hold(&self.path) {
+            tracing::info!(%error, "no space is set aside for a full disk; the next file tries again");
+        }
     }
 
     fn report_stored(&self, files: u64, bytes: u64) {
@@ -180,7 +209,7 @@ impl FileStore {
         if let Some(file) = database.find(now_secs, name)? {
             return Ok(stored(file));
         }
-        if database.was_evicted(name)? {
+        if database.was_whole(name)? {
             return Ok(Response::Evicted);
         }
         match self.refusal(name.size, &self.space(database)?) {
@@ -234,6 +263,7 @@ impl FileStore {
         if database.remove_expired(now_secs)? {
             database.shrink()?;
         }
+        self.hold_ballast();
         let wanted_secs = u64::from(keep.unwrap_or(u32::MAX));
         database.add_file(name, now_secs + self.limits.keep.as_secs().min(wanted_secs))
     }

@@ -87,7 +87,7 @@ fn oldest_file_is_evicted_whole_and_refusals_evict_nothing() {
 }
 
 #[test]
-fn eviction_of_a_whole_file_is_remembered_until_it_expires() {
+fn whole_file_is_remembered_while_its_sender_may_offer_it() {
     let directory = TempDir::new().unwrap();
     let mut store = open(&directory, Limits { stored_files: Some(QUOTA), ..Limits::default() });
     ask(&mut store, 1, deposit(1, 0));
@@ -98,7 +98,11 @@ fn eviction_of_a_whole_file_is_remembered_until_it_expires() {
 
     let mut store = open(&directory, Limits::default());
     assert_eq!([1, 2].map(|file| ask(&mut store, file, FileRequest::Status)), [ABSENT, Response::Evicted]);
-    store.clean(NOW + Limits::default().keep.as_secs()).unwrap();
+    let month = Limits::default().keep.as_secs();
+    assert_eq!(store.answer(NOW + month, Tag([3; 32]), SIZE, FileRequest::Status), Ok(Response::Evicted));
+    store.clean(NOW + month).unwrap();
+    assert_eq!([2, 3].map(|file| ask(&mut store, file, FileRequest::Status)), [Response::Evicted, Response::Evicted]);
+    store.clean(NOW + 2 * month).unwrap();
     assert_eq!(ask(&mut store, 2, FileRequest::Status), ABSENT);
 }
 
@@ -114,6 +118,7 @@ fn files_give_up_the_quota_that_messages_need() {
     assert_eq!([1, 2].map(|file| ask(&mut store, file, FileRequest::Status)), [Response::Evicted, WHOLE]);
     assert!(fs::metadata(&store.path).unwrap().len() < QUOTA - SIZE);
     assert_eq!(max_file(&Limits { stored: 0, ..Limits::default() }), None);
+    assert_eq!(max_file(&Limits { stored_per_tag: 0, ..Limits::default() }), None);
 }
 
 #[cfg(unix)]
@@ -126,6 +131,19 @@ fn files_give_up_a_nearly_full_disk() {
     assert_eq!(ask(&mut store, 2, deposit(2, 0)), Response::Refused(Refusal::Disk));
     store.clean(NOW).unwrap();
     assert!(!is_on_disk(&directory, 1));
+}
+
+#[test]
+fn full_disk_costs_only_the_oldest_files() {
+    let directory = TempDir::new().unwrap();
+    let mut store = open(&directory, Limits::default());
+    for file in 1..=90 {
+        deposit_whole(&mut store, file);
+    }
+    let full = rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_FULL);
+    let failed = store.with_database::<()>(|_, _| Err(rusqlite::Error::SqliteFailure(full, None)));
+    assert!(failed.unwrap_err().contains("the oldest files"));
+    assert_eq!([1, 90].map(|file| ask(&mut store, file, FileRequest::Status)), [Response::Evicted, WHOLE]);
 }
 
 #[test]
