@@ -142,11 +142,11 @@ impl Outbox {
         self.running.is_empty() && self.finished.is_empty()
     }
 
-    /// Gives other nodes this long to get the messages and small files that were sent. A relay gets as long as it needs for files.
-    pub fn linger(&self, time: Duration) -> BoxFuture<'static, ()> {
+    /// Gives other nodes this long to get the messages and small files that were sent. `awaited` may take longer.
+    pub fn linger(&self, time: Duration, awaited: deposit::AwaitedDeposits) -> BoxFuture<'static, ()> {
         let files = tokio::time::timeout(time, self.transfers.handed_over(&self.node));
         let messages = session::linger(self.node.clone(), time, session::Keeper::MemberOrRelay);
-        let deposits = deposit::finish_all(self.node.clone()).boxed();
+        let deposits = deposit::finish_all(self.node.clone(), time, awaited).boxed();
         futures::future::join3(messages, files, deposits).map(drop).boxed()
     }
 

@@ -29,6 +29,8 @@ pub struct SessionOptions {
     pub nick: Option<String>,
     /// How long to wait at the end until others have the messages.
     pub linger: Duration,
+    /// Whether the user has set `linger`. It then also limits the wait for files.
+    pub linger_is_given: bool,
     /// Where files are saved, if not in the usual folder.
     pub download_dir: Option<PathBuf>,
     /// Whether a script gets what is written in conversations that are not accepted yet.

@@ -13,7 +13,7 @@ use std::{
 use distchat_crdt::file::wire::{Request, Response};
 use futures::{StreamExt, stream::FuturesUnordered};
 use libp2p::PeerId;
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     FileService,
@@ -21,8 +21,8 @@ use super::{
     lock,
     plan::{FetchPlan, PeerAnswer, QUESTION},
     ranges::{self, ByteRanges},
-    relay::search::whole_deposit,
-    transfer::TransferError,
+    relay::{route::serving_relay, search::whole_deposit},
+    transfer::{RelayFile, TransferError},
     wants::FetchJob,
 };
 use crate::{
@@ -37,6 +37,8 @@ use crate::{
 const TICK: Duration = Duration::from_millis(100);
 /// How long an attempt without supply waits for peers that are fetching, too, and may soon have more.
 const SUPPLY_TIMEOUT: Duration = Duration::from_secs(2);
+/// A relay that takes longer to answer comes after the far peers.
+const RELAY_HEAD_START: Duration = Duration::from_secs(1);
 /// Over how long the rate is averaged.
 const RATE_WINDOW: Duration = Duration::from_secs(2);
 /// After how many bytes the copy is synced to disk. One long sync at the end would hold up the writing of messages.
@@ -98,29 +100,59 @@ impl FetchLimits {
 }
 
 pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
-    if !has_near_peer(&service.shared.network, job) {
-        return match Box::pin(from_relay(service, job)).await? {
-            Some(end) => Ok(end),
-            None => Box::pin(from_peers(service, job)).await,
-        };
+    let uses_relay = job.asks_relay() && serving_relay(&service.shared, &job.slot).is_some();
+    if !uses_relay {
+        return Box::pin(from_peers(service, job, Reach::All)).await;
     }
-    let with_peers = Box::pin(from_peers(service, job)).await?;
-    if matches!(with_peers, AttemptEnd::Whole) {
+    if !Reach::Near.peers(service, job).is_empty() {
+        let end = Box::pin(from_peers(service, job, Reach::Near)).await?;
+        if matches!(end, AttemptEnd::Whole) {
+            return Ok(end);
+        }
+    }
+
+    let answer = timeout(RELAY_HEAD_START, Box::pin(whole_deposit(service, &job.slot, &job.file))).await;
+    let has_answered = answer.is_ok();
+    if let Ok(Some(remote)) = answer
+        && let Some(end) = Box::pin(from_relay(service, job, remote)).await?
+    {
+        return Ok(end);
+    }
+    let with_peers = Box::pin(from_peers(service, job, Reach::All)).await?;
+    if has_answered || matches!(with_peers, AttemptEnd::Whole) {
         return Ok(with_peers);
     }
-    let with_relay = Box::pin(from_relay(service, job)).await?;
+    let Some(remote) = Box::pin(whole_deposit(service, &job.slot, &job.file)).await else { return Ok(with_peers) };
+    let with_relay = Box::pin(from_relay(service, job, remote)).await?;
     Ok(with_relay.unwrap_or(with_peers))
 }
 
-fn has_near_peer(network: &Network, job: &FetchJob) -> bool {
-    let Some(links) = network.links() else { return false };
-    let far: Vec<PeerId> = links.far_peers().iter().map(|far| far.peer_id).collect();
-    job.peers().iter().any(|(peer, _)| !far.contains(peer))
+/// Which of a room's peers are asked.
+#[derive(Clone, Copy, PartialEq)]
+enum Reach {
+    Near,
+    All,
+}
+
+impl Reach {
+    fn peers(self, service: &FileService, job: &FetchJob) -> Vec<(PeerId, bool)> {
+        let mut peers = job.peers();
+        if self == Self::Near
+            && let Some(links) = service.shared.network.links()
+        {
+            let far: Vec<PeerId> = links.far_peers().iter().map(|far| far.peer_id).collect();
+            peers.retain(|(peer, _)| !far.contains(peer));
+        }
+        peers
+    }
 }
 
 /// Returns `None` unless the relay delivers all that is missing.
-async fn from_relay(service: &Arc<FileService>, job: &FetchJob) -> Result<Option<AttemptEnd>, FileError> {
-    let Some(remote) = Box::pin(whole_deposit(service, &job.slot, &job.file)).await else { return Ok(None) };
+async fn from_relay(
+    service: &Arc<FileService>,
+    job: &FetchJob,
+    remote: RelayFile,
+) -> Result<Option<AttemptEnd>, FileError> {
     let id = job.id;
     let rank_ms = job.rank_ms;
     let copy = service.blocking(move |service| allocate(service, id, rank_ms)).await?;
@@ -147,7 +179,7 @@ async fn from_relay(service: &Arc<FileService>, job: &FetchJob) -> Result<Option
     service.blocking(move |_| finish(&copy, role, rank_ms)).await.map(Some)
 }
 
-async fn from_peers(service: &Arc<FileService>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
+async fn from_peers(service: &Arc<FileService>, job: &FetchJob, reach: Reach) -> Result<AttemptEnd, FileError> {
     let id = job.id;
     let rank_ms = job.rank_ms;
     let existing_copy = service.catalog.get(&id);
@@ -169,7 +201,7 @@ async fn from_peers(service: &Arc<FileService>, job: &FetchJob) -> Result<Attemp
         tokio::select! {
             biased;
             _ = ticks.tick() => {
-                plan.set_peers(Instant::now(), job.peers());
+                plan.set_peers(Instant::now(), reach.peers(service, job));
                 let done = plan.done();
                 if plan.has_supply() {
                     meter.record(Instant::now(), done);

@@ -95,7 +95,7 @@ impl Files {
     }
 
     /// Returns up to `limit` files, the newest first. With `before`, only those that are older than this key. Deleted and
-    /// hidden files are left out. The relay gets up to a second to confirm that it has the user's own.
+    /// hidden files are left out.
     ///
     /// # Errors
     /// If the room was left, or the history cannot be read.
@@ -112,8 +112,6 @@ impl Files {
             page_end = page.last().map(|oldest| oldest.stored.file.key);
             listed.extend(self.without_hidden(page).await?);
             if is_last_page || listed.len() == limit {
-                let lines: Vec<Key> = listed.iter().map(|found| found.stored.file.key).collect();
-                self.service.deposits.confirm(self.room.slot().access.lineage.topic, &lines).await;
                 return Ok(self.with_states(listed));
             }
         }
@@ -127,6 +125,21 @@ impl Files {
         let stored = self.undeleted(Selection::Keys(lines.to_vec())).await?;
         let shown = self.without_hidden(stored).await?;
         Ok(self.with_states(shown))
+    }
+
+    /// Brings [`FileStatus::relay`] of these files up to date, since a relay does not announce that it has deleted one. It gets
+    /// two seconds to answer.
+    ///
+    /// # Errors
+    /// As for [`Files::list`].
+    pub async fn confirm_deposits(&self, lines: &[Key]) -> Result<(), FileError> {
+        let mut files = self.among(lines).await?;
+        files.retain(|status| matches!(status.relay, Some(FileDeposit::Waiting | FileDeposit::Deposited)));
+        let uncertain: Vec<Key> = files.iter().map(|status| status.file.key).collect();
+        if !uncertain.is_empty() {
+            self.service.confirm_deposits(self.room.slot().access.lineage.topic, &uncertain).await;
+        }
+        Ok(())
     }
 
     /// Begins to fetch a file. The fetch waits for holders, and goes on after a restart once the room is open.
@@ -149,9 +162,10 @@ impl Files {
             return Ok(());
         }
         let slot = slot.ok_or(FileError::NotHeld)?;
-        let is_at_relay = Box::pin(whole_deposit(&self.service, &slot, &file)).await.is_some();
-        if !is_at_relay && !self.service.has_holder(&slot, &file).await {
-            return Err(FileError::NotHeld);
+        tokio::select! {
+            Some(_) = Box::pin(whole_deposit(&self.service, &slot, &file)) => {}
+            true = self.service.has_holder(&slot, &file) => {}
+            else => return Err(FileError::NotHeld),
         }
         self.begin_fetch(key, CopyRole::WantedOnce, SPARE_RANK).await
     }
@@ -304,16 +318,9 @@ impl FileService {
     /// Sets where a file's content is: here, at the relay, and with others.
     pub(crate) fn fill_in(&self, room: &Slot, status: &mut FileStatus) {
         status.state = self.state(room, &status.file);
-        status.relay = self.check_deposit(room, &status.file);
-        status.is_only_here = match &status.relay {
-            None => false,
-            // Members may have fetched it from the relay, which this node does not hear of.
-            Some(FileDeposit::NotKept { code, .. }) if code == "expired" => false,
-            Some(_) => {
-                let id = self.copy_id(room, status.file.content());
-                self.catalog.get(&id).is_some_and(|copy| copy.has_unserved())
-            }
-        };
+        status.relay = self.deposit_state(room, &status.file);
+        let id = self.copy_id(room, status.file.content());
+        status.is_only_here = status.relay.is_some() && self.catalog.get(&id).is_some_and(|copy| copy.has_unserved());
     }
 
     pub(crate) fn state(&self, room: &Slot, file: &SharedFile) -> FileState {

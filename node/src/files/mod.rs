@@ -35,7 +35,10 @@ use distchat_crdt::{AuthorId, RoomId, RoomName, Timestamp, Topic, clock::Clocks,
 use tokio::sync::{Notify, mpsc};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-pub(crate) use self::{catalog::Catalog, relay::deposits::FetchedRosters};
+pub(crate) use self::{
+    catalog::Catalog,
+    relay::deposits::{FetchedRosters, MailRound},
+};
 use self::{
     copy::{CopyId, FileCopy, ReadFn},
     fetch::FetchLimits,

@@ -29,6 +29,8 @@ const FIRST_PAUSE: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// After this many attempts in a row that found only faulty holders, the fetch fails.
 const MAX_FAULTY_ATTEMPTS: u32 = 4;
+/// How many attempts of an automatic fetch ask the relay. They cover five minutes, in which a deposit may be under way.
+const RELAY_ATTEMPTS: u32 = 12;
 
 /// What an attempt works on.
 #[derive(Clone)]
@@ -40,12 +42,18 @@ pub(super) struct FetchJob {
     pub(super) rank_ms: u64,
     /// Cancelled when the file is no longer wanted, or the room is left.
     pub(super) stop: CancellationToken,
+    /// How many more attempts ask the relay. A new peer or link renews them.
+    relay_attempts: u32,
 }
 
 impl FetchJob {
     pub(super) fn new(slot: &Arc<Slot>, file: SharedFile, rank_ms: u64) -> Self {
         let id = CopyId { topic: slot.id.topic(), content: file.content() };
-        Self { id, slot: slot.clone(), file, rank_ms, stop: slot.stop.child_token() }
+        Self { id, slot: slot.clone(), file, rank_ms, stop: slot.stop.child_token(), relay_attempts: RELAY_ATTEMPTS }
+    }
+
+    pub(super) fn asks_relay(&self) -> bool {
+        self.relay_attempts > 0
     }
 
     /// The peers in the room, and whether each is the file's sender.
@@ -137,6 +145,7 @@ impl Wants {
         if let Some(want) = self.wants.get_mut(&job.id).filter(|want| !want.job.stop.is_cancelled()) {
             if is_requested {
                 want.is_requested = true;
+                want.job.relay_attempts = RELAY_ATTEMPTS;
                 want.job.rank_ms = want.job.rank_ms.max(job.rank_ms);
                 want.due = now;
             }
@@ -195,6 +204,9 @@ impl Wants {
                 *in_lane += 1;
                 want.is_running = true;
                 jobs.push(want.job.clone());
+                if !want.is_requested {
+                    want.job.relay_attempts = want.job.relay_attempts.saturating_sub(1);
+                }
             }
         }
         jobs
@@ -216,6 +228,7 @@ impl Wants {
             if rooms_with_new_peers.contains(&id.topic) {
                 want.due = now;
                 want.pause = FIRST_PAUSE;
+                want.job.relay_attempts = RELAY_ATTEMPTS;
             }
         }
     }

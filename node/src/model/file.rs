@@ -90,9 +90,9 @@ pub enum FileState {
 #[serde(tag = "state", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum FileDeposit {
-    /// The relay has not been reached yet, or other files go first. After a start, this holds until the relay has been asked.
+    /// The relay has not answered. After a start, this also holds for a file that it has.
     Waiting,
-    /// It is on its way to the relay.
+    /// The relay lacks it. It is on its way there, perhaps behind other files.
     Depositing {
         /// How many bytes the relay has.
         done: u64,
@@ -101,10 +101,10 @@ pub enum FileDeposit {
     Deposited,
     /// The relay does not keep it. Others get it only while somebody who has it is online.
     NotKept {
-        /// `too-large`, `old-relay`, `conversation`, `earlier-room`, `refused`, `unreadable` or `expired`.
+        /// `too-large`, `no-files`, `conversation`, `earlier-room`, `refused`, `unreadable`, `evicted` or `expired`.
         /// Later releases may add others.
         code: String,
-        /// Why, as a clause without advice: "the relay keeps only files of up to 25 MB".
+        /// Why, as a clause without advice: "the relay has no space for it".
         message: String,
     },
 }
@@ -122,11 +122,12 @@ pub struct FileStatus {
     /// In a list of files: the room in which it was shared, if that is an earlier room of the listed one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<RoomName>,
-    /// For a file of the user whose content is here: whether the relay has it. `None` where no relay is used.
+    /// For a file of the user whose content is here: whether the relay has it. `None` where no relay is used,
+    /// and after 30 days.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relay: Option<FileDeposit>,
-    /// Beside `relay`: whether no other member's node is known to have the content. It holds from sharing until peers have
-    /// fetched every byte, the file expires at the relay, or this node stops. Its changes are not reported.
+    /// Beside `relay`: whether it was shared since this node started, and peers have not asked for all of it. The user's
+    /// other devices count as peers. Its changes are not reported.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_only_here: bool,
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crossterm::event::Event;
+use distchat_client::files::deposit::{self, AwaitedDeposits};
 use distchat_client::memory::{Memory, MemoryWriter};
 use distchat_client::notify::desktop::{Desktop, Notify};
 use distchat_client::outbox::{Finished, Outbox};
@@ -438,7 +439,9 @@ impl Chat {
             }
         }
         if self.app.is_quitting && self.lingering.is_none() && self.outbox.is_empty() {
-            self.lingering = Some(self.outbox.linger(self.options.session.linger));
+            let awaited =
+                if self.options.session.linger_is_given { AwaitedDeposits::None } else { AwaitedDeposits::All };
+            self.lingering = Some(self.outbox.linger(self.options.session.linger, awaited));
             self.pending.push(parting::explain_wait(self.node.clone()).boxed());
         }
         Ok(Flow::Continue)
@@ -473,7 +476,7 @@ impl Chat {
         let _ = self.draw();
         // If this takes too long, the node must still be stopped.
         let _ = tokio::time::timeout(STOP_TIMEOUT, self.drain_outbox()).await;
-        let left_behind = parting::files_left_behind(&self.node).await;
+        let left_behind = deposit::left_behind(&self.node).await;
         let positions = self.app.unsaved_positions().into_iter().map(|change| self.node.change_state(change));
         // Positions are only a convenience, and the node may hang.
         let saving = tokio::time::timeout(SAVE_TIMEOUT, futures::future::join_all(positions));

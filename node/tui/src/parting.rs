@@ -12,21 +12,12 @@ use tokio::time::timeout;
 
 use super::app::done::EffectResult;
 
-/// How long the node may take to list the files, and the terminal to accept the warnings. Neither may prevent quitting.
+/// How long the terminal may take to accept a warning. It must not prevent quitting.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
-
-/// Returns the files that others cannot get once this program has ended.
-pub(super) async fn files_left_behind(node: &Client) -> Vec<FileStatus> {
-    if node.attached_to().is_some() {
-        return Vec::new();
-    }
-    let found = timeout(TIME_LIMIT, Box::pin(deposit::needing_sender(node))).await.unwrap_or_default();
-    found.into_iter().map(|(_, status)| status).collect()
-}
 
 /// Says why the chat has not ended yet, if it waits for the relay.
 pub(super) async fn explain_wait(node: Client) -> Option<EffectResult> {
-    let files = files_left_behind(&node).await;
+    let files = deposit::left_behind(&node).await;
     let status = files.into_iter().find(deposit::is_under_way)?;
     let text = format!("leaving once the relay has {}; Ctrl-C leaves at once", status.file.name);
     Some(EffectResult::Transfer(vec![Report::Notice(text)]))

@@ -49,7 +49,7 @@ fn chat_says_where_a_file_is_and_finishes_its_deposit_before_quitting() {
     assert_eq!(chat.wait_exit(), Some(0));
     signal(&relay, Signal::CONT);
 
-    let mut chat = Terminal::start(ann.clone().room("p/team").options(["--linger", "0"]), WIDE);
+    let mut chat = Terminal::start(ann.clone().room("p/team"), WIDE);
     chat.wait_text("safe at the relay");
     enter(&chat, &share("dump.bin", TOO_LARGE));
     chat.wait_text("stay online until somebody has downloaded it");

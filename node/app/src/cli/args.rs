@@ -131,6 +131,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "SECS", default_value = "3", value_parser = seconds, allow_negative_numbers = true)]
     pub(crate) linger: Duration,
 
+    /// Whether the user has set `--linger`.
+    #[arg(skip)]
+    pub(crate) linger_is_given: bool,
+
     /// Maximum size of the messages kept per room, such as 500M or 2G; a full room accepts no more
     #[arg(long, value_name = "SIZE", default_value = "1G", value_parser = size)]
     pub(crate) room_limit: u64,
@@ -386,6 +390,7 @@ impl Args {
             rooms_are_given: self.rooms_are_given,
             nick: nick.map(|nick| nick.trim().to_owned()),
             linger: self.linger,
+            linger_is_given: self.linger_is_given,
             requests: self.requests,
             download_dir: self.download_dir.clone(),
             attached: node

@@ -121,11 +121,13 @@ pub(crate) fn load(
 
     let nick_is_for_this_run = matches!(sources.get("nick"), Some(SettingSource::Flag | SettingSource::Environment(_)));
     let rooms_are_given = sources.contains_key("room");
+    let linger_is_given = sources.contains_key("linger");
     let notify_is_given = sources.contains_key("notify");
     let rooms_are_typed = sources.get("room") == Some(&SettingSource::Flag);
     Ok(Settings {
         args: Args {
             nick_is_for_this_run,
+            linger_is_given,
             notify_is_given,
             rooms_are_given,
             rooms_are_typed,

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use distchat_client::exit::Failure;
+use distchat_client::files::deposit::{self, words};
 use distchat_client::outbox::Outbox;
+use distchat_client::report::Report;
 use distchat_client::rpc::Notification;
 use distchat_client::stdio::output::OutputClosed;
 use distchat_node::{Event, Update};
@@ -43,6 +45,10 @@ impl Session {
             && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS_TIMEOUT, self.node.contacts()).await
         {
             self.say_released(&contacts);
+        }
+
+        for status in deposit::left_behind(&self.node).await {
+            self.printer.say(&Report::Notice(words::parting_warning(&status)));
         }
 
         let node = self.node.clone();

@@ -19,7 +19,7 @@ use std::time::Duration;
 use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
 use distchat_client::exit::Failure;
-use distchat_client::files::deposit::DepositNews;
+use distchat_client::files::deposit::{AwaitedDeposits, DepositNews};
 use distchat_client::outbox::{Finished, Outbox};
 use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
@@ -65,6 +65,7 @@ pub(crate) struct Session {
     unsent_exit_code: Option<u8>,
     /// Set once the input is done with. Completes when others have the messages, or `--linger` is over.
     lingering: Option<BoxFuture<'static, ()>>,
+    started_ms: u64,
 
     // From the node to the user.
     events: Events,
@@ -175,6 +176,7 @@ impl Session {
             outbox,
             unsent_exit_code: None,
             lingering: None,
+            started_ms: clock::now_millis(),
             events,
             requests,
             person_state: None,
@@ -366,7 +368,18 @@ impl Session {
         // From now on, a download gives up if no connected peer has its file.
         self.outbox.transfers.leave();
         if self.outbox.is_empty() && self.lingering.is_none() {
-            self.lingering = Some(self.outbox.linger(self.options.linger));
+            self.lingering = Some(self.outbox.linger(self.options.linger, self.awaited_deposits()));
+        }
+    }
+
+    fn awaited_deposits(&self) -> AwaitedDeposits {
+        if self.options.linger_is_given {
+            AwaitedDeposits::None
+        } else if self.is_person() {
+            AwaitedDeposits::All
+        } else {
+            // A script that only sends text must not wait for a month of files.
+            AwaitedDeposits::SharedSince(self.started_ms)
         }
     }
 

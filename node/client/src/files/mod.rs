@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, DirEntry};
 use std::path::Path;
 
-use distchat_node::{FileState, SharedFile};
+use distchat_node::{FileState, Key, SharedFile};
 
 use self::plan::SharePlan;
 use self::report::FileReport;
@@ -70,6 +70,12 @@ pub enum TransferProgress {
 /// Lists the newest `limit` files of a room, the oldest of them first.
 pub async fn list(room: &Room, limit: usize) -> Result<FileReport, Problem> {
     let mut files = room.files(limit).await?;
+    let relayed: Vec<Key> =
+        files.iter().filter(|status| status.relay.is_some()).map(|status| status.file.key).collect();
+    if !relayed.is_empty() {
+        deposit::confirm(room, &relayed).await?;
+        files = room.files(limit).await?;
+    }
     files.reverse();
     let nicks: BTreeMap<_, _> =
         room.members(MEMBERS).await?.into_iter().map(|member| (member.author, member.nick)).collect();

@@ -3,18 +3,19 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
-use distchat_crdt::{Key, Timestamp, Topic, team::TeamId};
+use distchat_crdt::{Key, Timestamp, Topic, relay::Tag, team::TeamId};
 use futures::{StreamExt, stream::FuturesUnordered};
+use libp2p::PeerId;
 use tokio::{
     sync::{Notify, watch},
     time::timeout,
 };
 
 use super::{
-    MAX_AGE, is_too_old,
+    MAX_AGE, age,
     job::{DepositJob, Lanes},
     reason::NotKept,
     route::{Route, address_of, relayed_room},
@@ -26,21 +27,27 @@ use crate::{
     model::{
         error::RoomError,
         file::{FileDeposit, FileError, FileState, SharedFile},
+        private::relay::RelayState,
     },
+    net::relay::wire::Refusal,
     room::{FileChange, HiddenLines, Slot},
     store::Selection,
     util::time::now_ms,
 };
 
-/// A relay tells nobody of an eviction. So it is asked again when a line is read, if its last answer is this old.
-const LINE_TRUST: Duration = Duration::from_secs(60);
-/// The same for a list of files. It is about a round trip, so a new answer would be no fresher.
-const LIST_TRUST: Duration = Duration::from_millis(50);
-/// How long a list of files waits for the relay's answers.
-const LIST_WAIT: Duration = Duration::from_secs(1);
+/// How long a confirmation waits for the relay.
+const CONFIRM_WAIT: Duration = Duration::from_secs(2);
 
 /// For each team whose roster is fetched to the end: the id of the mailbox, and the version of the team's tag at that time.
 pub(crate) type FetchedRosters = BTreeMap<TeamId, (u64, Option<u64>)>;
+
+/// What a round of mail came to.
+#[derive(Default)]
+pub(crate) struct MailRound {
+    pub(crate) rosters: FetchedRosters,
+    /// The rooms and teams whose mail the relay refuses.
+    pub(crate) refusals: BTreeMap<Tag, Refusal>,
+}
 
 #[derive(Default)]
 pub(in crate::files) struct Deposits {
@@ -49,52 +56,31 @@ pub(in crate::files) struct Deposits {
     /// Wakes the task.
     due: Notify,
     /// Changes after each round of mail.
-    rounds: watch::Sender<FetchedRosters>,
+    rounds: watch::Sender<MailRound>,
     /// Changes when a job reports.
     reports: watch::Sender<()>,
 }
 
 impl Deposits {
-    pub(super) fn rounds(&self) -> watch::Receiver<FetchedRosters> {
+    pub(super) fn rounds(&self) -> watch::Receiver<MailRound> {
         self.rounds.subscribe()
     }
 
-    /// Asks the relay whether it still has the user's files among these lines.
-    pub(in crate::files) async fn confirm(&self, room: Topic, lines: &[Key]) {
-        let mut reports = self.reports.subscribe();
-        for line in lines {
-            self.recheck(room, *line, LIST_TRUST);
-        }
-        let answered = async {
-            while self.awaits_answer(room, lines) {
-                let Ok(()) = reports.changed().await else { break };
-            }
-        };
-        // Without an answer, the last one holds.
-        let _ = timeout(LIST_WAIT, answered).await;
+    fn have_reported(&self, room: Topic, lines: &[Key]) -> bool {
+        lock(&self.rooms).get(&room).is_some_and(|deposits| deposits.have_reported(lines))
     }
 
-    fn awaits_answer(&self, room: Topic, lines: &[Key]) -> bool {
-        lock(&self.rooms).get(&room).is_some_and(|deposits| deposits.awaits_answer(lines))
-    }
-
-    fn recheck(&self, room: Topic, line: Key, trust: Duration) {
+    fn recheck(&self, room: Topic, lines: &[Key]) {
         let mut rooms = lock(&self.rooms);
         let Some(deposits) = rooms.get_mut(&room) else { return };
-        let is_due = deposits.recheck(Instant::now(), line, trust);
-        if is_due {
-            self.due.notify_one();
-        }
+        deposits.recheck(lines);
+        self.due.notify_one();
     }
 
     fn state(&self, room: Topic, line: Key) -> FileDeposit {
         let rooms = lock(&self.rooms);
-        let deposits = rooms.get(&room);
-        if is_too_old(line, deposits.map_or(MAX_AGE, RoomDeposits::keep)) {
-            return NotKept::TooOld.into();
-        }
         // A new line is shown before its file is listed here.
-        deposits.and_then(|deposits| deposits.state(line)).unwrap_or(FileDeposit::Waiting)
+        rooms.get(&room).and_then(|deposits| deposits.state(line, age(line))).unwrap_or(FileDeposit::Waiting)
     }
 
     fn set_files(&self, room: Topic, files: Vec<OwnFile>) {
@@ -121,15 +107,17 @@ pub(in crate::files) async fn run(service: Arc<FileService>) {
     let mut plan_changes = service.shared.plan.subscribe();
     service.deposits.reset();
     let mut relayed = BTreeSet::new();
-    let lanes = Lanes::default();
+    let mut lanes_by_relay: BTreeMap<PeerId, Arc<Lanes>> = BTreeMap::new();
     let mut running = FuturesUnordered::new();
     loop {
         let before = std::mem::replace(&mut relayed, relayed_rooms(&service.shared.account()));
         for room in relayed.difference(&before) {
             service.shared.changed_files.mark(*room, FileChange::Shared);
         }
+        lanes_by_relay.retain(|_, lanes| Arc::strong_count(lanes) > 1);
         for job in follow_routes(&service, &relayed) {
-            running.push(job.run(&lanes));
+            let lanes = lanes_by_relay.entry(job.route.relay).or_default().clone();
+            running.push(job.run(lanes));
         }
         let working = async {
             while running.next().await.is_some() {}
@@ -231,14 +219,35 @@ fn own_file(service: &FileService, slot: &Slot, found: &FileInPart) -> OwnFile {
 
 impl FileService {
     /// Tells the deposits that a round of mail has ended, which may have moved lines and rosters.
-    pub(crate) fn note_round(&self, rosters: FetchedRosters) {
-        self.deposits.rounds.send_replace(rosters);
+    pub(crate) fn note_round(&self, round: MailRound) {
+        self.deposits.rounds.send_replace(round);
     }
 
-    /// Returns whether the relay has one of the user's files. If that was last confirmed long ago, the relay is asked again.
-    pub(crate) fn check_deposit(&self, slot: &Slot, file: &SharedFile) -> Option<FileDeposit> {
+    /// Asks the relay again about these files of the user, and waits for its answers.
+    pub(in crate::files) async fn confirm_deposits(&self, room: Topic, lines: &[Key]) {
+        let Some(links) = self.shared.network.links() else { return };
+        let Some(address) = address_of(&self.shared.account(), room).cloned() else { return };
+        let mut link_changes = links.changes();
+        let mut reports = self.deposits.reports.subscribe();
+        self.deposits.recheck(room, lines);
+        let may_answer = || matches!(links.status(&address).state, RelayState::Connecting | RelayState::Connected);
+        let answered = async {
+            while may_answer() && !self.deposits.have_reported(room, lines) {
+                tokio::select! {
+                    Ok(()) = reports.changed() => {}
+                    Ok(()) = link_changes.changed() => {}
+                    else => break,
+                }
+            }
+        };
+        // Without an answer, the last one holds.
+        let _ = timeout(CONFIRM_WAIT, answered).await;
+    }
+
+    /// Returns what the relay has last said about one of the user's recent files.
+    pub(in crate::files) fn deposit_state(&self, slot: &Slot, file: &SharedFile) -> Option<FileDeposit> {
         let is_own = file.author == self.shared.signer.author();
-        if !is_own || self.state(slot, file) != FileState::Held {
+        if !is_own || age(file.key) >= MAX_AGE || self.state(slot, file) != FileState::Held {
             return None;
         }
         let account = self.shared.account();
@@ -249,7 +258,6 @@ impl FileService {
         }
         let room = slot.access.lineage.topic;
         address_of(&account, room)?;
-        self.deposits.recheck(room, file.key, LINE_TRUST);
         Some(self.deposits.state(room, file.key))
     }
 
@@ -260,7 +268,16 @@ impl FileService {
             return;
         }
         let Some(deposits) = rooms.get_mut(&job.room) else { return };
-        let is_news = deposits.report(Instant::now(), job.file.line, state);
+        let may_end_sending = state == FileDeposit::Deposited && deposits.is_depositing();
+        let is_news = deposits.report(job.file.line, age(job.file.line), state);
+        if may_end_sending && !rooms.values().any(RoomDeposits::is_depositing) {
+            // What was sent may have evicted other files, and a relay tells nobody of that.
+            for deposits in rooms.values_mut() {
+                let lines = deposits.lines();
+                deposits.recheck(&lines);
+            }
+            self.deposits.due.notify_one();
+        }
         self.deposits.reports.send_replace(());
         if is_news {
             self.tell_of_lines(job.room, &[job.file.line]);

@@ -2,12 +2,12 @@
 
 use std::{future::pending, sync::Arc, time::Duration};
 
-use distchat_crdt::{Topic, team::TeamId};
+use distchat_crdt::{Topic, relay::Tag, team::TeamId};
 use tokio::{sync::Semaphore, time::sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    age, is_too_old,
+    MAX_AGE, age,
     reason::NotKept,
     route::{Route, Sealing, Terms},
     search::{Found, find},
@@ -42,7 +42,7 @@ const MAX_SEARCHES: usize = 8;
 /// Up to this age, a file's sender may be waiting for it.
 const FRESH: Duration = Duration::from_secs(10 * 60);
 
-/// A new file does not wait behind a month of old ones, as after an upgrade or a change of the relay.
+/// The lanes to one relay. A new file does not wait behind a month of old ones, as after an upgrade.
 #[derive(Default)]
 pub(super) struct Lanes {
     fresh: Lane,
@@ -71,7 +71,7 @@ pub(super) struct DepositJob {
 }
 
 impl DepositJob {
-    pub(super) async fn run(self, lanes: &Lanes) {
+    pub(super) async fn run(self, lanes: Arc<Lanes>) {
         let lane = if age(self.file.line) < FRESH { &lanes.fresh } else { &lanes.backlog };
         tokio::select! {
             // After a removal, no further part may go out under the old seal.
@@ -111,6 +111,7 @@ impl DepositJob {
         if self.size() > 0 {
             match self.search(lane).await? {
                 Found::Whole(_) => {}
+                Found::Evicted if age(self.file.line) >= self.terms.keep => return Ok(NotKept::TooOld.into()),
                 // Sending it again would evict a newer file.
                 Found::Evicted => return Ok(NotKept::Evicted.into()),
                 Found::Unfinished(done) => Box::pin(self.send(lane, done)).await?,
@@ -122,7 +123,7 @@ impl DepositJob {
 
     /// Returns a reason for which the relay need not be asked.
     fn obstacle(&self) -> Option<NotKept> {
-        if is_too_old(self.file.line, self.terms.keep) || self.seconds_left() == Some(0) {
+        if age(self.file.line) >= MAX_AGE || self.seconds_left() == Some(0) {
             return Some(NotKept::TooOld);
         }
         if self.file.earlier.is_some_and(|earlier| !self.has_same_relay(earlier)) {
@@ -130,7 +131,7 @@ impl DepositJob {
         }
         match self.terms.max_file {
             None if self.size() > 0 => Some(NotKept::NoFiles),
-            Some(max) if self.size() > max => Some(NotKept::TooLarge(max)),
+            Some(max) if self.size() > max => Some(NotKept::TooLarge { max, excess: self.size() - max }),
             _ => None,
         }
     }
@@ -148,7 +149,7 @@ impl DepositJob {
 
     /// Sends what follows the first `done` bytes. Without a seal, waits to be cancelled for a route that has one.
     async fn send(&self, lane: &Lane, done: u64) -> Result<(), TransferError> {
-        self.report(FileDeposit::Waiting);
+        self.report(FileDeposit::Depositing { done });
         if let Sealing::NeedsKey(team) = self.route.sealing {
             self.add_key(team).await.map_err(FileError::from)?;
         }
@@ -173,10 +174,11 @@ impl DepositJob {
         let mut rounds = self.service.deposits.rounds();
         loop {
             let version = links.status(&self.route.address).mail.get(&team.tag()).copied();
-            let fetched = rounds.borrow_and_update().get(&team).copied();
+            let fetched = rounds.borrow_and_update().rosters.get(&team).copied();
             if fetched == Some((self.terms.mailbox, version)) {
                 return;
             }
+            self.report_refused_mail();
             // This cannot fail, because the service holds the sender.
             let _ = rounds.changed().await;
         }
@@ -191,7 +193,19 @@ impl DepositJob {
             if has_line && self.is_roster_deposited() {
                 return Ok(());
             }
+            self.report_refused_mail();
             rounds.changed().await.map_err(|_| RoomError::Closed)?;
+        }
+    }
+
+    /// Tells the user if the relay refuses the line or the roster. Later rounds try again, so the job goes on.
+    fn report_refused_mail(&self) {
+        let room_tag = self.service.slot(&self.file.part).map(|part| Tag::of(&part.id));
+        let team_tag = self.route.team.map(|team| team.tag());
+        let rounds = self.service.deposits.rounds();
+        let refusal = room_tag.into_iter().chain(team_tag).find_map(|tag| rounds.borrow().refusals.get(&tag).copied());
+        if let Some(refusal) = refusal {
+            self.report(state_after(TransferError::Refused(refusal)));
         }
     }
 
@@ -241,6 +255,7 @@ impl DepositJob {
 /// What the user is told while a failed deposit waits for its next attempt.
 fn state_after(error: TransferError) -> FileDeposit {
     match error {
+        // Neither is about the file. The link reports a replaced token.
         TransferError::Refused(Refusal::Busy | Refusal::Token) => FileDeposit::Waiting,
         TransferError::Refused(refusal) => NotKept::Refused(refusal).into(),
         TransferError::File(error @ (FileError::Io(_) | FileError::Damaged)) => NotKept::Unreadable(error).into(),

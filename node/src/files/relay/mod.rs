@@ -25,8 +25,3 @@ const MAX_AGE: Duration = Duration::from_millis(30 * DAY_MS);
 fn age(line: Key) -> Duration {
     Duration::from_millis(now_ms().saturating_sub(line.time.millis()))
 }
-
-/// A relay counts `keep` from the deposit, which is later than the line. So this holds before the relay deletes the file.
-fn is_too_old(line: Key, keep: Duration) -> bool {
-    age(line) >= keep.min(MAX_AGE)
-}

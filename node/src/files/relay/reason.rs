@@ -9,8 +9,8 @@ use crate::{
 
 #[derive(Debug, Error)]
 pub(super) enum NotKept {
-    #[error("the relay keeps only files of up to {}", ByteSize(*.0))]
-    TooLarge(u64),
+    #[error("the relay keeps only files of up to {}, and it is {} larger", ByteSize(*max), ByteSize(*excess))]
+    TooLarge { max: u64, excess: u64 },
     #[error("the relay is an older version, or is set to keep no files")]
     NoFiles,
     #[error("a relay keeps no files of direct messages")]
@@ -32,11 +32,12 @@ pub(super) enum NotKept {
 impl From<NotKept> for FileDeposit {
     fn from(reason: NotKept) -> Self {
         let code = match reason {
-            NotKept::TooLarge(_) => "too-large",
-            NotKept::NoFiles => "old-relay",
+            NotKept::TooLarge { .. } => "too-large",
+            NotKept::NoFiles => "no-files",
             NotKept::Conversation => "conversation",
             NotKept::EarlierRoom => "earlier-room",
-            NotKept::TooOld | NotKept::Evicted => "expired",
+            NotKept::TooOld => "expired",
+            NotKept::Evicted => "evicted",
             NotKept::NoSpace | NotKept::Refused(_) => "refused",
             NotKept::Unreadable(_) => "unreadable",
         };

@@ -24,7 +24,7 @@ use crate::{
 const SEALS_AT_ONCE: usize = 4;
 /// Under how many lines a reader looks, if the same content was shared several times.
 const MAX_LINES: usize = 4;
-/// How long a reader waits for the relay's answers about one line. Holders may be waiting for their turn.
+/// How long a reader waits for the relay's answers about one line.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) enum Found {
@@ -82,10 +82,7 @@ pub(in crate::files) async fn whole_deposit(
 ) -> Option<RelayFile> {
     let room = relayed_room(&service.shared, slot)?;
     let route = Route::of(&service.shared, room)?;
-    let terms = route.terms?;
-    if file.size > terms.max_file? {
-        return None;
-    }
+    let terms = route.terms.filter(|terms| terms.max_file.is_some())?;
     // One fetch stands for all lines with this content. The room itself reports a history that cannot be read.
     let mut lines = Box::pin(service.stored_in_parts(slot, Selection::Content(file.content()))).await.ok()?;
     lines.retain(|line| !line.stored.is_deleted && age(line.stored.file.key) < MAX_AGE + terms.keep);

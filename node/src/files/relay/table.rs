@@ -1,16 +1,13 @@
 //! What is known about the deposits of one room, and which of them need a job. It does no I/O.
 
-use std::{
-    collections::BTreeMap,
-    mem::discriminant,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, mem::discriminant, time::Duration};
 
 use distchat_crdt::{Key, Topic, private::Lifetime};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
     MAX_AGE,
+    reason::NotKept,
     route::{Route, Terms},
 };
 use crate::{files::copy::CopyId, model::file::FileDeposit};
@@ -31,8 +28,8 @@ pub(super) struct OwnFile {
 struct Deposit {
     file: OwnFile,
     state: FileDeposit,
-    /// When the present job has last reported.
-    reported_at: Option<Instant>,
+    /// The line's age at the present job's last report.
+    reported_at: Option<Duration>,
     /// Dropping it cancels the job. It stays when the job has ended, so `None` means that a job is due.
     job: Option<DropGuard>,
 }
@@ -62,12 +59,19 @@ impl RoomDeposits {
         self.deposits.keys().copied().collect()
     }
 
-    pub(super) fn state(&self, line: Key) -> Option<FileDeposit> {
-        self.deposits.get(&line).map(|deposit| deposit.state.clone())
+    /// `age` is that of the line. A relay counts `keep` from the deposit, so a file does not expire there any sooner than here.
+    pub(super) fn state(&self, line: Key, age: Duration) -> Option<FileDeposit> {
+        let deposit = self.deposits.get(&line)?;
+        let keep = self.last_terms.map_or(MAX_AGE, |terms| terms.keep);
+        let has_expired_since = deposit.reported_at.is_some_and(|at| at < keep) && age >= keep;
+        if has_expired_since && deposit.state == FileDeposit::Deposited {
+            return Some(NotKept::TooOld.into());
+        }
+        Some(deposit.state.clone())
     }
 
-    pub(super) fn keep(&self) -> Duration {
-        self.last_terms.map_or(MAX_AGE, |terms| terms.keep)
+    pub(super) fn is_depositing(&self) -> bool {
+        self.deposits.values().any(|deposit| matches!(deposit.state, FileDeposit::Depositing { .. }))
     }
 
     /// Adds the new files, and forgets those that are not among `files`.
@@ -104,7 +108,7 @@ impl RoomDeposits {
         changed
     }
 
-    /// Forgets the jobs of a task that has crashed.
+    /// Cancels all jobs, and makes new ones due.
     pub(super) fn reset(&mut self) {
         for deposit in self.deposits.values_mut() {
             deposit.restart();
@@ -123,29 +127,29 @@ impl RoomDeposits {
     }
 
     /// Sets a file's state. Returns whether it is of another kind than before.
-    pub(super) fn report(&mut self, now: Instant, line: Key, state: FileDeposit) -> bool {
+    pub(super) fn report(&mut self, line: Key, age: Duration, state: FileDeposit) -> bool {
         let Some(deposit) = self.deposits.get_mut(&line) else { return false };
+        deposit.reported_at = Some(age);
+        // Without an answer, the last one holds.
+        if state == FileDeposit::Waiting && deposit.state == FileDeposit::Deposited {
+            return false;
+        }
         let is_other_kind = discriminant(&deposit.state) != discriminant(&state);
         deposit.state = state;
-        deposit.reported_at = Some(now);
         is_other_kind
     }
 
-    /// Makes a job due for a deposited file that the relay has not confirmed within `trust`. Returns whether it did.
-    pub(super) fn recheck(&mut self, now: Instant, line: Key, trust: Duration) -> bool {
-        let Some(deposit) = self.deposits.get_mut(&line) else { return false };
-        let is_stale = deposit.reported_at.is_some_and(|at| at + trust <= now);
-        let is_due = is_stale && deposit.state == FileDeposit::Deposited;
-        if is_due {
-            deposit.restart();
+    /// Makes a job due for each deposited file among these, unless the relay is being asked already.
+    pub(super) fn recheck(&mut self, lines: &[Key]) {
+        for line in lines {
+            let Some(deposit) = self.deposits.get_mut(line) else { continue };
+            if deposit.reported_at.is_some() && deposit.state == FileDeposit::Deposited {
+                deposit.restart();
+            }
         }
-        is_due
     }
 
-    /// Whether the relay is connected, and has yet to answer about one of these files.
-    pub(super) fn awaits_answer(&self, lines: &[Key]) -> bool {
-        let is_connected = self.route.as_ref().is_some_and(|route| route.terms.is_some());
-        let mut deposits = lines.iter().filter_map(|line| self.deposits.get(line));
-        is_connected && deposits.any(|deposit| deposit.reported_at.is_none())
+    pub(super) fn have_reported(&self, lines: &[Key]) -> bool {
+        lines.iter().all(|line| self.deposits.get(line).is_some_and(|deposit| deposit.reported_at.is_some()))
     }
 }

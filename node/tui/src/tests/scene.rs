@@ -170,6 +170,7 @@ impl Scene {
             rooms_are_given,
             nick: None,
             linger: Default::default(),
+            linger_is_given: false,
             download_dir: None,
             requests: false,
             attached: None,

@@ -4,7 +4,7 @@ use super::{MB, STAY_ONLINE, Sample, offline_team, relay::FileRelay, server};
 use crate::{
     common::eventually,
     team::GENERAL,
-    via::{assert_has, remote},
+    via::{assert_has, remote, run_plain},
 };
 
 const SIZE: usize = 8 * MB;
@@ -54,7 +54,9 @@ fn sender_refills_a_relay_that_was_down_or_wiped() {
     relay.kill();
     assert_has(&file.share(&ann, GENERAL), STAY_ONLINE);
     relay.restart();
-    file.finish_deposit(&ann);
+    // The chat's input ends before the relay has said what it lacks.
+    run_plain(&ann, &["--room", GENERAL, "--linger", "60"], "", 0);
+    assert_eq!(relay.metric("file_deposits_total"), 1);
 
     for lost in [&["files"][..], &["files", "mailbox"]] {
         relay.kill();

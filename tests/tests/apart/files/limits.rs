@@ -4,7 +4,7 @@ use super::{MB, PLAINTEXT, STAY_ONLINE, Sample, offline_team, relay::FileRelay, 
 use crate::{
     common::{eventually, run},
     team::GENERAL,
-    via::{assert_has, remote},
+    via::{assert_has, remote, run_plain},
 };
 
 const LIMIT: usize = 25 * MB;
@@ -49,10 +49,13 @@ fn full_relay_evicts_the_oldest_files_and_keeps_all_messages() {
     let [ann, bob] = offline_team(&relay.address(), ["ann", "bob"].map(remote));
     run(&ann, &["send", GENERAL, "before the files"]);
     let [first, second, third] = ["first", "second", "third"].map(|name| Sample::new(name, 2 * MB));
-    for file in [&first, &second, &third] {
-        file.deposit(&ann, GENERAL);
-    }
+    let paths = [&first, &second, &third].map(|file| file.write(&ann));
+    let said = run_plain(&ann, &["share", GENERAL, &paths[0], &paths[1], &paths[2]], "", 0);
+    assert_has(&said, "is not at the relay, since the relay has deleted it to make space: stay online");
+    assert_eq!(said.matches("is safe at the relay").count(), 2, "{said}");
     assert_eq!(relay.metric("evicted_files_total"), 1);
+    let newest = Sample::new("newest", 2 * MB);
+    newest.deposit(&ann, GENERAL);
 
     // These need more space than the files have left.
     let texts: Vec<String> = (0..200).map(|number| format!("{number:02000}")).collect();
@@ -61,18 +64,19 @@ fn full_relay_evicts_the_oldest_files_and_keeps_all_messages() {
         chat.say(text);
     }
     chat.say_and_wait("that is all");
-    first.wait_relay(&ann, "code", "expired");
-    second.wait_relay(&ann, "code", "expired");
+    for file in [&first, &second, &third] {
+        file.wait_relay(&ann, "code", "evicted");
+    }
     chat.stop();
     run(&ann, &["send", GENERAL, "after the files"]);
     assert_eq!(relay.metric("refused_deposits_total"), 0);
-    assert_eq!(relay.metric("file_deposits_total"), 3, "an evicted file is not sent again");
+    assert_eq!(relay.metric("file_deposits_total"), 4, "an evicted file is not sent again");
 
     let history = run(&bob, &["history", GENERAL, "--sync", "-n", "1000"]);
     for text in texts.iter().map(String::as_str).chain(["before the files", "after the files"]) {
         assert!(history.iter().any(|line| line["text"] == text), "{text} is missing");
     }
-    third.fetch(&bob, GENERAL);
+    newest.fetch(&bob, GENERAL);
 }
 
 #[test]
@@ -92,4 +96,27 @@ fn message_overtakes_a_file_on_a_slow_link() {
     assert_eq!(relay.metric("file_deposits_total"), 0);
     let history = run(&bob, &["history", GENERAL, "--sync"]);
     assert!(history.iter().any(|line| line["text"] == text));
+
+    // A script does not wait for the files of an earlier run, nor for its own beyond a given --linger.
+    run_plain(&ann, &["--room", GENERAL], "only text\n", 0);
+    let path = Sample::new("clip", LIMIT).write(&ann);
+    let said = run_plain(&ann, &["--room", GENERAL, "--linger", "0"], &format!("/share {path}\n"), 0);
+    assert_has(&said, "clip is not at the relay: others may have to wait");
+    let said = run_plain(&ann, &["share", GENERAL, &path, "--linger", "0"], "", 0);
+    assert_has(&said, "clip goes to the relay while");
+}
+
+#[test]
+#[ignore = "slow"]
+fn sender_is_told_if_the_relay_refuses_the_message_of_a_file() {
+    let server = server();
+    let mut relay = FileRelay::start(&server, &[]);
+    let [ann, _bob] = offline_team(&relay.address(), ["ann", "bob"].map(remote));
+    for letter in ["a", "b", "c"] {
+        run(&ann, &["send", GENERAL, &letter.repeat(4000)]);
+    }
+    relay.kill();
+    let _full = FileRelay::start(&server, &["--max-stored-per-room", "10000"]);
+    let said = Sample::new("note", 1000).share(&ann, GENERAL);
+    assert_has(&said, "note is not at the relay, since the relay refuses it");
 }

@@ -79,6 +79,33 @@ fn removed_member_has_no_key_for_later_deposits() {
     assert_eq!(readable_by(&eve), early_parts);
 }
 
+#[test]
+#[ignore = "slow"]
+fn removal_during_a_deposit_restarts_it_under_a_new_key() {
+    const SIZE: usize = 12 * MB;
+    let server = server();
+    // At this rate, the file needs two minutes.
+    let mut slow = FileRelay::start(&server, &["--max-bandwidth", "100000"]);
+    let [ann, bob, eve] = offline_team(&slow.address(), ["ann", "bob", "eve"].map(remote));
+    let file = Sample::new("film", SIZE);
+    let mut chat = file.begin_deposit(&ann, 1);
+    run(&ann, &["team", "remove", "acme", "eve", "--yes"]);
+    eventually("a second deposit begins", || slow.metric("stored_files") == 2);
+    slow.kill();
+
+    let relay = FileRelay::start(&server, &[]);
+    file.wait_relay(&ann, "state", "deposited");
+    chat.stop();
+    assert_eq!(relay.metric("file_deposits_total"), 1);
+    file.fetch(&bob, GENERAL);
+
+    let secrets = file_secrets(&eve, &line_keys(&bob));
+    let mut parts = relay.sealed_parts();
+    parts.retain(|part| secrets.iter().any(|secret| secret.open(part).is_some()));
+    let readable: usize = parts.iter().map(Vec::len).sum();
+    assert!((1..SIZE).contains(&readable), "{readable}");
+}
+
 fn history(person: &Launch) -> Connection {
     Connection::open(person.profile_dir().join("history.sqlite3")).unwrap()
 }

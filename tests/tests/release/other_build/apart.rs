@@ -27,7 +27,7 @@ fn released_relay_needs_the_sender_online_until_it_is_updated() {
     let file = Sample::new("slides", 2 * MB);
     assert_has(&file.share(&ann, GENERAL), STAY_ONLINE);
     let mut chat = ann.clone().start();
-    file.wait_relay(&ann, "code", "old-relay");
+    file.wait_relay(&ann, "code", "no-files");
     file.fetch(&bob, GENERAL);
 
     relay.kill();

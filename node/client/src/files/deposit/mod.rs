@@ -2,12 +2,12 @@
 
 pub mod words;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use distchat_node::{Change, FileDeposit, FileStatus, Key, RelayState, Update};
-use futures::future::join_all;
-use tokio::time::{Instant, sleep};
+use distchat_node::{Change, FileDeposit, FileStatus, Key, RelayState, RoomName, Update};
+use futures::future::{join, join_all};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::report::FileReport;
 use crate::private::via::mailbox;
@@ -17,12 +17,37 @@ use crate::rpc::{Client, Problem, Room};
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// After how long without progress a deposit is no longer waited for.
 const STALL_TIME: Duration = Duration::from_secs(30);
+/// The same if its relay cannot be reached. One attempt may fail by chance.
+const RECONNECT_TIME: Duration = Duration::from_secs(2);
+/// How long a program that ends gives the node to list the files.
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many files the node is asked about at once.
 const FILES_PER_REQUEST: usize = 100;
-/// How many rooms list their files at once. Each may wait for its relay.
+/// How many rooms list their files at once.
 const ROOMS_PER_ROUND: usize = 32;
 /// How many unfinished deposits [`DepositNews`] remembers.
 const MAX_FOLLOWED: usize = 10_000;
+
+type FilesByRoom = BTreeMap<RoomName, Vec<Key>>;
+
+/// For which deposits a chat that ends waits longer than `--linger`.
+#[derive(Clone, Copy, Debug)]
+pub enum AwaitedDeposits {
+    None,
+    /// The time is in milliseconds since 1970.
+    SharedSince(u64),
+    All,
+}
+
+impl AwaitedDeposits {
+    fn includes(self, file: Key) -> bool {
+        match self {
+            Self::None => false,
+            Self::SharedSince(start_ms) => file.time.millis() >= start_ms,
+            Self::All => true,
+        }
+    }
+}
 
 pub fn is_safe(status: &FileStatus) -> bool {
     status.relay == Some(FileDeposit::Deposited)
@@ -52,25 +77,72 @@ pub async fn statuses(room: &Room, files: &[Key]) -> Result<Vec<FileStatus>, Pro
     Ok(statuses)
 }
 
+/// Asks the relay whether it still has these files.
+pub(super) async fn confirm(room: &Room, files: &[Key]) -> Result<(), Problem> {
+    for keys in files.chunks(FILES_PER_REQUEST) {
+        room.confirm_deposits(keys.to_vec()).await?;
+    }
+    Ok(())
+}
+
 /// Waits while these files get on towards the relay, and tells `progress` how many of their bytes are there. Cancel safe.
-pub async fn wait(room: &Room, files: &[Key], mut progress: impl FnMut(u64)) -> Result<(), Problem> {
+pub async fn wait(room: &Room, files: &[Key], progress: impl FnMut(u64)) -> Result<(), Problem> {
+    let awaited = FilesByRoom::from([(room.name().clone(), files.to_vec())]);
+    let queue = under_way(room.client()).await;
+    Box::pin(wait_in_queue(room.client(), &awaited, &queue, progress)).await
+}
+
+/// Files take turns, so the `awaited` ones have not stalled while any of the `queue` gets on.
+async fn wait_in_queue(
+    node: &Client,
+    awaited: &FilesByRoom,
+    queue: &FilesByRoom,
+    mut progress: impl FnMut(u64),
+) -> Result<(), Problem> {
     let mut most_bytes = 0;
     let mut last_progress = Instant::now();
-    while last_progress.elapsed() < STALL_TIME {
-        let current = statuses(room, files).await?;
-        let is_finished = !current.iter().any(is_under_way);
-        if is_finished || has_relay_failed(room).await {
-            break;
-        }
-        let bytes: u64 = current.iter().map(settled_bytes).sum();
+    loop {
+        let current = Progress::read(node, awaited).await;
+        let bytes = current.bytes + Progress::read(node, queue).await.bytes;
         if bytes > most_bytes {
             most_bytes = bytes;
             last_progress = Instant::now();
         }
-        progress(bytes);
+        if last_progress.elapsed() >= current.patience {
+            break;
+        }
+        progress(current.bytes);
         sleep(POLL_INTERVAL).await;
     }
+    // A later file may have evicted an earlier one.
+    for (name, files) in awaited {
+        confirm(&Room::new(node.clone(), name.clone()), files).await?;
+    }
     Ok(())
+}
+
+#[derive(Default)]
+struct Progress {
+    bytes: u64,
+    /// How long more bytes are worth waiting for. It is zero if no file is under way.
+    patience: Duration,
+}
+
+impl Progress {
+    async fn read(node: &Client, files: &FilesByRoom) -> Self {
+        let mut progress = Self::default();
+        for (name, keys) in files {
+            let room = Room::new(node.clone(), name.clone());
+            // A room that has failed sends nothing, and must not end the wait for the others.
+            let current = statuses(&room, keys).await.unwrap_or_default();
+            progress.bytes += current.iter().map(settled_bytes).sum::<u64>();
+            if current.iter().any(is_under_way) {
+                let patience = if has_relay_failed(&room).await { RECONNECT_TIME } else { STALL_TIME };
+                progress.patience = progress.patience.max(patience);
+            }
+        }
+        progress
+    }
 }
 
 async fn has_relay_failed(room: &Room) -> bool {
@@ -80,6 +152,27 @@ async fn has_relay_failed(room: &Room) -> bool {
 
 /// Returns the files that [need the user](words::needs_sender) to stay online, among the newest of each room.
 pub async fn needing_sender(node: &Client) -> Vec<(Room, FileStatus)> {
+    newest_files(node, words::needs_sender).await
+}
+
+/// Returns the files that others cannot get once this program has ended.
+pub async fn left_behind(node: &Client) -> Vec<FileStatus> {
+    if node.attached_to().is_some() {
+        return Vec::new();
+    }
+    let found = timeout(LIST_TIMEOUT, Box::pin(needing_sender(node))).await.unwrap_or_default();
+    found.into_iter().map(|(_, status)| status).collect()
+}
+
+async fn under_way(node: &Client) -> FilesByRoom {
+    let mut files = FilesByRoom::new();
+    for (room, status) in newest_files(node, is_under_way).await {
+        files.entry(room.name().clone()).or_default().push(status.file.key);
+    }
+    files
+}
+
+async fn newest_files(node: &Client, is_wanted: fn(&FileStatus) -> bool) -> Vec<(Room, FileStatus)> {
     let mut found = Vec::new();
     // A node of an older release has no relays.
     let relays = node.relays().await.unwrap_or_default();
@@ -98,7 +191,7 @@ pub async fn needing_sender(node: &Client) -> Vec<(Room, FileStatus)> {
         let lists = join_all(listing).await;
         for (room, list) in round.iter().zip(lists) {
             // A room that has failed sends nothing, whether the user stays or not.
-            let files = list.unwrap_or_default().into_iter().filter(words::needs_sender);
+            let files = list.unwrap_or_default().into_iter().filter(is_wanted);
             found.extend(files.map(|status| (room.clone(), status)));
         }
     }
@@ -106,21 +199,19 @@ pub async fn needing_sender(node: &Client) -> Vec<(Room, FileStatus)> {
 }
 
 /// Lets the deposits of all rooms finish, if the node ends with this program.
-pub(crate) async fn finish_all(node: Client) {
+pub(crate) async fn finish_all(node: Client, linger: Duration, awaited: AwaitedDeposits) {
     if node.is_attached() {
         return;
     }
-    let mut remaining = needing_sender(&node).await;
-    while let Some((room, _)) = remaining.first().cloned() {
-        // A room's files are awaited together, so that one which waits for its turn does not seem to have stalled.
-        let keys: Vec<Key> = remaining
-            .extract_if(.., |(other, _)| other.name() == room.name())
-            .map(|(_, status)| status.file.key)
-            .collect();
-        if let Err(problem) = wait(&room, &keys, |_| {}).await {
-            tracing::warn!(%problem, "files stay here until the next start");
-        }
+    let queue = under_way(&node).await;
+    let mut beyond_linger = queue.clone();
+    for files in beyond_linger.values_mut() {
+        files.retain(|file| awaited.includes(*file));
     }
+    let lingering = timeout(linger, Box::pin(wait_in_queue(&node, &queue, &queue, |_| {})));
+    let finishing = Box::pin(wait_in_queue(&node, &beyond_linger, &queue, |_| {}));
+    // Whatever ends the waits, the chat then names what is left behind.
+    let _ = join(lingering, finishing).await;
 }
 
 /// For a chat that cannot redraw a line: reports once that a file is under way, and once what has come of it.

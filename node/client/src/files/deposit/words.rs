@@ -26,7 +26,7 @@ pub fn phrase(status: &FileStatus) -> Option<String> {
         FileDeposit::NotKept { message, .. } if status.is_only_here => {
             format!("not at the relay, since {message}: stay online until somebody has downloaded it")
         }
-        FileDeposit::NotKept { .. } => "not at the relay".to_owned(),
+        FileDeposit::NotKept { message, .. } => format!("not at the relay, since {message}"),
         _ => return None,
     };
     Some(phrase)

@@ -97,6 +97,11 @@ operations! {
         Ok(self.files(room)?.among(&lines).await?)
     }
 
+    #[operation("confirm-deposits", Read)]
+    fn confirm_deposits(&self, room: RoomName, lines: Vec<Key>) {
+        Ok(self.files(room)?.confirm_deposits(&lines).await?)
+    }
+
     #[operation("fetch-file", Idempotent)]
     fn fetch_file(&self, room: RoomName, key: Key) {
         Ok(self.files(room)?.fetch(key).await?)

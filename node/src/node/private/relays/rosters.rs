@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    relay::RelayAddress,
+    relay::{RelayAddress, Tag},
     team::{MailboxKey, TeamId},
 };
 use libp2p::PeerId;
@@ -28,7 +28,7 @@ use crate::{
         Network,
         relay::{
             peer_id,
-            wire::{Item, Request, Response},
+            wire::{Item, Refusal, Request, Response},
         },
     },
     node::{account_file::AccountFile, wiring::Wiring},
@@ -116,6 +116,16 @@ impl RosterMail {
 
     pub(in crate::node) fn is_fetched(&self, team: TeamId) -> bool {
         self.progress(team).fetched.is_some()
+    }
+
+    pub(super) fn refusals(&self) -> BTreeMap<Tag, Refusal> {
+        let mut refusals = BTreeMap::new();
+        for (team, progress) in self.progress.borrow().iter() {
+            if let Some(MailError::Refused(refusal)) = progress.failure {
+                refusals.insert(team.tag(), refusal);
+            }
+        }
+        refusals
     }
 
     pub(super) fn fetched(&self) -> FetchedRosters {

@@ -37,7 +37,7 @@ use crate::{
         relays::{self, RelayInput},
         rooms::RoomEntry,
     },
-    files::FileService,
+    files::{FileService, MailRound},
     model::{
         event::RoomState,
         private::{gap::Checkpoint, relay::MAX_RELAYS},
@@ -296,8 +296,14 @@ impl MailRounds {
         // A deposit may have added a mailbox key to a roster, which the next round must deposit.
         let have_teams_changed = account_before.teams != self.account.read().teams;
         let has_more = have_teams_changed || new_progress.values().any(|progress| progress.has_more);
+        let mut refusals = self.rosters.refusals();
+        for ((_, tag), progress) in &new_progress {
+            if let Some(MailError::Refused(refusal)) = progress.failure {
+                refusals.insert(*tag, refusal);
+            }
+        }
         self.progress.send_replace(new_progress);
-        self.files.note_round(self.rosters.fetched());
+        self.files.note_round(MailRound { rosters: self.rosters.fetched(), refusals });
         for warning in warnings {
             self.events.warn("relay-mail", warning);
         }

@@ -103,13 +103,13 @@ impl Get {
             }
             Ok(())
         };
-        let waiting = no_holder_report(room, &file).await;
         let mut getting = Box::pin(batch.save(room, &file, show));
         let saved = loop {
             tokio::select! {
                 saved = &mut getting => break saved,
                 () = no_holder.notified(), if may_report_wait => {
-                    report_file(context, waiting.clone()).await?;
+                    let waiting = no_holder_report(room, &file).await;
+                    report_file(context, waiting).await?;
                     may_report_wait = false;
                 }
             }
@@ -118,6 +118,7 @@ impl Get {
         drop(bars);
         // If the batch puts the file off, saving ends at once, perhaps before the loop has seen the signal.
         if may_report_wait && no_holder.notified().now_or_never().is_some() {
+            let waiting = no_holder_report(room, &file).await;
             report_file(context, waiting).await?;
         }
         // `unread` means that the reader of stdout has gone, which is no error.

@@ -12,6 +12,7 @@ use distchat_client::files::report::FileReport;
 use distchat_client::files::selection::{self, Notes, ShareFilter};
 use distchat_client::files::source::ShareSource;
 use distchat_client::files::{blocking, deposit, join_first, share};
+use distchat_client::policy::WaitPolicy;
 use distchat_client::question::room_name;
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Problem, Room};
@@ -121,7 +122,10 @@ impl Share {
         let begun = Instant::now();
         // Members come first, since one may leave again. The node deposits meanwhile.
         let confirmed = if self.wait > 0 { self.wait(context, room, files).await } else { Ok(()) };
-        let time_left = self.timeout.unwrap_or(Duration::MAX).saturating_sub(begun.elapsed());
+        let mut time_left = self.timeout.unwrap_or(Duration::MAX).saturating_sub(begun.elapsed());
+        if context.args.linger_is_given {
+            time_left = time_left.min(context.args.linger);
+        }
         if let Ok(waited) = timeout(time_left, wait_for_relay(room, &keys)).await {
             waited?;
         }
@@ -130,7 +134,8 @@ impl Share {
         let mut without_holder = Vec::new();
         if ends_node && self.wait == 0 {
             let statuses = deposit::statuses(room, &keys).await?;
-            without_holder = linger(context, room, statuses).await?;
+            let spent = if context.args.linger_is_given { begun.elapsed() } else { Duration::ZERO };
+            without_holder = linger(context, room, statuses, context.args.linger.saturating_sub(spent)).await?;
         }
         for status in deposit::statuses(room, &keys).await? {
             let name = status.file.name.clone();
@@ -141,7 +146,7 @@ impl Share {
             }
             if is_interrupted {
                 context
-                    .notice(format!("{name} goes to the relay when distchat next runs here with the room open"))
+                    .notice(format!("{name} goes to the relay while a chat or `distchat daemon` has the room open"))
                     .await?;
             } else if is_left_behind {
                 context.notice(format!("nobody else has {name} yet: {LEFT_BEHIND_HINT}")).await?;
@@ -275,7 +280,7 @@ impl Share {
 /// Waits for the files that the relay can take, with one progress bar for all.
 async fn wait_for_relay(room: &Room, files: &[Key]) -> Result<(), Problem> {
     let mut statuses = deposit::statuses(room, files).await?;
-    statuses.retain(deposit::is_under_way);
+    statuses.retain(|status| deposit::is_under_way(status) || deposit::is_safe(status));
     if statuses.is_empty() {
         return Ok(());
     }
@@ -286,16 +291,22 @@ async fn wait_for_relay(room: &Room, files: &[Key]) -> Result<(), Problem> {
 }
 
 /// Gives members time to fetch small files before the node ends. Returns the files that no member has.
-async fn linger(context: &Context, room: &Room, statuses: Vec<FileStatus>) -> Result<Vec<Key>, Failure> {
+async fn linger(
+    context: &Context,
+    room: &Room,
+    statuses: Vec<FileStatus>,
+    time: Duration,
+) -> Result<Vec<Key>, Failure> {
     let are_all_safe = statuses.iter().all(deposit::is_safe);
     if are_all_safe {
         // A file is of no use to members who lack their invitation, as those of a new group message do.
         context.client.hand_over().await?;
     }
     let keeper = if are_all_safe { Keeper::MemberOrRelay } else { Keeper::Member };
-    context.policy.waiting.linger_for(&context.client, keeper).await;
+    let waiting = WaitPolicy::ToTheEnd { linger: time };
+    waiting.linger_for(&context.client, keeper).await;
     // Nobody fetches a file whose message has not reached them.
-    let time = if room.delivered().await? { context.args.linger } else { Duration::ZERO };
+    let time = if room.delivered().await? { time } else { Duration::ZERO };
     let until = Instant::now() + time;
     let mut without_holder = Vec::new();
     for FileStatus { file, .. } in statuses {
