@@ -113,7 +113,7 @@ async fn listed_times(room: &Room, listing: &Listing, is_for_people: bool) -> Re
         Listing::Pins => Ok(0..u64::MAX),
         Listing::Files { newest } => {
             let files = room.files(*newest).await?;
-            let keys: Vec<Key> = files.iter().map(|file| file.key).collect();
+            let keys: Vec<Key> = files.iter().map(|file| file.file.key).collect();
             Ok(page_start_ms(&keys, *newest)..u64::MAX)
         }
     }
