@@ -3,7 +3,7 @@
 use std::{fs, time::SystemTime};
 
 use ciborium::Value as Cbor;
-use distchat_tests::{Chat, Internet, Launch, Machine, Nat::Preserving, PATIENCE, Relay, clock::Clock, skip};
+use distchat_tests::{Chat, Internet, Launch, Machine, Nat::Preserving, PATIENCE, Relay, Terminal, clock::Clock, skip};
 use regex::Regex;
 use rusqlite::Connection;
 
@@ -12,7 +12,7 @@ use crate::{
     private::{greet, invitation_to, wait_event},
     state::page,
     team::{GENERAL, create_team},
-    tui::{sit, stop, wait_gone},
+    tui::{stop, wait_gone},
     unlisted::{create_room, wait_line},
     via::{assert_has, first_of_kind, remote, run_plain},
     years::attempt,
@@ -337,7 +337,7 @@ fn page_and_terminal_show_missing_days_until_they_come() {
     let bob = bob.right_clock().room(GENERAL);
     let (_server, mut browser) = page(&home, bob.clone());
     browser.wait_text_in("#alerts", summary);
-    let mut terminal = sit(bob, (200, 30));
+    let mut terminal = Terminal::start(bob, (200, 30));
     terminal.wait_text(summary);
 
     let _anns_chat = ann.start();

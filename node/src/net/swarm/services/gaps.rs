@@ -6,6 +6,7 @@ use distchat_crdt::Topic;
 use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     PeerId,
+    core::upgrade::NegotiationError,
     request_response::{Event, Message, OutboundFailure, OutboundRequestId, ResponseChannel},
 };
 use tokio::sync::oneshot;
@@ -51,7 +52,7 @@ impl NetworkTask {
             Event::Message { message: Message::Response { request_id, response }, .. } => {
                 self.on_gaps_answered(request_id, PeerGaps::Lacked(response));
             }
-            Event::OutboundFailure { request_id, error: OutboundFailure::UnsupportedProtocols, .. } => {
+            Event::OutboundFailure { request_id, error, .. } if is_unsupported(&error) => {
                 self.on_gaps_answered(request_id, PeerGaps::Unknown);
             }
             // Dropping the reply tells the caller of the failure.
@@ -78,5 +79,14 @@ impl NetworkTask {
         if !is_sent {
             debug!("a request for gaps is not answered");
         }
+    }
+}
+
+/// Whether the peer lacks the protocol. A request does not wait for the negotiation, so that shows when the response is read.
+fn is_unsupported(failure: &OutboundFailure) -> bool {
+    match failure {
+        OutboundFailure::UnsupportedProtocols => true,
+        OutboundFailure::Io(error) => error.get_ref().is_some_and(|cause| cause.is::<NegotiationError>()),
+        _ => false,
     }
 }
