@@ -16,6 +16,7 @@ export interface Operations {
   "emoji": { takes: { room?: string | null }; returns: EmojiGroup[] };
   "end-hosting": { takes: {}; returns: null };
   "fetch": { takes: { room: string; key: string }; returns: null };
+  "files-left-behind": { takes: {}; returns: string[] };
   "guests": { takes: {}; returns: GuestList };
   "hook-add": { takes: { room: string; name: string }; returns: Hook };
   "hook-remove": { takes: { name: string; room?: string | null }; returns: string };
@@ -80,7 +81,7 @@ export type DeviceRow = { text: string; id: string | null; clone: [string, strin
 export type Devices = { rows: DeviceRow[]; is_open: boolean; asking: string | null };
 export type EmojiGroup = { title: string; emoji: [string, string, string[]][] };
 export type Excerpt = { key: string; author: string; nick: string; ambiguous: boolean; time: number; text: string; bot?: Bot | null };
-export type File = { name: string; size: number; type: string; caption: string; status: FileState };
+export type File = { name: string; size: number; type: string; caption: string; status: FileState; awaited?: string | null; relay?: RelayNote | null };
 export type FileState = { state: "remote" } | { state: "queued" } | { state: "waiting"; done: number } | { state: "fetching"; done: number; rate: number } | { state: "held" } | { state: "failed"; code: string; message: string };
 export type Form = "dialog" | "toasts" | "banners" | "notices_only";
 export type Found = { hits: Hit[]; indexing: boolean; more: boolean; elsewhere: string | null };
@@ -115,6 +116,7 @@ export type Push = State & { push: "state" } | { push: "lines"; room: string; ki
 export type Question = { title: string; text: string[]; answers: string[]; invitees: string[] };
 export type Quote = { key: string; author: string | null; nick: string | null; text: string | null; bot?: Bot | null };
 export type Reactions = { emoji: string; authors: string[] };
+export type RelayNote = { text: string; needs_sender: boolean };
 export type Reply = { label: string; invitees: string[] } | string;
 export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null; lifetime: string | null; notify: NotifyLevel; closed: boolean };
 export type RoomKind = "public" | "private" | "direct";
