@@ -137,6 +137,10 @@ fn missing_days_are_shown_until_a_member_brings_them() {
     for room in [deal.as_str(), late.as_str(), "acme/brief", "dm/bob", "dm/cyd"] {
         run(&ann, &["send", room, "on day 2"]);
     }
+    // Ann is killed, and must still be able to end the gap later.
+    let mut sender = ann.clone().start();
+    run(&ann, &["send", GENERAL, "before the kill"]);
+    sender.kill9();
     pass_weeks(&calendar, &ann);
 
     // Bob is killed as soon as he is told.
@@ -153,6 +157,7 @@ fn missing_days_are_shown_until_a_member_brings_them() {
     sync(&bob, &solo, 0);
     sync(&bob, "acme/brief", 0);
     assert_has(&run_plain(&bob, &["history", GENERAL], "", 0), MISSING);
+    assert_has(&run_plain(&bob, &["get", GENERAL, "plan.pdf", "--linger", "0"], "", 8), MISSING);
     bobs_chat.ask("/inbox", "inbox");
     bobs_chat.wait_told(MISSING, PATIENCE);
     let searched = attempt(&bob, &["search", "please"]);
@@ -168,7 +173,9 @@ fn missing_days_are_shown_until_a_member_brings_them() {
 
     let _anns_chat = ann.start();
     wait_no_gap(&bob, GENERAL);
-    assert_has(&sync(&bob, GENERAL, 0), MENTION);
+    let complete = sync(&bob, GENERAL, 0);
+    assert_has(&complete, MENTION);
+    assert_has(&complete, "before the kill");
     for (reader, room) in [(&bob, "dm/ann"), (&cyd, "dm/ann"), (&bob, deal.as_str()), (&bob, late.as_str())] {
         wait_line(reader, room, "on day 2");
         wait_no_gap(reader, room);

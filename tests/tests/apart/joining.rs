@@ -139,6 +139,8 @@ fn refusals_come_by_mail_and_a_week_of_silence_is_reported() {
     // Accepting again fetches the answer, too.
     run_plain(&patient(&bob), &["accept"], &shared, 0);
     assert!(is_on_disk(&bob, "swordfish"));
+    let listed = run_plain(&patient(&dan), &["team"], "", 0);
+    assert_eq!(listed.matches("already used").count(), 1, "{listed}");
     assert_has(&run_plain(&patient(&dan), &history, "", REFUSED), "already used");
     assert_has(&run_plain(&eve, &["accept"], &cancelled, REFUSED), "was cancelled");
 

@@ -330,7 +330,8 @@ async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagno
                 continue;
             };
             let is_about_relay = code == "invitation-refused" || code.starts_with("relay-");
-            let is_reported_by_command = is_about_relay && verb.reports_relay();
+            let is_listed = code == "invitation-refused" && verb.lists_teams();
+            let is_reported_by_command = is_listed || (is_about_relay && verb.reports_relay());
             if !is_reported_by_command {
                 diagnostics.say(&format!("* {}", visible(&message)));
             }

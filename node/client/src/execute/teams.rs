@@ -131,7 +131,10 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
     // A chat follows its teams all the time. It waits only before a right is taken away, since it may have just started.
     let is_new_node = waiting.ends_node(&node);
     if *action == TeamAction::List && is_new_node {
+        let before = node.teams().await?;
         Box::pin(sync::catch_up_all(&node, patience)).await?;
+        let after = node.teams().await?;
+        run.notices(team::joining::new_joins(&before, &after)).await;
     }
     if let Some(team) = action.team() {
         let revokes_as_member =
@@ -309,7 +312,7 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
     let departing = team::files::departing(&team, keys);
     // A node that has just started may not have met them yet, and a removal loses their files for good.
     let is_new_node = run.policy().waiting.ends_node(&node);
-    if !is_new_node && !team::files::is_any_online(&team, &departing) {
+    if !is_new_node && !team::files::has_source(&team, &departing) {
         return Ok(());
     }
     let survey = team::files::survey(&node, &team, &departing).await;
@@ -344,7 +347,9 @@ async fn settle_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result
     if !missing.is_empty() {
         let names = team::files::names(&missing);
         let fact = format!("no member of {} who is online seems to have these files", team.name);
-        run.notice(format!("{fact}, so ask their sender for them: {names}")).await;
+        let first_try =
+            if team.relay.is_some() { "download them now, while the relay may still have them, or " } else { "" };
+        run.notice(format!("{fact}, so {first_try}ask their sender for them: {names}")).await;
     }
     Ok(())
 }

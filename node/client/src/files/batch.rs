@@ -36,11 +36,13 @@ const PUT_OFF_CODE: &str = "later";
 const TURN_LENGTH: Duration = Duration::from_millis(250);
 /// How long a former member's file waits for another holder. Meeting the members through a relay takes some seconds.
 const FORMER_MEMBER_WAIT: Duration = Duration::from_secs(10);
-/// How many of the entries that were left out of an archive are named.
+/// How many files, or entries of an archive, a sentence names.
 const MAX_NAMED: usize = 10;
 
 pub struct Batch {
     files: VecDeque<SharedFile>,
+    /// The name of the file whose turn it is.
+    current: Option<String>,
     total: usize,
     /// See [`RequestedFiles::is_several`].
     is_several: bool,
@@ -107,6 +109,7 @@ impl Batch {
         let files = files.into_iter().map(|status| status.file).collect();
         Ok(Self {
             files,
+            current: None,
             total,
             is_several,
             target,
@@ -121,7 +124,16 @@ impl Batch {
     /// Takes the next file from the queue. Prefers one whose sender is not known to be absent.
     pub fn next_file(&mut self) -> Option<SharedFile> {
         let at = self.files.iter().position(|file| !self.absent_senders.contains(&file.author));
-        self.files.remove(at.unwrap_or(0))
+        let next = self.files.remove(at.unwrap_or(0));
+        self.current = next.as_ref().map(|file| file.name.clone());
+        next
+    }
+
+    /// Names the file whose turn it is, and those that wait for theirs.
+    pub fn unfinished_names(&self) -> String {
+        let mut names: BTreeSet<String> = self.files.iter().map(|file| file.name.clone()).collect();
+        names.extend(self.current.clone());
+        join_first(names.into_iter().collect(), MAX_NAMED)
     }
 
     /// Whether an earlier turn of a file has reported [`TransferProgress::NoHolder`].
@@ -256,9 +268,9 @@ impl Batch {
     }
 
     /// Fails with the code of the first failure, if there was one.
-    pub fn finish(self) -> Result<(), Problem> {
+    pub fn finish(&self) -> Result<(), Problem> {
         let message = format!("{} of {} files could not be saved", self.failures.len(), self.total);
-        match self.failures.into_iter().next() {
+        match self.failures.first().cloned() {
             Some(code) => Err(Problem { code, message }),
             None => Ok(()),
         }

@@ -9,6 +9,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::paths;
 use super::pattern::{Pattern, fold};
+use crate::private::via::gaps;
 use crate::rpc::{Problem, Room};
 
 /// How many of a room's newest files are searched.
@@ -58,13 +59,26 @@ pub async fn among<T: Send + 'static>(
 ) -> Result<T, Problem> {
     let files = room.files(MAX_SEARCHED).await?;
     let own_author = room.own_author();
-    let room = room.name().clone();
+    let name = room.name().clone();
     let with_forms = |status: FileStatus| {
         let forms = FORMS.map(|form| form(&status.file.name));
         ListedFile { status, forms }
     };
-    super::blocking(move || find(&Listing { room, own_author, files: files.into_iter().map(with_forms).collect() }))
-        .await
+    let search = move || find(&Listing { room: name, own_author, files: files.into_iter().map(with_forms).collect() });
+    let mut problem = match super::blocking(search).await {
+        Err(problem) if problem.code == "no-such-file" => problem,
+        found => return found,
+    };
+    if let Some(notice) = missing_days(room).await? {
+        problem.message += &format!("; {notice}");
+    }
+    Err(problem)
+}
+
+/// Says of which days a room may lack messages, and so files.
+pub async fn missing_days(room: &Room) -> Result<Option<String>, Problem> {
+    let open = Box::pin(gaps::of(room.client(), room.name())).await?;
+    Ok(gaps::notice(&open))
 }
 
 impl Listing {

@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, DirEntry};
 use std::path::Path;
 
-use distchat_node::{FileState, Key, SharedFile};
+use distchat_node::{FileState, Key, RelayState, SharedFile};
 
 use self::plan::SharePlan;
 use self::report::FileReport;
@@ -91,7 +91,10 @@ pub async fn no_holder_report(room: &Room, file: &SharedFile) -> FileReport {
         Some(member) => member.nick,
         None => "its sender".to_owned(),
     };
-    FileReport::NoHolder { room: room.name().clone(), file: file.clone(), sender }
+    // The node of an older release knows no relays.
+    let relays = room.client().relays().await.unwrap_or_default();
+    let has_relay = relays.iter().any(|relay| relay.room == *room.name() && relay.state == RelayState::Connected);
+    FileReport::NoHolder { room: room.name().clone(), file: file.clone(), sender, has_relay }
 }
 
 /// Returns the entries of a folder, without those that cannot be read. An unreadable folder has none. Blocks.

@@ -27,7 +27,7 @@ pub enum FileReport {
     /// The others who hold a file.
     Holders { room: RoomName, file: SharedFile, holders: Vec<AuthorId> },
     /// A fetch waits, since neither a relay nor anybody who is online has the file.
-    NoHolder { room: RoomName, file: SharedFile, sender: String },
+    NoHolder { room: RoomName, file: SharedFile, sender: String, has_relay: bool },
     /// The user has saved a file, or unpacked it into this folder.
     Saved { room: RoomName, file: SharedFile, path: PathBuf },
     /// One of several files was not saved again, since the folder has it.
@@ -47,8 +47,12 @@ impl FileReport {
             }
             Self::Holders { file, holders, .. } => format!("others who hold {}: {}", file.name, holders.len()),
             Self::Deposit { status, .. } => return (vec![], words::sentence(status)),
-            Self::NoHolder { file, sender, .. } => {
-                format!("nobody who has {} is online; {}", file.name, waiting_for(sender))
+            Self::NoHolder { file, sender, has_relay, .. } => {
+                let mut text = format!("nobody who has {} is online; {}", file.name, waiting_for(sender));
+                if *has_relay {
+                    text += "; the relay may have deleted it, or never had it";
+                }
+                text
             }
             Self::Saved { path, .. } => format!("saved {}", path.display()),
             Self::Present { path, .. } => format!("{} is there already", path.display()),

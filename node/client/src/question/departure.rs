@@ -43,7 +43,7 @@ async fn before_removal(
     let names = files::names(&survey.at_risk);
     question.text += &format!(" The team may lose these files, which nobody else online seems to have: {names}.");
 
-    if !files::is_any_online(&team, &departing) {
+    if !files::has_source(&team, &departing) {
         question.text += " They cannot be downloaded now, because their sender is offline.";
         return Ok(question);
     }

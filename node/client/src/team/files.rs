@@ -75,8 +75,10 @@ pub(crate) fn departing(team: &Team, keys: &[String]) -> Vec<AuthorId> {
     departing
 }
 
-pub(crate) fn is_any_online(team: &Team, departing: &[AuthorId]) -> bool {
-    team.members.iter().any(|member| member.online && departing.contains(&member.person.author))
+/// Whether the departing members' files may be available now, from them or from the relay.
+pub(crate) fn has_source(team: &Team, departing: &[AuthorId]) -> bool {
+    let is_any_online = team.members.iter().any(|member| member.online && departing.contains(&member.person.author));
+    is_any_online || team.relay.is_some()
 }
 
 /// Finds the files at risk. It cannot fail, because no error here may prevent a removal.

@@ -159,6 +159,10 @@ impl Verb {
         }
     }
 
+    pub(super) fn lists_teams(&self) -> bool {
+        matches!(self, Self::Team(team) if team.is_list())
+    }
+
     /// Whether the command itself says what is wrong with the relay that it needs.
     pub(super) fn reports_relay(&self) -> bool {
         use private::PrivateVerb::{Accept, Invite, Private, Via};

@@ -19,6 +19,10 @@ pub(crate) struct Team {
 }
 
 impl Team {
+    pub(super) fn is_list(&self) -> bool {
+        matches!(self.action, None | Some(TeamAction::List))
+    }
+
     pub(super) fn is_about_relay(&self) -> bool {
         matches!(self.action, Some(TeamAction::Create { .. } | TeamAction::Via { .. }))
     }

@@ -103,7 +103,7 @@ pub fn state(room_relay: &RoomRelay) -> String {
     let RoomRelay { room, relay, state, problem, peers, .. } = room_relay;
     let how = match (state, problem) {
         (_, Some(problem)) => return format!("{room} has a problem with its relay: {problem}"),
-        (RelayState::Connected, _) if *peers == 0 => "connected, but no other computer in this room is".to_owned(),
+        (RelayState::Connected, _) if *peers == 0 => "connected; nobody else is online".to_owned(),
         (RelayState::Connected, _) if *peers == 1 => "connected, and so is 1 other computer".to_owned(),
         (RelayState::Connected, _) => format!("connected, and so are {peers} other computers"),
         (RelayState::Connecting, _) => "still connecting".to_owned(),

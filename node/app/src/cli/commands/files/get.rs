@@ -57,23 +57,34 @@ pub(crate) struct Get {
 
 impl Get {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let getting = Box::pin(self.get(context));
-        let why = "the time is up, and the file is not saved; the next `get` goes on from what has arrived";
+        let mut batch = None;
+        let getting = Box::pin(self.get(context, &mut batch));
         let in_time = tokio::time::timeout(self.timeout.unwrap_or(Duration::MAX), getting).await;
-        in_time.unwrap_or_else(|_| Err(Failure::unconfirmed(why.to_owned())))
+        if let Ok(result) = in_time {
+            return result;
+        }
+        let names = batch.as_ref().map_or_else(|| "anything".to_owned(), Batch::unfinished_names);
+        let why = format!("the time is up before {names} could be saved; the next `get` goes on from what has arrived");
+        Err(Failure::unconfirmed(why))
     }
 
-    async fn get(&self, context: &mut Context) -> Result<(), Failure> {
+    /// Keeps its batch in `begun`, which shows what is left if the time runs out.
+    async fn get(&self, context: &mut Context, begun: &mut Option<Batch>) -> Result<(), Failure> {
         let output = self.output.clone();
         let save_to = blocking(move || SaveTarget::at(output)).await?;
         let room = context.client.visit_room(&self.target).await?;
         // A report in JSON would end up in the middle of the file.
         let is_quiet = matches!(save_to, SaveTarget::Stdout) && context.args.json;
         let requested = self.find(context, &room, &save_to).await?;
-        let mut batch = Batch::new(requested, save_to, self.extract)?;
+        if requested.is_several
+            && let Some(notice) = find::missing_days(&room).await?
+        {
+            context.notice(notice).await?;
+        }
+        let batch = begun.insert(Batch::new(requested, save_to, self.extract)?);
         batch.never_gives_up = self.timeout.is_some();
         while let Some(file) = batch.next_file() {
-            self.save(context, &room, &mut batch, file, is_quiet).await?;
+            self.save(context, &room, batch, file, is_quiet).await?;
         }
         Ok(batch.finish()?)
     }
