@@ -10,6 +10,7 @@ use rusqlite::Connection;
 
 use super::{MB, Sample, offline_team, relay::FileRelay, server};
 use crate::{
+    apart::joining::patient,
     common::{ask_until, eventually, run},
     team::GENERAL,
     unlisted::create_room,
@@ -56,7 +57,7 @@ fn removed_member_has_no_key_for_later_deposits() {
     relay.kill();
     delayed.share(&bob, GENERAL);
     relay.restart();
-    run(&ann, &["team", "remove", "acme", "eve", "--yes"]);
+    run(&patient(&ann), &["team", "remove", "acme", "eve", "--yes"]);
     delayed.finish_deposit(&bob);
     late.deposit(&ann, GENERAL);
     delayed.fetch(&ann, GENERAL);

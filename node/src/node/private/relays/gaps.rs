@@ -3,7 +3,11 @@
 //! The invariant: a room's last checkpoint and its gaps are saved together, and only after the messages are on disk. So a kill
 //! can bring a gap back, but loses none, as long as the state can be written.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use distchat_crdt::{
     AuthorId, RoomName, Timestamp, Topic,
@@ -35,6 +39,8 @@ const WRITE_DELAY: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_secs(1);
 /// How long a peer may take to tell its gaps.
 const ANSWER_WAIT: Duration = Duration::from_secs(5);
+/// How often in a row a comparison is repeated for lack of an answer. In a quiet room, no sync would start another.
+const MAX_REPEATS: u32 = 5;
 
 pub(super) struct Gaps {
     /// The account as of the last [`Self::note_new_relays`].
@@ -215,9 +221,15 @@ impl Gaps {
 
     /// Compares a room whenever its gaps have changed, or a sync has had a new result.
     pub(super) async fn follow_syncs(self: Arc<Self>) {
+        let mut repeats_by_room: BTreeMap<Topic, u32> = BTreeMap::new();
         loop {
             for topic in self.shared.gap_work.take().await.into_keys() {
-                self.compare(topic).await;
+                let is_done = self.compare(topic).await;
+                let repeats = repeats_by_room.remove(&topic).unwrap_or(0);
+                if !is_done && repeats < MAX_REPEATS {
+                    repeats_by_room.insert(topic, repeats + 1);
+                    self.shared.gap_work.mark(topic, ());
+                }
             }
             sleep(PAUSE).await;
         }
@@ -234,19 +246,24 @@ impl Gaps {
         }
     }
 
-    /// Narrows a room's gaps to what the peers lack, too, with whom it is in sync.
-    async fn compare(&self, topic: Topic) {
-        let Some(slot) = self.slot(topic) else { return };
+    /// Narrows a room's gaps to what the peers lack, too, with whom it is in sync. Returns false if an answer is missing.
+    async fn compare(&self, topic: Topic) -> bool {
+        let Some(slot) = self.slot(topic) else { return true };
         let has_gaps = self.coverage(topic).is_some_and(|coverage| coverage.has_gaps());
-        if has_gaps && let Err(error) = Box::pin(self.ask_peers(&slot)).await {
-            tracing::debug!(room = %slot.name, %error, "gaps are compared after the next sync");
+        if !has_gaps {
+            return true;
         }
+        Box::pin(self.ask_peers(&slot)).await.unwrap_or_else(|error| {
+            tracing::debug!(room = %slot.name, %error, "gaps are compared later");
+            false
+        })
     }
 
-    async fn ask_peers(&self, slot: &Arc<Slot>) -> Result<(), RoomError> {
+    /// Returns whether each peer has given an answer that could be used.
+    async fn ask_peers(&self, slot: &Arc<Slot>) -> Result<bool, RoomError> {
         let peers = slot.status.borrow().peers.clone();
         if peers.is_empty() {
-            return Ok(());
+            return Ok(true);
         }
         let mut requests = Vec::new();
         for peer in &peers {
@@ -257,6 +274,7 @@ impl Gaps {
         // The room answers this only once the peers' messages are on disk.
         let fingerprint = self.rooms.handle(slot.clone()).fingerprint().await?.fingerprint;
         let members = self.members(slot).await?;
+        let mut used_answers = 0;
         for (peer, answer) in peers.iter().zip(answers) {
             let Ok(Some(answer)) = answer else { continue };
             let is_own = peer.author == self.shared.signer.author();
@@ -269,8 +287,9 @@ impl Gaps {
                 PeerGaps::Lacked(_) | PeerGaps::Unknown => continue,
             };
             self.edit(slot, Duration::ZERO, |coverage| coverage.note_sync(settled, &spans, &members, now_ms()));
+            used_answers += 1;
         }
-        Ok(())
+        Ok(used_answers == peers.len())
     }
 
     /// Tells members what this node may lack.
