@@ -16,7 +16,7 @@ use distchat_crdt::{
 };
 
 use super::{
-    copy::{CopyId, CopyRole, CopyState, FileCopy, Location, SPARE_RANK},
+    copy::{CopyId, CopyRole, CopyState, FileCopy, Location, SPARE_RANK, UNSENT},
     lock,
     medium::Medium,
     ranges::ByteRanges,
@@ -295,5 +295,10 @@ fn load_copy(file: &fs::DirEntry) -> io::Result<Option<Arc<FileCopy>>> {
     };
     let modified = metadata.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
     let state = CopyState { role, held, is_allocated, rank_ms: modified.as_millis() as u64 };
-    Ok(Some(FileCopy::new(id, Location::Disk(path), state)))
+    let is_unsent = role == CopyRole::Own && path.with_extension(UNSENT).exists();
+    let copy = FileCopy::new(id, Location::Disk(path), state);
+    if is_unsent {
+        copy.mark_unserved();
+    }
+    Ok(Some(copy))
 }

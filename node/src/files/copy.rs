@@ -1,7 +1,7 @@
 //! This node's copy of a file in one room, whole or in part.
 //!
 //! On disk it is one blob, `TOPIC/ROOT-SIZE.ROLE`. That file's modification time is the copy's *rank*, which decides the
-//! order of eviction.
+//! order of eviction. An empty file beside it, the *unsent mark*, says that neither a peer nor a relay has ever had the content.
 
 use std::{
     fs::{self, OpenOptions},
@@ -28,6 +28,9 @@ use crate::{
 
 /// [`Blob::read`] or [`Blob::encode`].
 pub(super) type ReadFn = fn(&Blob, &Range<u64>) -> Result<Vec<u8>, Range<u64>>;
+
+/// The extension of the unsent mark.
+pub(super) const UNSENT: &str = "unsent";
 
 /// For [`FileCopy::update`], which never lowers a rank.
 pub(super) const KEEP_RANK: u64 = 0;
@@ -133,7 +136,7 @@ pub(super) struct FileCopy {
     /// Held during file operations, so only on blocking threads.
     location: Mutex<Location>,
     state: Mutex<CopyState>,
-    /// Of a file that was shared since the node started: the bytes that no peer has fetched.
+    /// Of a file that was shared since the node started, or had the unsent mark then: the bytes that no peer has fetched.
     unserved: Mutex<ByteRanges>,
 }
 
@@ -160,6 +163,24 @@ impl FileCopy {
 
     pub(super) fn has_unserved(&self) -> bool {
         !lock(&self.unserved).is_empty()
+    }
+
+    /// Lets the next start know that nobody else has the content. It is only for advice, and so not synced. Blocks.
+    pub(super) fn add_unsent_mark(&self) -> Result<(), FileError> {
+        if let Location::Disk(path) = &*lock(&self.location) {
+            private::open(OpenOptions::new().append(true).create(true), &path.with_extension(UNSENT))?;
+        }
+        Ok(())
+    }
+
+    /// Blocks.
+    pub(super) fn remove_unsent_mark(&self) -> io::Result<()> {
+        let location = lock(&self.location);
+        let Location::Disk(path) = &*location else { return Ok(()) };
+        match fs::remove_file(path.with_extension(UNSENT)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed,
+        }
     }
 
     pub(super) fn state(&self) -> CopyState {
@@ -289,6 +310,7 @@ impl FileCopy {
 
     /// Blocks.
     pub(super) fn remove(&self) -> io::Result<()> {
+        self.remove_unsent_mark()?;
         match std::mem::replace(&mut *lock(&self.location), Location::Removed) {
             Location::Disk(path) => durable::remove(&path),
             Location::Memory(_) | Location::Removed => Ok(()),

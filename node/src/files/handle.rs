@@ -16,7 +16,7 @@ use super::{
     plan::QUESTION,
     ranges,
     reader::{CopyOnDisk, blocks_at},
-    relay::search::whole_deposit,
+    relay::{MAX_AGE, age, search::whole_deposit},
     wants::{FetchCause, FetchJob},
 };
 use crate::{
@@ -320,7 +320,9 @@ impl FileService {
         status.state = self.state(room, &status.file);
         status.relay = self.deposit_state(room, &status.file);
         let id = self.copy_id(room, status.file.content());
-        status.is_only_here = status.relay.is_some() && self.catalog.get(&id).is_some_and(|copy| copy.has_unserved());
+        // A file that nobody wants must not keep its sender online for ever.
+        let needs_advice = status.relay.is_some() && age(status.file.key) < MAX_AGE;
+        status.is_only_here = needs_advice && self.catalog.get(&id).is_some_and(|copy| copy.has_unserved());
     }
 
     pub(crate) fn state(&self, room: &Slot, file: &SharedFile) -> FileState {

@@ -65,7 +65,11 @@ async fn answer(service: &Arc<FileService>, request: Request, memory: &Arc<Semap
     let _read = reads.acquire().await;
     let response = match service.read(copy.clone(), range.clone(), Blob::encode).await {
         Ok(encoded) => {
+            let had_unserved = copy.has_unserved();
             copy.mark_served(range);
+            if had_unserved && !copy.has_unserved() {
+                service.note_sent(id).await;
+            }
             Response::Data(encoded)
         }
         Err(error) => {

@@ -148,6 +148,10 @@ impl Upload {
             _ => service.blocking(add).await?,
         };
 
+        if guest.is_none() {
+            service.note_unsent(room.slot(), id).await;
+        }
+
         let body = manifest.body().unwrap_or_default();
         let posted = match guest {
             Some(guest) => room.post_body_as(*guest, kind::FILE, body, None).await,

@@ -122,12 +122,11 @@ pub struct FileStatus {
     /// In a list of files: the room in which it was shared, if that is an earlier room of the listed one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<RoomName>,
-    /// For a file of the user whose content is here: whether the relay has it. `None` where no relay is used,
-    /// and after 30 days.
+    /// For a file of the user whose content is here: whether the relay has it. `None` where no relay is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relay: Option<FileDeposit>,
-    /// Beside `relay`: whether it was shared since this node started, and peers have not asked for all of it. The user's
-    /// other devices count as peers. Its changes are not reported.
+    /// Beside `relay`: whether peers have not asked for all of it, and no relay had it before this node started. The user's
+    /// other devices count as peers. It is false after 30 days. Its changes are not reported.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_only_here: bool,
 }

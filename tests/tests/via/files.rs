@@ -93,7 +93,7 @@ fn page_gets_a_file_from_the_relay_and_advises_a_sender_while_it_matters() {
     ann.click("Share");
     let advice = "stay online until somebody has downloaded it";
     ann.wait_text_in(&line("disk.bin"), advice);
-    ann.wait_text_in(&line("note.txt"), "Safe at the relay: you can go offline");
+    ann.wait_text_in(&line("note.txt"), "Safe at the relay: others get it while you are offline");
     // The relay has both messages, but promises only the file that it keeps.
     ann.wait_text_in(&line("note.txt"), "→");
     ann.expect_count(&format!("{} .receipt", line("disk.bin")), 0);

@@ -59,8 +59,7 @@ impl FileReport {
             Self::List { room, files, .. } if files.is_empty() => format!("{room} has no files"),
             Self::List { files, nicks, .. } => {
                 let rows = files.iter().map(|status| row(status, nicks.get(&status.file.author), clock));
-                let newest_at_risk = files.iter().rfind(|status| words::needs_sender(status));
-                return (rows.collect(), newest_at_risk.and_then(words::sentence));
+                return (rows.collect(), words::summary(files));
             }
         };
         (vec![], Some(notice))

@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     account::Account,
-    files::{FileInPart, FileService, lock},
+    files::{FileInPart, FileService, copy::CopyId, lock},
     model::{
         error::RoomError,
         file::{FileDeposit, FileError, FileState, SharedFile},
@@ -244,21 +244,48 @@ impl FileService {
         let _ = timeout(CONFIRM_WAIT, answered).await;
     }
 
-    /// Returns what the relay has last said about one of the user's recent files.
-    pub(in crate::files) fn deposit_state(&self, slot: &Slot, file: &SharedFile) -> Option<FileDeposit> {
-        let is_own = file.author == self.shared.signer.author();
-        if !is_own || age(file.key) >= MAX_AGE || self.state(slot, file) != FileState::Held {
-            return None;
+    /// Gives a new copy the unsent mark, if its sender gets advice on it.
+    pub(in crate::files) async fn note_unsent(self: &Arc<Self>, slot: &Slot, id: CopyId) {
+        let Some(copy) = self.catalog.get(&id) else { return };
+        if !copy.has_unserved() || !self.relay_matters(slot) {
+            return;
         }
+        if let Err(error) = self.blocking(move |_| copy.add_unsent_mark()).await {
+            tracing::warn!(%error, "a file cannot be marked as unsent");
+        }
+    }
+
+    /// Removes the unsent mark of a copy that a peer or the relay has.
+    pub(in crate::files) async fn note_sent(self: &Arc<Self>, id: CopyId) {
+        let Some(copy) = self.catalog.get(&id) else { return };
+        if let Err(error) = self.blocking(move |_| copy.remove_unsent_mark().map_err(FileError::from)).await {
+            tracing::debug!(%error, "a file may stay marked as unsent");
+        }
+    }
+
+    /// Whether the user may expect a relay to keep the files of this room.
+    fn relay_matters(&self, slot: &Slot) -> bool {
         let account = self.shared.account();
         if slot.access.partner().is_some() {
-            let uses_relays = !relayed_rooms(&account).is_empty();
-            let matters = uses_relays && file.size > 0 && !slot.access.is_own_room();
-            return matters.then(|| NotKept::Conversation.into());
+            return !slot.access.is_own_room() && !relayed_rooms(&account).is_empty();
         }
-        let room = slot.access.lineage.topic;
-        address_of(&account, room)?;
-        Some(self.deposits.state(room, file.key))
+        address_of(&account, slot.access.lineage.topic).is_some()
+    }
+
+    /// Returns what the relay has last said about one of the user's files.
+    pub(in crate::files) fn deposit_state(&self, slot: &Slot, file: &SharedFile) -> Option<FileDeposit> {
+        let is_own = file.author == self.shared.signer.author();
+        if !is_own || self.state(slot, file) != FileState::Held || !self.relay_matters(slot) {
+            return None;
+        }
+        if slot.access.partner().is_some() {
+            let has_content = file.size > 0;
+            return has_content.then(|| NotKept::Conversation.into());
+        }
+        if age(file.key) >= MAX_AGE {
+            return Some(NotKept::TooOld.into());
+        }
+        Some(self.deposits.state(slot.access.lineage.topic, file.key))
     }
 
     pub(super) fn report_deposit(&self, job: &DepositJob, state: FileDeposit) {

@@ -118,6 +118,7 @@ impl DepositJob {
             }
         }
         Box::pin(self.await_line()).await.map_err(FileError::from)?;
+        self.service.note_sent(self.file.copy).await;
         Ok(FileDeposit::Deposited)
     }
 

@@ -1,6 +1,6 @@
 //! Decides which files go to a room's relay, and come from there. [`super::transfer`] moves them.
 //!
-//! The invariant: nothing about a deposit is stored here. The history says which files are the user's, and the relay says which of
+//! The invariant: no deposit depends on a record of it. The history says which files are the user's, and the relay says which of
 //! them it has, or has evicted. So a kill, a restored backup, a second device and a wiped relay need no handling of their own.
 //!
 //! [`deposits`] lists the user's recent files, and runs a [`job`] for each whenever its room's [`route`] changes. The [`table`] has
@@ -20,8 +20,8 @@ use distchat_crdt::Key;
 use crate::{account::DAY_MS, util::time::now_ms};
 
 /// An older file is not deposited, because its line is not either.
-const MAX_AGE: Duration = Duration::from_millis(30 * DAY_MS);
+pub(super) const MAX_AGE: Duration = Duration::from_millis(30 * DAY_MS);
 
-fn age(line: Key) -> Duration {
+pub(super) fn age(line: Key) -> Duration {
     Duration::from_millis(now_ms().saturating_sub(line.time.millis()))
 }

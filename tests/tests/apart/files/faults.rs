@@ -53,6 +53,7 @@ fn sender_refills_a_relay_that_was_down_or_wiped() {
     let file = Sample::new("slides", 2 * MB);
     relay.kill();
     assert_has(&file.share(&ann, GENERAL), STAY_ONLINE);
+    assert_has(&run_plain(&ann, &["send", GENERAL, "see the slides"], "", 0), "the relay does not have slides yet");
     relay.restart();
     // The chat's input ends before the relay has said what it lacks.
     run_plain(&ann, &["--room", GENERAL, "--linger", "60"], "", 0);
@@ -69,4 +70,5 @@ fn sender_refills_a_relay_that_was_down_or_wiped() {
         assert_eq!(relay.metric("file_deposits_total"), 1, "without {lost:?}");
     }
     file.fetch(&bob, GENERAL);
+    assert_has(&Sample::new("note", 1000).share(&ann, GENERAL), "you can go offline");
 }

@@ -27,11 +27,16 @@ fn files_up_to_the_limit_wait_sealed_at_the_relay() {
 
     let small = Sample::new("zqslides", 2 * MB);
     let largest = Sample::new("film", LIMIT);
-    small.deposit(&ann, GENERAL);
+    let said = small.share(&ann, GENERAL);
+    assert_has(&said, "zqslides is safe at the relay");
+    assert_has(&said, "stay online for ");
+    assert!(!said.contains("you can go offline"), "{said}");
     largest.deposit(&ann, GENERAL);
     assert_eq!(relay.metric("file_deposits_total"), 2);
 
     relay.kill();
+    let listed = run_plain(&ann, &["files", GENERAL], "", 0);
+    assert_has(&listed, "each of film, zqslides is waiting for the relay; dump is not at the relay yet: stay online");
     assert!(relay.has_on_disk("SQLite"));
     assert!(!relay.has_on_disk(PLAINTEXT));
     assert!(!relay.has_on_disk(small.name));

@@ -57,7 +57,9 @@ fn released_member_uses_holders_and_after_updating_the_relay() {
     run(&ann, &["send", GENERAL, "behind the file"]);
     let history = run(&released, &["history", GENERAL, "--sync"]);
     assert!(history.iter().any(|line| line["text"] == "behind the file"));
-    answer.share(&released, GENERAL);
+    let mut old_chat = released.clone().start();
+    assert_has(&answer.share(&updated, GENERAL), "is an older version");
+    old_chat.stop();
 
     second.fetch(&updated, GENERAL);
     answer.finish_deposit(&updated);

@@ -244,6 +244,18 @@ impl Verb {
         if let Some(room) = posted_in {
             context.warn_of_readers(room).await?;
         }
+        let linger = context.args.linger;
+        let time_for_files = match self {
+            Self::Send(_) | Self::Line(_) if self.writes() => Some(linger.min(files::BRIEF_WAIT)),
+            // These may have changed the relay, or the key of the files.
+            Self::Team(_) | Self::Private(_) => Some(linger),
+            _ => None,
+        };
+        if let Some(time) = time_for_files
+            && result.is_ok()
+        {
+            files::finish_deposits(context, time).await?;
+        }
         // Alerts are what a chat shows about a room, such as a waiting stranger. These two commands are about them already.
         let is_about_alerts = matches!(self, Self::Here(_) | Self::Private(private::PrivateVerb::Via { .. }));
         match room {

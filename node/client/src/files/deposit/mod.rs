@@ -15,6 +15,8 @@ use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The same for a command that is about to end.
+const BRIEF_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// After how long without progress a deposit is no longer waited for.
 const STALL_TIME: Duration = Duration::from_secs(30);
 /// The same if its relay cannot be reached. One attempt may fail by chance.
@@ -162,6 +164,38 @@ pub async fn left_behind(node: &Client) -> Vec<FileStatus> {
     }
     let found = timeout(LIST_TIMEOUT, Box::pin(needing_sender(node))).await.unwrap_or_default();
     found.into_iter().map(|(_, status)| status).collect()
+}
+
+/// If the node ends with this command, gives its deposits up to `time`, and returns a warning of the unfinished ones.
+pub async fn finish_or_warn(node: &Client, time: Duration) -> Option<String> {
+    if node.is_attached() {
+        return None;
+    }
+    let mut queue = timeout(LIST_TIMEOUT, Box::pin(under_way(node))).await.unwrap_or_default();
+    if queue.is_empty() {
+        return None;
+    }
+    let relays = node.relays().await.unwrap_or_default();
+    queue.retain(|room, _| {
+        relays.iter().any(|relay| relay.room == *room && matches!(relay.state, RelayState::Connected))
+    });
+    let finishing = async {
+        while !Progress::read(node, &queue).await.patience.is_zero() {
+            sleep(BRIEF_POLL_INTERVAL).await;
+        }
+    };
+    // What takes longer is named.
+    let _ = timeout(time, Box::pin(finishing)).await;
+
+    let mut unfinished = left_behind(node).await;
+    unfinished.retain(is_under_way);
+    if unfinished.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "the relay does not have {} yet: stay online, in a chat or with `distchat daemon`",
+        words::names(&unfinished)
+    ))
 }
 
 async fn under_way(node: &Client) -> FilesByRoom {

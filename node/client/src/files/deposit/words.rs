@@ -2,7 +2,11 @@
 
 use distchat_node::{Delivery, FileDeposit, FileState, FileStatus, Line};
 
+use crate::files::join_first;
 use crate::files::report::percent;
+
+/// How many files are named in a row.
+const MAX_NAMED_FILES: usize = 10;
 
 /// Whether others would have to wait for a file if the user went offline now. It is false where no relay is used.
 pub fn needs_sender(status: &FileStatus) -> bool {
@@ -16,7 +20,9 @@ pub fn needs_sender(status: &FileStatus) -> bool {
 /// Says where a file is, in words that can follow "it is". They give advice only while it matters, and are not escaped.
 pub fn phrase(status: &FileStatus) -> Option<String> {
     let phrase = match status.relay.as_ref()? {
-        FileDeposit::Deposited if status.is_only_here => "safe at the relay: you can go offline".to_owned(),
+        FileDeposit::Deposited if status.is_only_here => {
+            "safe at the relay: others get it while you are offline".to_owned()
+        }
         FileDeposit::Deposited => "safe at the relay".to_owned(),
         FileDeposit::Depositing { done } => {
             format!("on its way to the relay ({} %): stay online", percent(*done, status.file.size))
@@ -26,7 +32,9 @@ pub fn phrase(status: &FileStatus) -> Option<String> {
         FileDeposit::NotKept { message, .. } if status.is_only_here => {
             format!("not at the relay, since {message}: stay online until somebody has downloaded it")
         }
-        FileDeposit::NotKept { message, .. } => format!("not at the relay, since {message}"),
+        FileDeposit::NotKept { message, .. } => format!(
+            "not at the relay, since {message}: others get it only while you, or somebody else who has it, are online"
+        ),
         _ => return None,
     };
     Some(phrase)
@@ -36,6 +44,30 @@ pub fn phrase(status: &FileStatus) -> Option<String> {
 pub fn sentence(status: &FileStatus) -> Option<String> {
     let phrase = phrase(status)?;
     Some(format!("{} is {phrase}", status.file.name))
+}
+
+/// Lists the first few names of these files. It is not escaped.
+pub fn names(files: &[FileStatus]) -> String {
+    let names = files.iter().map(|status| status.file.name.clone()).collect();
+    join_first(names, MAX_NAMED_FILES)
+}
+
+/// Like [`sentence`], for a list that ends with the newest file. Files in the same state are named together, the newest first.
+pub fn summary(files: &[FileStatus]) -> Option<String> {
+    let mut groups: Vec<(String, Vec<FileStatus>)> = Vec::new();
+    for status in files.iter().rev() {
+        let Some(phrase) = phrase(status) else { continue };
+        match groups.iter_mut().find(|(known, _)| *known == phrase) {
+            Some((_, group)) => group.push(status.clone()),
+            None => groups.push((phrase, vec![status.clone()])),
+        }
+    }
+    let mut sentences = Vec::new();
+    for (phrase, group) in groups {
+        let prefix = if group.len() > 1 { "each of " } else { "" };
+        sentences.push(format!("{prefix}{} is {phrase}", names(&group)));
+    }
+    if sentences.is_empty() { None } else { Some(sentences.join("; ")) }
 }
 
 /// Says what becomes of a file that [needs its sender](needs_sender) when the node ends. It is not escaped.

@@ -274,7 +274,7 @@ fn is_left_out(name: &Path) -> bool {
     let ends_in =
         |extensions: &[&str]| extensions.iter().any(|end| name.extension().is_some_and(|extension| extension == *end));
     if let Ok(shared) = name.strip_prefix(FILES) {
-        return shared == Path::new("uploads") || ends_in(&["part", "wanted", "spare"]);
+        return shared == Path::new("uploads") || ends_in(&["part", "wanted", "spare", "unsent"]);
     }
     let name = name.to_string_lossy();
     matches!(&*name, "lock" | "socket" | "notifications" | record::FILE | RETIRING_FILE)

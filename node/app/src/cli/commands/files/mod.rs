@@ -3,10 +3,13 @@
 mod get;
 mod share;
 
+use std::time::Duration;
+
 use clap::Args;
 use distchat_client::command::{Command, Listing};
 use distchat_client::escape::visible_start;
 use distchat_client::exit::Failure;
+use distchat_client::files::deposit;
 use distchat_client::files::report::FileReport;
 use distchat_client::question::room_name;
 use distchat_client::report::Report;
@@ -17,6 +20,9 @@ pub(crate) use self::share::Share;
 use super::Context;
 use super::catch_up::CatchUp;
 use super::progress::ProgressDisplay;
+
+/// How long a command that posts waits for earlier files. It is enough for a relay to say which ones it lacks.
+pub(super) const BRIEF_WAIT: Duration = Duration::from_millis(250);
 
 /// List the files of a room, and which of them are downloaded
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
@@ -36,6 +42,15 @@ pub(crate) struct List {
 impl List {
     pub(super) fn command(&self) -> Command {
         self.catch_up.then_print(Listing::Files { newest: self.newest })
+    }
+}
+
+/// Waits up to `time` for the files that are on their way to a relay, and names those that stay behind.
+pub(super) async fn finish_deposits(context: &mut Context, time: Duration) -> Result<(), Failure> {
+    let warning = Box::pin(deposit::finish_or_warn(&context.client, time)).await;
+    match warning {
+        Some(warning) => context.notice(warning).await,
+        None => Ok(()),
     }
 }
 

@@ -7,12 +7,14 @@ use clap::Args;
 use distchat_client::command::Command;
 use distchat_client::execute::warnings;
 use distchat_client::exit::Failure;
+use distchat_client::files::deposit::words;
 use distchat_client::files::photo::unchecked_warning;
 use distchat_client::files::report::FileReport;
 use distchat_client::files::selection::{self, Notes, ShareFilter};
 use distchat_client::files::source::ShareSource;
 use distchat_client::files::{blocking, deposit, join_first, share};
 use distchat_client::policy::WaitPolicy;
+use distchat_client::private::via::mailbox;
 use distchat_client::question::room_name;
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Problem, Room};
@@ -137,7 +139,14 @@ impl Share {
             let spent = if context.args.linger_is_given { begun.elapsed() } else { Duration::ZERO };
             without_holder = linger(context, room, statuses, context.args.linger.saturating_sub(spent)).await?;
         }
-        for status in deposit::statuses(room, &keys).await? {
+        if confirmed.is_ok() {
+            // Advice would mislead somebody who turns out to be removed.
+            warnings::check_membership(&context.client, room.name()).await?;
+        }
+        let statuses = deposit::statuses(room, &keys).await?;
+        let has_holders = self.wait > 0 && confirmed.is_ok();
+        let verdict = Box::pin(verdict(room, &statuses, has_holders)).await;
+        for status in statuses {
             let name = status.file.name.clone();
             let is_left_behind = without_holder.contains(&status.file.key) && !deposit::is_safe(&status);
             let is_interrupted = ends_node && deposit::is_under_way(&status);
@@ -151,6 +160,9 @@ impl Share {
             } else if is_left_behind {
                 context.notice(format!("nobody else has {name} yet: {LEFT_BEHIND_HINT}")).await?;
             }
+        }
+        if let Some(verdict) = verdict {
+            context.notice(verdict).await?;
         }
         confirmed
     }
@@ -275,6 +287,29 @@ impl Share {
         }
         Ok(())
     }
+}
+
+/// Says whether the user can go offline, in view of the `shared` files and all earlier ones. Without a relay, says nothing.
+async fn verdict(room: &Room, shared: &[FileStatus], has_holders: bool) -> Option<String> {
+    let node = room.client();
+    if shared.iter().all(|status| status.relay.is_none()) {
+        let has_content = shared.iter().any(|status| status.file.size > 0);
+        if has_holders || !has_content || !node.is_attached() || room.name().is_notes() {
+            return None;
+        }
+        if mailbox::of(node, room.name()).await.is_empty() {
+            return None;
+        }
+        let cause = "the distchat that runs here is an older version, and sends no files to the relay";
+        return Some(format!("{cause}: stay online until somebody has downloaded {}", words::names(shared)));
+    }
+    let needing_sender = deposit::needing_sender(node).await;
+    let needed: Vec<FileStatus> = needing_sender.into_iter().map(|(_, status)| status).collect();
+    if !needed.is_empty() {
+        return Some(format!("stay online for {}", words::names(&needed)));
+    }
+    let are_all_safe = shared.iter().all(deposit::is_safe);
+    are_all_safe.then(|| "you can go offline".to_owned())
 }
 
 /// Waits for the files that the relay can take, with one progress bar for all.
