@@ -294,7 +294,7 @@ async fn verdict(room: &Room, shared: &[FileStatus], has_holders: bool) -> Optio
     let node = room.client();
     if shared.iter().all(|status| status.relay.is_none()) {
         let has_content = shared.iter().any(|status| status.file.size > 0);
-        if has_holders || !has_content || !node.is_attached() || room.name().is_notes() {
+        if has_holders || !has_content || node.attached_to().is_none() || room.name().is_notes() {
             return None;
         }
         if mailbox::of(node, room.name()).await.is_empty() {
