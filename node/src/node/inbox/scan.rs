@@ -237,12 +237,12 @@ impl Scan<'_> {
         end: Position,
     ) -> Result<(), RoomError> {
         let chosen = self.choose(&candidates, progress);
-        let lines = self.room.lines_at(chosen.keys().copied().collect()).await?;
+        let (lines, present_roots) = self.read_with_roots(&chosen).await?;
         let mut undecided = Vec::new();
         let mut joined_ms = 0;
         let mut news_start = NewsStart::default();
         if !chosen.is_empty() {
-            undecided = self.undecided(part, &chosen, &lines).await?;
+            undecided = Self::undecided(part, &chosen, &lines, &present_roots);
             joined_ms = self.room.joined_ms().await?;
             news_start = self.room.news_start().await?;
         }
@@ -336,28 +336,44 @@ impl Scan<'_> {
         self.scanner.state.read().state.notify_level(self.room.name()) == NotifyLevel::All
     }
 
+    /// Reads the candidates as lines. Also returns the starts of their threads that were here before that read.
+    async fn read_with_roots(
+        &self,
+        chosen: &BTreeMap<Key, InboxCandidate>,
+    ) -> Result<(Vec<Line>, BTreeSet<Key>), RoomError> {
+        let keys = || chosen.keys().copied().collect();
+        let mut lines = self.room.lines_at(keys()).await?;
+        let roots: BTreeSet<Key> =
+            lines.iter().filter(|line| line.concern.is_none()).filter_map(|line| line.thread).collect();
+        let mut present_roots = BTreeSet::new();
+        if !roots.is_empty() {
+            let root_lines = self.room.lines_at(roots.into_iter().collect()).await?;
+            present_roots.extend(root_lines.iter().map(|root| root.key));
+            // A start that has arrived since the first read may make its replies concern the user.
+            lines = self.room.lines_at(keys()).await?;
+        }
+        Ok((lines, present_roots))
+    }
+
     /// Returns the candidates that may concern the user later. Each waits for one of these:
     ///
     /// - its time, if it is dated in the future
     /// - its author's join, in a team
     /// - the start of its thread
     /// - the cut, in an earlier room
-    async fn undecided(
-        &self,
+    fn undecided(
         part: &RoomPart,
         chosen: &BTreeMap<Key, InboxCandidate>,
         lines: &[Line],
-    ) -> Result<Vec<InboxEntry>, RoomError> {
-        let roots = lines.iter().filter(|line| line.concern.is_none()).filter_map(|line| line.thread);
-        let mut missing_roots: BTreeSet<Key> = roots.filter(|root| *root > part.expired_through(now_ms())).collect();
-        for root in self.room.lines_at(missing_roots.iter().copied().collect()).await? {
-            missing_roots.remove(&root.key);
-        }
+        present_roots: &BTreeSet<Key>,
+    ) -> Vec<InboxEntry> {
+        let expired = part.expired_through(now_ms());
+        let is_missing = |root: Key| root > expired && !present_roots.contains(&root);
         let is_undecided = |key: Key| {
             let index = lines.binary_search_by_key(&key, |line| line.key).ok();
             match index.and_then(|index| lines.get(index)) {
                 Some(line) if line.concern.is_some() => line.future,
-                Some(line) => line.after_removal || line.thread.is_some_and(|root| missing_roots.contains(&root)),
+                Some(line) => line.after_removal || line.thread.is_some_and(is_missing),
                 // The room does not show the line. That of an earlier room may appear once the cut arrives.
                 None => part.earlier.is_some(),
             }
@@ -368,7 +384,7 @@ impl Scan<'_> {
                 entries.push(InboxEntry { key: candidate.key, at_ms: candidate.arrived_ms, mark: Mark::Pending });
             }
         }
-        Ok(entries)
+        entries
     }
 
     /// Returns the entry for a line, and whether it is news to the user. May give the room its first reading position.
