@@ -286,6 +286,7 @@ fn bytes_after_a_request_are_refused_and_cost_nothing() {
     const STREAMS: usize = 60;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let disconnected = AtomicUsize::new(0);
+    let all_disconnected = tokio::sync::Barrier::new(CONNECTIONS);
     let flood = async {
         join_all((0..CONNECTIONS).map(|_| async {
             // On a busy computer, a connection may end for another reason. So its peer comes back, with another identity.
@@ -297,6 +298,9 @@ fn bytes_after_a_request_are_refused_and_cost_nothing() {
                         if first {
                             first = false;
                             disconnected.fetch_add(1, Ordering::Relaxed);
+                            // All share one thread. Those that come back could slow the last one down so much that its
+                            // requests time out, which is no offence.
+                            all_disconnected.wait().await;
                         }
                     }
                     Err(_) => sleep(Duration::from_millis(100)).await,
