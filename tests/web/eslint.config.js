@@ -9,6 +9,16 @@ export default [
     rules: {
       eqeqeq: "error",
       "no-eval": "error",
+      "no-restricted-syntax": [
+        "error",
+        ...[
+          "ImportDefaultSpecifier, ImportNamespaceSpecifier, ImportDeclaration[specifiers.length=0]",
+          "ImportExpression[source.type!='Literal']",
+          "ExportDefaultDeclaration, ExportAllDeclaration, ExportSpecifier",
+          "ExportNamedDeclaration > VariableDeclaration:matches([kind!='const'], [declarations.length>1])",
+          "TemplateElement[value.raw=/\\n/]",
+        ].map((selector) => ({ selector, message: "node/web/src/assets/script.rs cannot join this form." })),
+      ],
       // Users' text must never be parsed as markup.
       "no-restricted-properties": [
         "error",

@@ -14,7 +14,6 @@ import { followLinks } from "./links.js";
 import { makeDrawer } from "./panels/drawers.js";
 import { showOnline } from "./panels/header.js";
 import { applyTheme } from "./theme.js";
-import { cacheLazyModules } from "./update.js";
 
 /** @import { State } from "./types.js" */
 
@@ -54,7 +53,6 @@ async function main() {
       if (isUp) {
         // The page acts as if it had got the pushes that it may have missed.
         chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
-        void cacheLazyModules();
         wasUp = true;
       } else {
         showOnline(null);

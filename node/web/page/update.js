@@ -1,4 +1,4 @@
-// Keeps the modules that the page has not loaded yet within reach: caches them, and reloads when the program has others.
+// Reloads the page when the program has been updated.
 
 import { Remembered, byId, sleep } from "./dom.js";
 
@@ -43,18 +43,4 @@ export async function followVersion(version) {
     await sleep(1000);
   }
   location.reload();
-}
-
-/** A browser never repeats an import that has failed, so one tap without a connection would disable a control for good. */
-export async function cacheLazyModules() {
-  await sleep(2000);
-  const names = byId("lazy").getAttribute("content")?.split(" ") ?? [];
-  try {
-    for (const name of names) {
-      const response = await fetch(new URL(name, import.meta.url));
-      await response.blob();
-    }
-  } catch {
-    // The next connection tries again.
-  }
 }

@@ -2,6 +2,8 @@
 //!
 //! `index.html` names the others under `assets/VERSION/`, where a browser keeps them for good.
 
+mod script;
+
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write;
@@ -163,33 +165,29 @@ pub(super) struct Assets {
 }
 
 /// The first use compresses the assets, and so blocks.
-pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(SOURCES, ""));
-pub(super) static LAB_ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(LAB_SOURCES, "lab/"));
+pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(SOURCES, "index.html", "main.js"));
+pub(super) static LAB_ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(LAB_SOURCES, "lab/index.html", "lab/main.js"));
 
-/// `folder` has the page's `index.html` and `main.js`.
-fn bundle(sources: Sources, folder: &str) -> Assets {
-    let mut hasher = DefaultHasher::new();
-    sources.hash(&mut hasher);
-    let version = format!("{:016x}", hasher.finish());
+/// The modules are served as one script, under the name of the `entry` module. A script that `index` names beside it stays apart.
+fn bundle(sources: Sources, index: &str, entry: &'static str) -> Assets {
+    let index = text_of(sources, index);
     let mut contents = BTreeMap::<_, Vec<u8>>::new();
-    for (name, bytes) in sources {
-        let served_name = if name.ends_with(".css") { "style.css" } else { *name };
-        contents.entry(served_name).or_default().extend(*bytes);
+    let mut modules = Vec::new();
+    for &(name, bytes) in sources {
+        let stays_apart = name != entry && index.contains(&format!("{{assets}}/{name}"));
+        if name.ends_with(".js") && !stays_apart {
+            modules.push((name, text_of(sources, name)));
+        } else {
+            let served_name = if name.ends_with(".css") { "style.css" } else { name };
+            contents.entry(served_name).or_default().extend(bytes);
+        }
     }
+    contents.insert(entry, script::join(&modules, entry).into());
 
-    // Without preloads, each level of imports waits for the one before.
-    let preload = |name: &String| format!(r#"<link rel="modulepreload" href="{{assets}}/{name}">"#);
-    let main = format!("{folder}main.js");
-    let preloaded = imported_by(sources, &main);
-    let preloads: String = preloaded.iter().map(preload).collect();
-    let is_preloaded = |name: &str| preloaded.iter().any(|module| module == name);
-    // A lazy module is imported only when it is needed. The page gets their names, to cache them while it is connected.
-    let is_lazy = |name: &&str| name.ends_with(".js") && *name != main && !is_preloaded(name);
-    let lazy: Vec<&str> = contents.keys().copied().filter(is_lazy).collect();
-    let index = text_of(sources, &format!("{folder}index.html"))
-        .replace("{preloads}", &preloads)
-        .replace("{lazy}", &lazy.join(" "))
-        .replace("{assets}", &format!("assets/{version}"));
+    let mut hasher = DefaultHasher::new();
+    contents.hash(&mut hasher);
+    let version = format!("{:016x}", hasher.finish());
+    let index = index.replace("{assets}", &format!("assets/{version}"));
     contents.insert("index.html", index.into());
     let asset = |plain: Vec<u8>| Asset { gzip: compress(&plain).map(Bytes::from), plain: plain.into() };
     Assets { version, by_name: contents.into_iter().map(|(name, plain)| (name, asset(plain))).collect() }
@@ -200,44 +198,6 @@ fn text_of(sources: Sources, name: &str) -> &'static str {
         Some((_, bytes)) => str::from_utf8(bytes).unwrap_or_default(),
         None => "",
     }
-}
-
-/// Returns the modules that `entry` needs before it runs. What it loads with `import()` is not among them.
-fn imported_by(sources: Sources, entry: &str) -> Vec<String> {
-    let mut modules = vec![entry.to_owned()];
-    let mut done = 0;
-    while let Some(module) = modules.get(done).cloned() {
-        for path in text_of(sources, &module).lines().filter_map(import_path) {
-            let imported = resolve_import(&module, path);
-            if !modules.contains(&imported) {
-                modules.push(imported);
-            }
-        }
-        done += 1;
-    }
-    // The first is `entry` itself.
-    modules.split_off(1)
-}
-
-/// Returns the path in a line such as `import { h } from "./dom.js";`.
-fn import_path(line: &str) -> Option<&str> {
-    let (_, path) = line.strip_suffix("\";")?.split_once(" from \"")?;
-    Some(path)
-}
-
-fn resolve_import(importer: &str, relative_path: &str) -> String {
-    let mut segments: Vec<&str> = importer.split('/').collect();
-    segments.pop();
-    for segment in relative_path.split('/') {
-        match segment {
-            "." => {}
-            ".." => {
-                segments.pop();
-            }
-            name => segments.push(name),
-        }
-    }
-    segments.join("/")
 }
 
 /// Returns `None` if compression saves nothing.

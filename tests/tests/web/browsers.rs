@@ -79,7 +79,7 @@ fn control_that_is_first_used_without_a_connection_works() {
     let mut server = Server::on_loopback(machine.chat("ann"));
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
 
-    ann.run("browsers.waitForLazyModules");
+    ann.wait_visible("#rename");
     server.process.kill9();
     ann.wait_visible("#offline");
     ann.click_on("#rename");
@@ -94,7 +94,7 @@ fn assets_are_compressed_and_cached_under_their_version() {
     assert!(index.contains("cache-control: no-store"), "{index}");
     assert!(!index.contains("{assets}"), "{index}");
     let named: Vec<&str> = index.split('"').filter(|part| part.starts_with("assets/")).collect();
-    assert!(named.iter().any(|path| path.ends_with("/transcript/line.js")), "imports are preloaded: {index}");
+    assert!(named.iter().any(|path| path.ends_with("/main.js")), "{index}");
     for path in named.iter().filter(|path| path.ends_with(".js") || path.ends_with(".css")) {
         let get = |codings: &str| request(address, &format!("GET /{path}"), &[&format!("Accept-Encoding: {codings}")]);
         let (status, compressed) = get("br, gzip;q=0.8");

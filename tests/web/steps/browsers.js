@@ -28,11 +28,3 @@ export async function waitForSidebarColour(colour) {
     colour,
   );
 }
-
-export async function waitForLazyModules() {
-  await page.waitForFunction(() => {
-    const names = document.getElementById("lazy").content.split(" ");
-    const loaded = performance.getEntriesByType("resource");
-    return names.every((name) => loaded.some((resource) => resource.name.endsWith(name)));
-  });
-}

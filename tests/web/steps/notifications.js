@@ -24,7 +24,8 @@ export async function skipMinute() {
 export async function burstWithNewestRead() {
   await page.evaluate(async () => {
     const main = document.querySelector("script[type=module]").src;
-    const { notify } = await import(new URL("attention/notify.js", main).href);
+    const { requireModule } = await import(main);
+    const { notify } = requireModule("attention/notify.js");
     for (const key of ["1", "2", "3", "4", "5"]) {
       const isUnread = async () => key === "4";
       notify({ author: "cem", key, group: "cem", title: "cem", body: key, isUnread });

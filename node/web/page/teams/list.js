@@ -6,7 +6,7 @@ import { awaitsTitle, isGroup, privateRooms, roomTitles, wholeTeamRooms } from "
 /** @import { Room, Team } from "../types.js" */
 
 /** @type {Team[]} */
-export let teams = [];
+export const teams = [];
 const changes = new EventTarget();
 let asked = 0;
 let answered = 0;
@@ -17,7 +17,7 @@ export async function loadTeams() {
   const listed = await call("team-list");
   // Answers can overtake each other.
   if (number < answered) return;
-  teams = listed;
+  teams.splice(0, teams.length, ...listed);
   roomTitles.clear();
   for (const [room, title] of teams.flatMap((team) => team.titles)) roomTitles.set(room, title);
   privateRooms.clear();

@@ -45,7 +45,8 @@ fn every_file_of_the_page_is_served() {
     for path in glob::glob(&format!("{}/**/*.*", glob::Pattern::escape(page.to_str().unwrap()))).unwrap() {
         let path = path.unwrap();
         let is_listed = assets::SOURCES.iter().chain(assets::LAB_SOURCES).any(|(name, _)| page.join(name) == path);
-        assert!(is_listed || path.ends_with("types.d.ts"), "assets.rs lacks {}", path.display());
+        let needs_no_listing = path.ends_with("types.d.ts") || path.ends_with("loader.js");
+        assert!(is_listed || needs_no_listing, "assets.rs lacks {}", path.display());
     }
 }
 
