@@ -55,7 +55,7 @@
 //! * **List rooms and see their state:** [`RoomInfo`], [`RoomState`], [`RoomTopic`], [`SeenRoom`], [`StoredRoom`],
 //!   [`RoomError`]
 //! * **Post:** [`Posted`], [`PostToken`], [`MAX_BODY`], [`MAX_BATCH`]
-//! * **Read lines:** [`Page`], [`Body`], [`Quote`], [`Reactions`], [`Revision`], [`Thread`]
+//! * **Read lines:** [`Page`], [`Body`], [`Quote`], [`Reactions`], [`Revision`], [`FoldedPage`], [`Thread`], [`ThreadPage`]
 //! * **Identify and order messages:** [`Key`], [`KEY_LEN`], [`MessageId`], [`Timestamp`]
 //! * **Learn who has a message:** [`Delivery`], [`Receipt`], [`MAX_LOOKED_UP`]
 //! * **See who is there:** [`AuthorId`], [`Person`], [`Member`], [`Typist`], [`GuestId`]
@@ -152,6 +152,7 @@ pub use model::event::{
 pub use model::file::{ByteSize, FileDeposit, FileError, FileState, FileStatus, SharedFile};
 pub use model::guest::GuestId;
 pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
+pub use model::inbox::pages::{FoldedPage, ThreadPage};
 pub use model::inbox::{Concern, InboxItem, Mention, NotifyLevel, Thread};
 pub use model::line::{Body, Change, Delivery, Line, Page, Quote, Reactions};
 pub use model::lookalike::look;

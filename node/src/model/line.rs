@@ -100,9 +100,12 @@ pub struct Line {
     /// If it is a reply, the key of the first line of its [thread](crate::Room::thread).
     #[serde(default, skip_serializing_if = "is_default")]
     pub thread: Option<Key>,
-    /// If it is the first line of a thread, how many replies that has, up to 1,000. See [`crate::Update::Thread`].
+    /// If it is the first line of a thread, how many replies that has, up to 10,000. See [`crate::Update::Thread`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub replies: u32,
+    /// Whether it is a reply that a chat shows only in its thread. See [`crate::Room::folded_lines`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub folded: bool,
 }
 
 impl PartialEq for Line {
@@ -165,6 +168,7 @@ impl Line {
             notifies: false,
             thread: None,
             replies: 0,
+            folded: false,
         }
     }
 

@@ -1,11 +1,12 @@
 //! What concerns the user, and what notifies them.
 
 pub(crate) mod names;
+pub(crate) mod pages;
 
 use distchat_crdt::{AuthorId, Key, RoomName, clock::FUTURE_LIMIT_MS};
 use serde::{Deserialize, Serialize};
 
-use super::{line::Line, text::address::addressed};
+use super::{line::Line, serial::is_default, text::address::addressed};
 
 /// Why a line concerns the user. The first reason that holds counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -74,6 +75,9 @@ pub struct Thread {
     pub replies: Vec<Line>,
     /// How many replies come before these.
     pub earlier: usize,
+    /// How many replies come after these.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub later: usize,
     /// Whether the thread has more than the 10,000 replies that are followed. The transcript has the rest.
     pub truncated: bool,
 }

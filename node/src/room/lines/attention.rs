@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::Key;
 
 use super::{
+    folds::folded_replies,
     reader::LineReader,
     team::RosterView,
     threads,
@@ -60,6 +61,8 @@ pub(super) async fn fold(
             Some(_) => line.thread = Some(forest.root(line.key)),
             None => line.replies = forest.replies(line.key).count() as u32,
         }
+        let folded = line.thread.and_then(|root| folded_replies(&slot.name, &forest, root));
+        line.folded = folded.is_some_and(|replies| replies.contains(&line.key));
         let first_own_in_thread = line.thread.and_then(|root| first_own_lines.get(&root));
         let follows_own_line = first_own_in_thread.is_some_and(|own| *own < line.key);
         // Sets whether the line concerns the user.

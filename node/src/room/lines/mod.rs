@@ -7,6 +7,7 @@
 mod attention;
 pub(super) mod cuts;
 pub(super) mod feed;
+mod folds;
 pub(super) mod hidden;
 pub(super) mod reader;
 pub(super) mod span;

@@ -8,7 +8,7 @@ use super::{Detail, EarlierRooms};
 use crate::{
     model::{
         error::RoomError,
-        inbox::Thread,
+        inbox::{Thread, pages::ThreadPage},
         line::{Line, Page},
     },
     room::{Room, RoomContext, RoomPart, Slot},
@@ -19,10 +19,8 @@ use crate::{
     util::time::now_ms,
 };
 
-/// Up to how many replies of a line are counted.
-pub(super) const MAX_COUNTED: usize = 1_000;
-/// How many replies of a thread can be shown.
-const MAX_SHOWN: usize = 10_000;
+/// How many replies of a thread are counted, folded and shown.
+pub(super) const MAX_COUNTED: usize = 10_000;
 
 /// Returns an edge for a [`Forest`]: the line's key, and that of the line that it quotes, or else its own again.
 pub(super) fn edge(line: &Line) -> (Key, Key) {
@@ -97,23 +95,33 @@ impl Room {
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn thread(&self, of: Key, before: Option<Key>, newest: usize) -> Result<Thread, RoomError> {
+        let page = before.map_or(ThreadPage::Newest, ThreadPage::Before);
+        self.thread_page(of, page, newest).await
+    }
+
+    /// Returns the thread that a line begins or belongs to, with a page of its replies.
+    ///
+    /// # Errors
+    /// As for [`Room::lines`].
+    pub async fn thread_page(&self, of: Key, page: ThreadPage, at_most: usize) -> Result<Thread, RoomError> {
         let found = self.read_parts(&Page::These(vec![of]), Detail::Bare, EarlierRooms::Included).await?;
         let start = match found.first() {
             Some(line) => edge(line),
             None => (of, of),
         };
         // One more reply tells whether the thread is truncated.
-        let forest = Forest::new([start], MAX_SHOWN + 1);
+        let forest = Forest::new([start], MAX_COUNTED + 1);
         let forest = Box::pin(walk(&self.slot, &self.shared, self.info().horizon, forest)).await?;
         let root_key = forest.root(of);
-        let truncated = forest.replies(root_key).count() > MAX_SHOWN;
+        let truncated = forest.replies(root_key).count() > MAX_COUNTED;
 
-        let reply_keys: Vec<Key> =
-            forest.replies(root_key).take_while(|reply| before.is_none_or(|before| *reply < before)).collect();
-        let skipped_count = reply_keys.len().saturating_sub(newest);
-        let wanted_keys: Vec<Key> = reply_keys.into_iter().skip(skipped_count).chain([root_key]).collect();
+        let reply_keys: Vec<Key> = forest.replies(root_key).collect();
+        let range = page.range(&reply_keys, at_most);
+        let earlier = range.start;
+        let later = reply_keys.len() - range.end;
+        let wanted_keys: Vec<Key> = reply_keys.into_iter().take(range.end).skip(earlier).chain([root_key]).collect();
         let mut lines = self.lines_at(wanted_keys).await?;
         let root = lines.extract_if(.., |line| line.key == root_key).next();
-        Ok(Thread { key: root_key, root, replies: lines, earlier: skipped_count, truncated })
+        Ok(Thread { key: root_key, root, replies: lines, earlier, later, truncated })
     }
 }

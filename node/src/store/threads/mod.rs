@@ -8,7 +8,7 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-use distchat_crdt::{AuthorId, Key, kind::REPLY};
+use distchat_crdt::{AuthorId, KEY_LEN, Key, kind::REPLY};
 use rusqlite::{OptionalExtension, Row, params};
 
 use super::{
@@ -17,7 +17,7 @@ use super::{
     query::MAX_KEY,
     rows::{at, read_key},
 };
-use crate::model::text::bot::BotName;
+use crate::model::{kinds::KindRole, text::bot::BotName};
 
 /// As much of a body as [`BotName::is_in`] needs.
 const BOT_PREFIX: &str = "substr(bytes, body_at + 1, 256)";
@@ -35,6 +35,13 @@ static REPLIES: LazyLock<String> = LazyLock::new(|| {
     WHERE kind = {REPLY} AND room = ? AND {TARGET} = ? ORDER BY time, id LIMIT ?"
     )
 });
+/// The first key after a given one that has a reply.
+static ANSWERED_AFTER: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT {TARGET} FROM message INDEXED BY message_reply
+    WHERE kind = {REPLY} AND room = ? AND {TARGET} > ? AND length({TARGET}) = {KEY_LEN} ORDER BY 1 LIMIT 1"
+    )
+});
 
 /// Whether an author's message with this key and sequence number is shown.
 pub(crate) type Shown = Arc<dyn Fn(AuthorId, Key, u64) -> bool + Send + Sync>;
@@ -46,6 +53,8 @@ pub(crate) struct Forest {
     limit: usize,
     /// For each line that was asked about, the highest line above it so far.
     roots: BTreeMap<Key, Key>,
+    /// The roots that a walk up has found. Other walks have ended at a missing line, or at the limit.
+    found_roots: BTreeSet<Key>,
     /// The replies in each thread that has any.
     replies: BTreeMap<Key, BTreeSet<Key>>,
     /// The author of each line, unless a bot wrote it.
@@ -70,6 +79,11 @@ impl Forest {
         self.replies.get(&root).into_iter().flatten().copied()
     }
 
+    /// Returns the replies of a thread, if a walk up has found its first line.
+    pub(crate) fn rooted_replies(&self, root: Key) -> Option<&BTreeSet<Key>> {
+        if self.found_roots.contains(&root) { self.replies.get(&root) } else { None }
+    }
+
     /// Returns an author's first line in each thread, by its root.
     pub(crate) fn first_lines(&self, author: AuthorId) -> BTreeMap<Key, Key> {
         let first =
@@ -86,7 +100,13 @@ impl Store {
             let mut root_of_visited = BTreeMap::new();
             let tx = conn.unchecked_transaction()?;
             let mut statement = tx.prepare_cached(&LINE)?;
-            let read = |row: &Row<'_>| Ok(line(row, &shown).map(|(_, author)| (author, row.get(6).ok())));
+            let read = |row: &Row<'_>| {
+                let is_line = row.get::<_, u32>(4).is_ok_and(|kind| KindRole::of(kind).is_line());
+                if !is_line {
+                    return Ok(None);
+                }
+                Ok(line(row, &shown).map(|(_, author)| (author, row.get(6).ok())))
+            };
             // A line that is its own root is no reply, and needs no walk.
             for (_, root) in forest.roots.iter_mut().filter(|(line, root)| line != root) {
                 // The lines on the way up. They all have the same root, so later walks can stop at them.
@@ -99,7 +119,10 @@ impl Store {
                     if let Some(author) = author {
                         forest.authors.insert(*root, author);
                     }
-                    let Some(parent) = parent else { break };
+                    let Some(parent) = parent else {
+                        forest.found_roots.insert(*root);
+                        break;
+                    };
                     *root = Key::from_bytes(&parent);
                 }
                 *root = root_of_visited.get(root).copied().unwrap_or(*root);
@@ -116,6 +139,7 @@ impl Store {
             let mut forest = known.clone();
             let tx = conn.unchecked_transaction()?;
             let mut statement = tx.prepare_cached(&REPLIES)?;
+            let mut answered_after = tx.prepare_cached(&ANSWERED_AFTER)?;
             // The greatest key with a reply, up to the current root. `None` once there is no more.
             let mut next_answered = Some(MAX_KEY);
             let roots: BTreeSet<Key> = known.roots.values().copied().collect();
@@ -132,6 +156,7 @@ impl Store {
                 while replies.len() < known.limit
                     && let Some(parent) = unvisited.pop_first()
                 {
+                    let count_before = replies.len();
                     let mut rows = statement.query(params![room.0, parent.to_bytes(), known.limit as i64])?;
                     while replies.len() < known.limit
                         && let Some(row) = rows.next()?
@@ -144,6 +169,13 @@ impl Store {
                             }
                             unvisited.insert(key);
                         }
+                    }
+                    // Most replies have none of their own, so one query skips to the next line that has any.
+                    if replies.len() == count_before && !unvisited.is_empty() {
+                        let next =
+                            answered_after.query_row(params![room.0, parent.to_bytes()], |row| Ok(about::key_in(row)));
+                        let Some(next) = next.optional()?.flatten() else { break };
+                        unvisited = unvisited.split_off(&next);
                     }
                 }
                 if !replies.is_empty() {
