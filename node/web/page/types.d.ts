@@ -17,6 +17,7 @@ export interface Operations {
   "end-hosting": { takes: {}; returns: null };
   "fetch": { takes: { room: string; key: string }; returns: null };
   "files-left-behind": { takes: {}; returns: string[] };
+  "folded-lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: FoldedLines };
   "guests": { takes: {}; returns: GuestList };
   "hook-add": { takes: { room: string; name: string }; returns: Hook };
   "hook-remove": { takes: { name: string; room?: string | null }; returns: string };
@@ -61,7 +62,7 @@ export interface Operations {
   "team-changes": { takes: { team: string }; returns: TeamEvent[] };
   "team-export-progress": { takes: {}; returns: [number, number, number] };
   "team-list": { takes: {}; returns: Team[] };
-  "thread": { takes: { room: string; key: string; before?: string | null }; returns: Thread };
+  "thread": { takes: { room: string; key: string; before?: string | null; after?: string | null; around?: string | null }; returns: Thread };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
   "undelivered-rooms": { takes: {}; returns: string[] };
 }
@@ -83,6 +84,7 @@ export type EmojiGroup = { title: string; emoji: [string, string, string[]][] };
 export type Excerpt = { key: string; author: string; nick: string; ambiguous: boolean; time: number; text: string; bot?: Bot | null };
 export type File = { name: string; size: number; type: string; caption: string; status: FileState; awaited?: string | null; relay?: RelayNote | null };
 export type FileState = { state: "remote" } | { state: "queued" } | { state: "waiting"; done: number } | { state: "fetching"; done: number; rate: number } | { state: "held" } | { state: "failed"; code: string; message: string };
+export type FoldedLines = { lines: Line[]; roots: Line[]; more: boolean };
 export type Form = "dialog" | "toasts" | "banners" | "notices_only";
 export type Found = { hits: Hit[]; indexing: boolean; more: boolean; elsewhere: string | null };
 export type GuestList = { room: string; url: string; qr: boolean[][]; guests: ListedGuest[] };
@@ -94,7 +96,7 @@ export type HostingStatus = { room: string | null; at_start: string | null; choi
 export type InboxItem = { room: string; line: Line; unread: boolean };
 export type InboxPage = { items: InboxItem[]; more: boolean };
 export type Input = { line: string } | { post: Post };
-export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; hidden_by?: string | null; edited: boolean; pinned: boolean; retired: boolean; exposed: boolean; after_removal?: boolean; earlier: string | null; muted: boolean; delay: number | null; mentions?: Mention[]; concern?: Concern | null; thread?: string | null; replies?: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
+export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; hidden_by?: string | null; edited: boolean; pinned: boolean; retired: boolean; exposed: boolean; after_removal?: boolean; earlier: string | null; muted: boolean; delay: number | null; mentions?: Mention[]; concern?: Concern | null; thread?: string | null; replies?: number | null; folded?: boolean; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
 export type Lines = { lines: Line[]; more: boolean };
 export type LinkCode = { code: string; how: string };
 export type ListedGuest = { author: string; name: string; online: boolean };
@@ -130,5 +132,5 @@ export type Team = { name: string; role: string | null; standing: string; joinin
 export type TeamEvent = { time_ms: number; text: string };
 export type TeamInvitation = { id: string; by: string; to: string | null; expires_ms: number };
 export type TeamMember = { author: string; nick: string; role: string; online: boolean; unaware: boolean };
-export type Thread = { key: string; root: Line | null; replies: Line[]; earlier: number; truncated: boolean };
+export type Thread = { key: string; root: Line | null; replies: Line[]; earlier: number; later: number; truncated: boolean };
 export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null; relay: string | null; team?: boolean; obstacle?: string | null };

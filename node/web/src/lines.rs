@@ -120,6 +120,9 @@ pub(super) struct Line {
     thread: Option<HexKey>,
     #[serde(skip_serializing_if = "Option::is_none")]
     replies: Option<u32>,
+    /// Whether it is a reply that is shown only in its thread.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    folded: bool,
     reply: Option<Quote>,
     file: Option<File>,
     reactions: Vec<Reactions>,
@@ -247,6 +250,7 @@ impl Line {
             concern: if is_owner { line.concern } else { None },
             thread: line.thread.map(HexKey),
             replies: if line.replies > 0 { Some(line.replies) } else { None },
+            folded: line.folded,
             reply: line.quote.as_ref().map(|quote| Quote::new(quote, audience)),
             file: File::of(line, audience),
             reactions,
@@ -260,6 +264,14 @@ impl Line {
 pub(super) struct Lines {
     pub(super) lines: Vec<Line>,
     pub(super) more: bool,
+}
+
+/// A [`distchat_node::FoldedPage`], escaped.
+#[derive(Serialize)]
+pub(super) struct FoldedLines {
+    lines: Vec<Line>,
+    roots: Vec<Line>,
+    more: bool,
 }
 
 #[derive(Serialize)]
@@ -305,6 +317,16 @@ impl Hit {
 }
 
 impl Caller {
+    fn page_at(&self, room: &RoomName, before: Option<Key>, after: Option<Key>) -> Page {
+        // Lines after the time `horizon` are dated in the future, and must not fill the newest page.
+        let horizon = self.web.node.room_info(room).map(|info| Key::last_of(info.horizon));
+        match (after, before.or(horizon)) {
+            (Some(after), _) => Page::After(after, LOAD_SIZE),
+            (None, Some(before)) => Page::Before(before, LOAD_SIZE),
+            (None, None) => Page::Newest(LOAD_SIZE),
+        }
+    }
+
     pub(super) async fn read_lines(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
         let lines = self.web.room(room).lines(page).await?;
         Ok(self.lines_for_page(&lines))
@@ -322,15 +344,20 @@ operations! {
     /// Returns the newest lines, or those before or after a key.
     #[operation("lines", Read, page = Guests)]
     fn lines(&self, room: RoomName, before: Option<Key>, after: Option<Key>) -> Lines {
-        // Lines after the time `horizon` are dated in the future, and must not fill the newest page.
-        let horizon = self.web.node.room_info(&room).map(|info| Key::last_of(info.horizon));
-        let page = match (after, before.or(horizon)) {
-            (Some(after), _) => Page::After(after, LOAD_SIZE),
-            (None, Some(before)) => Page::Before(before, LOAD_SIZE),
-            (None, None) => Page::Newest(LOAD_SIZE),
-        };
+        let page = self.page_at(&room, before, after);
         let lines = self.read_lines(&room, page).await?;
         Ok(Lines { more: lines.len() == LOAD_SIZE, lines })
+    }
+
+    /// Like `lines`, but of a folded thread only its newest reply.
+    #[operation("folded-lines", Read, page = Guests)]
+    fn folded_lines(&self, room: RoomName, before: Option<Key>, after: Option<Key>) -> FoldedLines {
+        let page = self.page_at(&room, before, after);
+        let folded = self.web.room(&room).folded_lines(page).await?;
+        let reaches_future = folded.lines.iter().any(|line| line.future);
+        let lines = self.lines_for_page(&folded.lines);
+        let roots = self.lines_for_page(&folded.roots);
+        Ok(FoldedLines { lines, roots, more: folded.more && !reaches_future })
     }
 
     /// Returns these lines as they are now.

@@ -3,7 +3,9 @@
 
 use std::path::Path;
 
-use distchat_node::{AuthorId, FileStatus, Key, Line, Message, Page, Post, PostToken, RoomName};
+use distchat_node::{
+    AuthorId, FileStatus, FoldedPage, Key, Line, Message, Page, Post, PostToken, RoomName, Thread, ThreadPage,
+};
 
 use super::client::Client;
 use super::problem::Problem;
@@ -92,6 +94,24 @@ impl Room {
         // Reading backwards brings the newest page first.
         pages.sort_by_key(|lines| lines.first().map(|line| line.key));
         Ok(pages.into_iter().flatten().collect())
+    }
+
+    /// Reads a page with its threads folded. It may have fewer lines than were asked for, and says whether more follow.
+    pub async fn folded_lines(&self, page: Page) -> Result<FoldedPage, Problem> {
+        match self.folded_page(page.clone()).await {
+            Err(problem) if problem.code == "node-too-old" => Box::pin(self.unfolded_page(page)).await,
+            result => result,
+        }
+    }
+
+    /// Returns the thread that a line begins or belongs to, with a page of its replies.
+    pub async fn thread_page(&self, of: Key, page: ThreadPage, at_most: usize) -> Result<Thread, Problem> {
+        match self.reply_page(of, page, at_most).await {
+            Err(problem) if problem.code == "node-too-old" => {
+                Box::pin(self.released_thread_page(of, page, at_most)).await
+            }
+            result => result,
+        }
     }
 
     /// Returns at most `newest` files, the newest first.

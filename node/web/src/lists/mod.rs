@@ -1,7 +1,7 @@
 //! What the page lists beside the transcript: the inbox, a thread, pins and files.
 
 use distchat_client::rpc::{Problem, operations};
-use distchat_node::{Key, Page, RoomName};
+use distchat_node::{Key, Page, RoomName, ThreadPage};
 use serde::Serialize;
 
 use super::calls::Caller;
@@ -28,6 +28,8 @@ pub(super) struct Thread {
     replies: Vec<Line>,
     /// How many replies come before these.
     earlier: usize,
+    /// How many replies come after these.
+    later: usize,
     truncated: bool,
 }
 
@@ -51,13 +53,20 @@ operations! {
 
     /// `key` is that of any line of the thread.
     #[operation("thread", Read, page = Guests)]
-    fn thread(&self, room: RoomName, key: Key, before: Option<Key>) -> Thread {
-        let distchat_node::Thread { key, root, replies, earlier, truncated, .. } =
-            self.web.room(&room).thread(key, before, LOAD_SIZE).await?;
+    fn thread(&self, room: RoomName, key: Key, before: Option<Key>, after: Option<Key>, around: Option<HexKey>) -> Thread {
+        let page = match (before, after, around) {
+            (None, None, None) => ThreadPage::Newest,
+            (Some(before), None, None) => ThreadPage::Before(before),
+            (None, Some(after), None) => ThreadPage::After(after),
+            (None, None, Some(HexKey(reply))) => ThreadPage::Around(reply),
+            _ => return Err(Problem::invalid_request("give only one of before, after and around")),
+        };
+        let distchat_node::Thread { key, root, replies, earlier, later, truncated, .. } =
+            self.web.room(&room).thread_page(key, page, LOAD_SIZE).await?;
         // Like a reply, the root is left out if it is dated in the future.
         let root = self.lines_for_page(root.as_slice()).pop();
         let replies = self.lines_for_page(&replies);
-        Ok(Thread { key: HexKey(key), root, replies, earlier, truncated })
+        Ok(Thread { key: HexKey(key), root, replies, earlier, later, truncated })
     }
 
     #[operation("pins", Read, page = Guests)]

@@ -59,6 +59,7 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
         verbs,
         [
             "lines",
+            "folded-lines",
             "refresh",
             "fetch",
             "submit",

@@ -9,6 +9,7 @@ pub(super) mod hides;
 mod lines;
 pub(super) mod state;
 pub(super) mod teams;
+mod threads;
 mod verbs;
 
 use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, StateChange, TeamEventKind, Update};

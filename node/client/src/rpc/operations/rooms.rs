@@ -1,8 +1,8 @@
 //! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
 
 use distchat_node::{
-    FingerprintInfo, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Receipt, RoomName,
-    RoomTopic, Statistics,
+    FingerprintInfo, FoldedPage, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Receipt,
+    RoomName, RoomTopic, Statistics, Thread, ThreadPage,
 };
 
 use super::ClientSession;
@@ -73,17 +73,22 @@ operations! {
     /// Returns at most [`PAGE`] lines. With `since_move`, those of earlier rooms are left out.
     #[operation("lines", Read)]
     fn line_page(&self, room: RoomName, page: Page, #[serde(default)] since_move: bool) -> Vec<Line> {
-        let page = match page {
-            Page::Newest(count) => Page::Newest(count.min(PAGE)),
-            Page::Before(key, count) => Page::Before(key, count.min(PAGE)),
-            Page::After(key, count) => Page::After(key, count.min(PAGE)),
-            Page::These(keys) if keys.len() > PAGE => {
-                return Err(Problem::new("too-long", format!("at most {PAGE} lines are read at once: do it in parts")));
-            }
-            page => page,
-        };
+        let page = limited(page)?;
         let room = self.room(room)?;
         Ok(if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? })
+    }
+
+    /// Returns at most [`PAGE`] lines, and of a folded thread only its newest reply.
+    #[operation("folded-lines", Read)]
+    fn folded_page(&self, room: RoomName, page: Page) -> FoldedPage {
+        let page = limited(page)?;
+        Ok(self.room(room)?.folded_lines(page).await?)
+    }
+
+    /// Returns at most [`PAGE`] replies.
+    #[operation("thread-page", Read, answer = "thread")]
+    fn reply_page(&self, room: RoomName, key: Key, page: ThreadPage, at_most: usize) -> Thread {
+        Ok(self.room(room)?.thread_page(key, page, at_most.min(PAGE)).await?)
     }
 
     #[operation("topic", Read)]
@@ -143,5 +148,18 @@ operations! {
     #[operation("restart", Once, page = Owner)]
     fn restart(&self, room: RoomName) {
         Ok(self.room(room)?.restart().await?)
+    }
+}
+
+/// Limits a page to what one answer holds.
+fn limited(page: Page) -> Result<Page, Problem> {
+    match page {
+        Page::Newest(count) => Ok(Page::Newest(count.min(PAGE))),
+        Page::Before(key, count) => Ok(Page::Before(key, count.min(PAGE))),
+        Page::After(key, count) => Ok(Page::After(key, count.min(PAGE))),
+        Page::These(keys) if keys.len() > PAGE => {
+            Err(Problem::new("too-long", format!("at most {PAGE} lines are read at once: do it in parts")))
+        }
+        page => Ok(page),
     }
 }
