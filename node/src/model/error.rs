@@ -95,6 +95,8 @@ impl RoomError {
             // This enum cannot get new variants, so a `PostError` can only be recognized by its text.
             Self::Store(_) if *self == Self::from(PostError::TokenReused) => "token-reused",
             Self::Store(_) if *self == Self::from(PostError::MayNotHide) => "not-allowed",
+            Self::Store(_) if *self == Self::from(PostError::TooManyReactions) => "not-allowed",
+            Self::Store(_) if *self == Self::from(PostError::TextAmongReactions) => "not-allowed",
             Self::Store(_) => "store",
         }
     }
@@ -114,6 +116,10 @@ pub(crate) enum PostError {
     TargetGone,
     #[error("only an admin of the room's team can hide a message, or show it again")]
     MayNotHide,
+    #[error("you can give a message at most {max} reactions: take one back first", max = super::limits::MAX_REACTIONS)]
+    TooManyReactions,
+    #[error("a reaction in words cannot be combined with another one: take yours back first")]
+    TextAmongReactions,
 }
 
 impl From<PostError> for RoomError {

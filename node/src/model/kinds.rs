@@ -159,6 +159,8 @@ pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
         Post::Action { text } => (kind::ACTION, non_empty_bytes(text)?),
         Post::Reply { to, text } => (kind::REPLY, with_target(to, &non_empty_bytes(text)?)),
         Post::Reaction { to, emoji } => (kind::REACTION, with_target(to, emoji.as_bytes())),
+        // The room replaces this body by one that has the author's other emoji, too.
+        Post::Emoji { to, emoji, .. } => (kind::REACTION, with_target(to, &non_empty_bytes(emoji)?)),
         Post::Topic { text } => (kind::TOPIC, text.as_bytes().into()),
         Post::Edit { to, text } => (kind::EDIT, with_target(to, &non_empty_bytes(text)?)),
         Post::Retraction { to } => (kind::RETRACTION, with_target(to, b"")),

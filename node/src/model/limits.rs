@@ -6,6 +6,8 @@ pub(crate) const MAX_NICK: usize = 32;
 pub(crate) const NICK_BYTES: usize = 512;
 /// How many bytes of a reaction are read. The longest emoji have 35.
 pub(crate) const EMOJI_BYTES: usize = 256;
+/// How many emoji one author can give a line. That many of the longest fit into [`self::EMOJI_BYTES`].
+pub(crate) const MAX_REACTIONS: usize = 6;
 
 /// Returns at most the first `max` bytes of a text, or `None` if they are not valid UTF-8. A character that is cut off there
 /// is left out.

@@ -16,6 +16,7 @@ mod person;
 pub(crate) mod post;
 pub(crate) mod presence;
 pub(crate) mod private;
+pub(crate) mod reactions;
 pub(crate) mod search;
 pub(crate) mod secret;
 pub(crate) mod serial;

@@ -95,6 +95,19 @@ pub enum Post {
         /// Whether it is hidden from now on.
         hidden: bool,
     },
+    /// Adds an emoji to the author's reactions to a line, or takes it back, and keeps their others: up to six in all. It is
+    /// stored as a [`Post::Reaction`] with all of them, which [`crate::Line::split_reactions`] takes apart.
+    ///
+    /// The line is read first, so such posts keep their order only among themselves.
+    #[serde(rename = "set-emoji")]
+    Emoji {
+        /// The line, which this node must hold.
+        to: Key,
+        /// An emoji. Any other text must be the author's only reaction to the line.
+        emoji: String,
+        /// Whether it is among the author's reactions from now on.
+        given: bool,
+    },
 }
 
 impl Post {
@@ -118,6 +131,7 @@ impl Post {
         match self {
             Self::Reply { to, .. }
             | Self::Reaction { to, .. }
+            | Self::Emoji { to, .. }
             | Self::Edit { to, .. }
             | Self::Retraction { to }
             | Self::Pin { to, .. }

@@ -10,6 +10,7 @@ use std::{
 
 use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer};
 use ring::digest::{SHA256, digest};
+use tokio::task::unconstrained;
 
 use super::{Room, RoomCommand, RoomContext, slot::Poster};
 use crate::model::{
@@ -69,6 +70,13 @@ impl Room {
     /// As for [`Room::post`].
     pub async fn post_as(&self, guest: GuestId, post: &Post, token: Option<PostToken>) -> Result<Key, RoomError> {
         let (kind, body) = kinds::encode(post)?;
+        if let Post::Emoji { to, emoji, given } = post {
+            let author = self.shared.guest_key(guest).author();
+            let _turn = unconstrained(self.slot.reacting.lock()).await;
+            let body = self.changed_reaction(author, *to, emoji, *given).await?;
+            let message = self.submit_as(guest, kind, &body, token).await?;
+            return Ok(super::posting::same_reaction_target(message, *to)?.key());
+        }
         Ok(self.post_body_as(guest, kind, body, token).await?.key())
     }
 
@@ -79,10 +87,22 @@ impl Room {
         body: Vec<u8>,
         token: Option<PostToken>,
     ) -> Result<Message, RoomError> {
+        let message = self.submit_as(guest, kind, &body, token).await?;
+        super::posting::same_post(message, kind, &body)
+    }
+
+    /// Returns the new message, or the one that was posted with this token before.
+    async fn submit_as(
+        &self,
+        guest: GuestId,
+        kind: u32,
+        body: &[u8],
+        token: Option<PostToken>,
+    ) -> Result<Message, RoomError> {
         if self.slot.name.is_alias() {
             return Err(self.slot.refusal_error("guests can write only in public rooms".to_owned()));
         }
-        self.check_length(&body)?;
+        self.check_length(body)?;
         let signer = Arc::new(self.shared.guest_key(guest));
         let tip_lock = self.slot.guests.lock_of(signer.author());
         let mut known = tip_lock.lock().await;
@@ -97,12 +117,12 @@ impl Room {
         };
         let post = |reply| {
             let poster = Poster { count: 1, token, reply };
-            RoomCommand::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), poster }
+            RoomCommand::PostAs { signer: signer.clone(), prev, kind, body: body.to_vec(), poster }
         };
         let message = self.only(self.call(post).await?)?;
         let posted = Some((message.key(), message.seq()));
         // A repeated token returns an earlier message, which must not move the tip back.
         *known = GuestTip::Known(prev.max(posted));
-        super::posting::same_post(message, kind, &body)
+        Ok(message)
     }
 }

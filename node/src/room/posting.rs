@@ -2,7 +2,7 @@
 
 use std::{pin::pin, sync::atomic::Ordering};
 
-use distchat_crdt::{Message, kind, team::Role};
+use distchat_crdt::{AuthorId, Key, Message, kind, team::Role};
 use futures::FutureExt;
 use tokio::task::unconstrained;
 
@@ -10,8 +10,9 @@ use super::{Room, RoomCommand, slot::Poster};
 use crate::model::{
     error::{PostError, RoomError},
     kinds::{self, KindRole},
-    line::Line,
+    line::{Line, Page},
     post::{Post, PostToken, Posted},
+    reactions,
 };
 
 /// How many bytes [`Room::post_texts`] takes at once. Each text counts as its bytes and 200 more, for its signature and
@@ -125,8 +126,32 @@ impl Room {
         if kind == kinds::HIDE {
             self.check_may_hide()?;
         }
+        if let Post::Emoji { to, emoji, given } = post {
+            let _turn = unconstrained(self.slot.reacting.lock()).await;
+            let body = self.changed_reaction(self.shared.signer.author(), *to, emoji, *given).await?;
+            let messages = self.post_for_user(kind, vec![body], token).await?;
+            return same_reaction_target(self.only(messages)?, *to);
+        }
         let messages = self.post_for_user(kind, vec![body.clone()], token).await?;
         same_post(self.only(messages)?, kind, &body)
+    }
+
+    /// Returns the body of the reaction that a [`Post::Emoji`] leads to. The caller holds the slot's `reacting`.
+    pub(super) async fn changed_reaction(
+        &self,
+        author: AuthorId,
+        to: Key,
+        emoji: &str,
+        is_given: bool,
+    ) -> Result<Vec<u8>, RoomError> {
+        // Boxed, so that the future of every other post stays small.
+        let reading = self.lines(Page::These(vec![to])).boxed();
+        let lines = reading.await?;
+        let line = lines.first().ok_or(PostError::TargetGone)?;
+        let current = line.reaction_of(author);
+        let changed = if is_given { reactions::with(current, emoji)? } else { reactions::without(current, emoji) };
+        let (_, body) = kinds::encode(&Post::Reaction { to, emoji: changed })?;
+        Ok(body)
     }
 
     /// A user who must not write here can still change their name, and take a line back.
@@ -296,5 +321,11 @@ fn is_name_or_retraction(kind: u32) -> bool {
 /// Fails if a repeated token has returned another message than the one that was to be posted.
 pub(super) fn same_post(message: Message, kind: u32, body: &[u8]) -> Result<Message, RoomError> {
     let is_same = message.kind() == kind && message.body() == body;
+    if is_same { Ok(message) } else { Err(PostError::TokenReused.into()) }
+}
+
+/// Like [`same_post`] for a [`Post::Emoji`], whose body depends on the reactions at the time of each attempt.
+pub(super) fn same_reaction_target(message: Message, to: Key) -> Result<Message, RoomError> {
+    let is_same = message.kind() == kind::REACTION && kinds::target(&message) == Some(to);
     if is_same { Ok(message) } else { Err(PostError::TokenReused.into()) }
 }

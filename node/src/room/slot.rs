@@ -69,6 +69,8 @@ pub(crate) struct Slot {
     turn: tokio::sync::Mutex<()>,
     /// Held during an import, so that one page at a time is in memory.
     pub(super) importing: tokio::sync::Mutex<()>,
+    /// Held from reading an author's reactions until the changed ones are on disk, so that no change is lost.
+    pub(super) reacting: tokio::sync::Mutex<()>,
     inputs: InputSender,
     sleep_state: Arc<SleepState>,
     /// The receiving ends. The task holds the lock while it runs. If it crashes, the next task takes what is left in
@@ -232,6 +234,7 @@ impl Slot {
             commands,
             turn: tokio::sync::Mutex::new(()),
             importing: tokio::sync::Mutex::new(()),
+            reacting: tokio::sync::Mutex::new(()),
             inputs,
             mailbox: tokio::sync::Mutex::new(RoomMailbox { commands: command_receiver, inputs: input_receiver }),
             status: watch::Sender::new(status),
