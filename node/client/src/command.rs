@@ -187,7 +187,9 @@ impl Command {
     /// Whether this shows something new to the readers of the current room, or changes who they are.
     pub fn is_for_readers(&self) -> bool {
         match self {
-            Self::Post(Post::Retraction { .. } | Post::Reaction { .. } | Post::Hide { .. }) => false,
+            Self::Post(Post::Retraction { .. } | Post::Reaction { .. } | Post::Emoji { .. } | Post::Hide { .. }) => {
+                false
+            }
             Self::Post(_)
             | Self::Private(
                 private::PrivateAction::Invite(_) | private::PrivateAction::Remove { confirmed: true, .. },

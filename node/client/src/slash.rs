@@ -485,7 +485,7 @@ pub fn line(post: &Post) -> String {
         Post::Text { text } => text.clone(),
         Post::Action { text } => format!("/me {text}"),
         Post::Reply { text, .. } => format!("/reply {text}"),
-        Post::Reaction { emoji, .. } => format!("/react {emoji}"),
+        Post::Reaction { emoji, .. } | Post::Emoji { emoji, .. } => format!("/react {emoji}"),
         Post::Edit { text, .. } => format!("/edit {text}"),
         Post::Retraction { .. } => "/delete".to_owned(),
         Post::Pin { pinned, .. } => if *pinned { "/pin" } else { "/unpin" }.to_owned(),

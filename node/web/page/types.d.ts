@@ -67,7 +67,7 @@ export interface Operations {
   "undelivered-rooms": { takes: {}; returns: string[] };
 }
 
-export type About = { topic: string | null; members: Member[]; hint: Hint | null };
+export type About = { topic: string | null; topic_links?: string[]; members: Member[]; hint: Hint | null };
 export type Alert = { room: string | null; title: string; summary: string; text: string[]; choices: Choice[]; answers: [string, string][]; is_new: boolean };
 export type Block = { kind: BlockKind; quoted: boolean; label: string; depth: number; spans: Span[] };
 export type BlockKind = "text" | "code" | "bullet" | "number";
@@ -112,7 +112,7 @@ export type PeerState = "elsewhere" | "equal" | "current" | "unconfirmed";
 export type PhoneCode = { code: string; url: string; qr: boolean[][]; minutes: number };
 export type PhoneStatus = { url: string | null; is_valid: boolean };
 export type Position = { read: string | null; unread: number; mentions: number; marked?: string | null };
-export type Post = { do: "say"; text: string } | { do: "act"; text: string } | { do: "reply"; to: string; text: string } | { do: "react"; to: string; emoji: string } | { do: "set-topic"; text: string } | { do: "set-nick"; nick: string } | { do: "edit"; to: string; text: string } | { do: "delete"; to: string } | { do: "pin"; to: string; pinned: boolean } | { do: "post-record"; kind: number; body: number[] } | { do: "hide"; to: string; hidden: boolean };
+export type Post = { do: "say"; text: string } | { do: "act"; text: string } | { do: "reply"; to: string; text: string } | { do: "react"; to: string; emoji: string } | { do: "set-topic"; text: string } | { do: "set-nick"; nick: string } | { do: "edit"; to: string; text: string } | { do: "delete"; to: string } | { do: "pin"; to: string; pinned: boolean } | { do: "post-record"; kind: number; body: number[] } | { do: "hide"; to: string; hidden: boolean } | { do: "set-emoji"; to: string; emoji: string; given: boolean };
 export type PrivateTeamRoom = { name: string; typed: string; label: string; group: boolean; left: boolean; members: string[]; former: string[] };
 export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "about"; room: string | null; about: About } | { push: "alerts"; alerts: Alert[] } | { push: "counted"; room: string; unread: number; mentions: number } | { push: "left"; room: string } | { push: "notice"; text: string } | { push: "inbox" } | { push: "inbox_items" } | { push: "notification"; room: string; line: Line } | { push: "invited"; key: string; author: string; text: string } | { push: "teams"; news: string | null } | { push: "typing"; room: string; authors: string[] } | { push: "named"; room: string; author: string; from: string };
 export type Question = { title: string; text: string[]; answers: string[]; invitees: string[] };

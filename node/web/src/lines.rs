@@ -220,7 +220,7 @@ fn is_muted(line: &distchat_node::Line, audience: Audience) -> bool {
 impl Line {
     /// A guest is not told whom the host has muted, what concerns the host, nor who has the host's lines.
     pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
-        let mut reactions = line.reactions.clone();
+        let mut reactions = line.split_reactions();
         for group in &mut reactions {
             group.emoji = visible_start(&group.emoji, REACTION_LENGTH);
         }

@@ -1,5 +1,6 @@
 //! What the page shows around the transcript: the topic, the members, and how much is unread.
 
+use distchat_client::markup::{self, SpanStyle};
 use distchat_client::profile;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
@@ -16,6 +17,9 @@ const MAX_MEMBERS: usize = 500;
 #[derive(Clone, PartialEq, Serialize)]
 pub(super) struct About {
     topic: Option<String>,
+    /// The links in the topic, in their order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    topic_links: Vec<String>,
     members: Vec<Member>,
     hint: Option<Hint>,
 }
@@ -106,7 +110,14 @@ pub(super) async fn about(web: &Web, user: &User, name: &RoomName) -> Result<Abo
     };
     let members = room.members(MAX_MEMBERS).await?.into_iter().map(shown).collect();
     let topic = room.topic().await?.map(|topic| escaped(&topic.text));
-    Ok(About { topic, members, hint })
+    let topic_links = topic.as_deref().map(links_in).unwrap_or_default();
+    Ok(About { topic, topic_links, members, hint })
+}
+
+fn links_in(text: &str) -> Vec<String> {
+    let blocks = markup::parse(text).unwrap_or_default();
+    let spans = blocks.into_iter().flat_map(|block| block.spans);
+    spans.filter(|span| span.styles.contains(&SpanStyle::Link)).map(|span| span.text).collect()
 }
 
 pub(super) async fn partners(node: &Client) -> Result<Vec<Partner>, Problem> {

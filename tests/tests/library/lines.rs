@@ -309,3 +309,28 @@ async fn late_line_is_unread_until_the_position_is_reported_again() {
     }
     tokio::join!(alice.shutdown(), bob.shutdown());
 }
+
+#[tokio::test]
+async fn emoji_given_at_once_all_count_and_a_repeated_one_changes_nothing() {
+    let (node, room) = open("alice").await;
+    let to = post(&room, Post::text("fruit?")).await;
+    let set = |emoji: &str, given| Post::Emoji { to, emoji: emoji.into(), given };
+    let token = PostToken::random();
+    let first = room.post_once(&set("🍇", true), token).await.unwrap();
+    let posts = ["🍈", "🍉", "🍊", "🍋", "🍌"].into_iter().map(|emoji| post(&room, set(emoji, true)));
+    futures::future::join_all(posts).await;
+    assert_eq!(room.post(&set("🍍", true)).await.unwrap_err().code(), "not-allowed");
+
+    post(&room, set("🍇", false)).await;
+    assert_eq!(room.post_once(&set("🍇", true), token).await.unwrap(), first);
+    for emoji in ["🍈", "🍍"] {
+        room.post_as(GuestId(1), &set(emoji, true), None).await.unwrap();
+    }
+    let line = room.lines(Page::Newest(1)).await.unwrap().remove(0);
+    assert_eq!(line.reactions[0].emoji, "🍈 🍉 🍊 🍋 🍌");
+    let groups = line.split_reactions();
+    let counts: Vec<_> = groups.iter().map(|group| (group.emoji.as_str(), group.authors.len())).collect();
+    assert_eq!(counts, [("🍈", 2), ("🍉", 1), ("🍊", 1), ("🍋", 1), ("🍌", 1), ("🍍", 1)]);
+    assert_eq!(line.toggle_reaction(node.author(), "🍉"), set("🍉", false));
+    node.shutdown().await;
+}

@@ -78,7 +78,8 @@ impl Entry {
 
     pub(super) fn json(&self, room: &RoomName, names: &Names) -> serde_json::Result<String> {
         let line = &self.line;
-        let reactions = line.reactions.iter().map(
+        let groups = line.split_reactions();
+        let reactions = groups.iter().map(
             |reactions| json!({"emoji": reactions.emoji, "authors": reactions.authors, "nicks": nicks(reactions, names)}),
         );
         let object = EntryObject {
@@ -133,7 +134,7 @@ impl Entry {
             Body::Action(text) => article += &format!(r#"<div class="action">{}</div>"#, html::formatted(text)),
             _ => article += &html::formatted(&line.display_text()),
         }
-        for reactions in &line.reactions {
+        for reactions in &line.split_reactions() {
             let emoji = escaped(&reactions.emoji);
             let people = escaped(&nicks(reactions, names).join(", "));
             article += &format!(r#"<span class="reaction"><bdi>{emoji}</bdi> <bdi>{people}</bdi></span> "#);
