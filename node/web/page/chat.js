@@ -11,7 +11,7 @@ import { call, isConnected, tryLater } from "./connection.js";
 import { viewFor } from "./controls.js";
 import { choose, confirm, openDialog } from "./dialogs.js";
 import { Remembered, attempt, byId, errorToast, focusInput, h, isAttended, sleep, toast, update } from "./dom.js";
-import { coversChat, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
+import { coversChat, isPanelRead, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
 import { showHeader, showOnline } from "./panels/header.js";
@@ -66,7 +66,7 @@ export class Chat {
     this.#tab = new Remembered(state.me, "sessionStorage");
     this.positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
     this.drafts = new Drafts(this.#remembered, (room) => this.#mayForget(room));
-    this.#composer = new Composer(this.drafts, {
+    this.#composer = new Composer(byId("composer"), this.drafts, {
       send: (input) => this.send(input),
       lastOwn: () =>
         this.#transcript?.visible.findLast((line) => isBy(line, state.me) && !line.deleted && !line.earlier),
@@ -93,6 +93,9 @@ export class Chat {
         this.#readToEnd();
         focusInput();
       });
+    byId("mark-read").addEventListener("click", () => {
+      if (this.hasInbox) void attempt(() => call("threads-read", { room: this.room }));
+    });
     byId("to-unread").addEventListener("click", () => {
       this.positions.marked.delete(this.room);
       this.#transcript?.jumpToUnread();
@@ -129,7 +132,7 @@ export class Chat {
 
   /** The lines that the user is looking at, also in a thread. */
   get seen() {
-    return [...(isWatched() ? this.visible : []), ...(isAttended() ? linesInPanel() : [])];
+    return [...(isWatched() ? this.visible : []), ...(isPanelRead() ? linesInPanel() : [])];
   }
 
   /**
@@ -198,10 +201,16 @@ export class Chat {
     document.querySelector("dialog[open]")?.addEventListener("close", () => focusInput(), { once: true });
   }
 
-  /** @type {(room: string, key: string) => Promise<void>} */
-  async jump(room, key) {
+  /**
+   * Goes to a message. A reply is shown in its thread, from where `back` returns to the list that has led there.
+   * @type {(room: string, key: string, back?: () => unknown) => Promise<void>}
+   */
+  async jump(room, key, back) {
     if (!this.#info(room)) await this.command({ do: "join", room });
-    this.open(room, key);
+    const [line] = (await call("refresh", { room, keys: [key] }).catch(tryLater)) ?? [];
+    const isInThread = line?.thread && this.#info(room)?.kind !== "direct";
+    if (isInThread) await (await import("./lists/thread.js")).showThread(this, room, key, back);
+    else this.open(room, key);
   }
 
   /**

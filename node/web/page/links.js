@@ -27,7 +27,7 @@ export async function copyLink(key) {
 async function goTo(chat, key) {
   for (const room of new Set([chat.room, ...chat.rooms.map(({ name }) => name)])) {
     const isReadable = chat.rooms.some(({ name, state }) => name === room && state !== "failed");
-    if (isReadable && (await call("refresh", { room, keys: [key] })).length) return chat.open(room, key);
+    if (isReadable && (await call("refresh", { room, keys: [key] })).length) return chat.jump(room, key);
   }
   throw new Error("This message has disappeared, or is in a room that you have not joined.");
 }

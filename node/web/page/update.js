@@ -21,7 +21,7 @@ function wouldLoseInput() {
   );
   const isBusy =
     document.querySelector("dialog[open], #recorder, [data-unsaved]") ||
-    !byId("context").hidden ||
+    document.querySelector(".context:not([hidden])") ||
     byId("pending").hasChildNodes();
   return isBusy || [...fields].some(({ value }) => value && !isStored(value));
 }

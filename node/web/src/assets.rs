@@ -41,6 +41,7 @@ pub(super) const SOURCES: Sources = sources![
     "attention/notifier.js",
     "attention/notify.js",
     "attention/positions.js",
+    "attention/thread-marks.js",
     "back.js",
     "buttons.js",
     "chat.js",

@@ -5,18 +5,22 @@ import { byId, h, throttled, update } from "../dom.js";
 import { shownCount } from "./positions.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @import { InboxItem, Line, Push, Waiting } from "../types.js" */
+/** @import { InboxCard, Line, Push, Waiting } from "../types.js" */
 
 const PAUSE_MS = 300;
+const PAGE_SIZE = 100;
 
 /** Fires `change`. */
 export class Inbox extends EventTarget {
-  /** @type {InboxItem[]} */
-  items = [];
+  /** @type {InboxCard[]} One for each thread, and for each message outside of threads. */
+  cards = [];
+  /** @type {InboxCard[] | null} The cards with a mention, once the user has asked for only those. */
+  mentions = null;
+  wantsMentions = false;
   /** @type {Waiting[]} Invitations and requests. */
   waiting = [];
   hasMore = false;
-  /** How many pages of items the user has asked for. */
+  /** How many pages of cards the user has asked for. */
   pages = 1;
   #chat;
   /** @type {string[]} The lines on the screen that the node knows to be seen. */
@@ -29,10 +33,10 @@ export class Inbox extends EventTarget {
   }
 
   get unread() {
-    const items = this.items.filter((item) => item.unread);
+    const cards = this.cards.filter((card) => card.unread > 0);
     const invitations = this.waiting.filter(({ id }) => id);
     // A contact request comes with a message or an invitation, and the two count once.
-    const counted = [...items, ...invitations];
+    const counted = [...cards, ...invitations];
     const bareRequests = this.waiting.filter(({ room }) => !counted.some((other) => other.room === room));
     return counted.length + bareRequests.length;
   }
@@ -46,14 +50,15 @@ export class Inbox extends EventTarget {
 
   /** @param {Push} push */
   receive(push) {
-    const isAffected = (/** @type {InboxItem} */ { room, line }) =>
+    const isAffected = (/** @type {InboxCard} */ { room, line, thread }) =>
       push.push === "lines"
-        ? push.changed.some(({ key }) => key === line.key)
+        ? push.changed.some(({ key }) => key === line.key || key === thread)
         : push.push === "position" && push.room === room;
     // A reply begins to concern the user when the line that it answers arrives.
     const hasNew = push.push === "lines" && push.changed.some((line) => line.concern);
     const mayChangeList = ["inbox", "inbox_items", "reload", "left"].includes(push.push);
-    if (hasNew || mayChangeList || this.items.some(isAffected)) void this.reload();
+    const loaded = [...this.cards, ...(this.mentions ?? [])];
+    if (hasNew || mayChangeList || loaded.some(isAffected)) void this.reload();
   }
 
   /**
@@ -68,16 +73,12 @@ export class Inbox extends EventTarget {
   }
 
   async #load() {
-    /** @type {InboxItem[]} */
-    const items = [];
-    let hasMore = this.#chat.hasInbox;
-    for (let count = 0; count < this.pages && hasMore; count++) {
-      const page = await call("inbox-items", { skip: items.length });
-      items.push(...page.items);
-      hasMore = page.more;
-    }
-    this.items = items;
-    this.hasMore = hasMore;
+    const wanted = this.pages * PAGE_SIZE;
+    const all = this.#chat.hasInbox ? await call("inbox-cards", { wanted }) : null;
+    const filtered = all && this.wantsMentions ? await call("inbox-cards", { wanted, mentions: true }) : null;
+    this.cards = all?.cards ?? [];
+    this.mentions = filtered?.cards ?? null;
+    this.hasMore = (filtered ?? all)?.more ?? false;
     this.#changed();
   }
 

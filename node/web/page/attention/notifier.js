@@ -1,7 +1,7 @@
 // Decides what the user is notified of. The node says so for the owner; for guests and with an old node, the page does.
 
 import { call, tryLater } from "../connection.js";
-import { byId, isAttended, sleep } from "../dom.js";
+import { attempt, byId, isAttended, sleep } from "../dom.js";
 import { senderOf, textOf } from "../sender.js";
 import { loadTitle } from "../teams/list.js";
 import { roomLabel } from "../words.js";
@@ -31,8 +31,10 @@ const claim = (key) => void call("notified", { key }).catch(tryLater);
 
 /** @type {(chat: Chat, room: string, line: Line) => Promise<boolean>} */
 async function isStillUnread(chat, room, line) {
-  const item = chat.inbox.items.find((item) => item.line.key === line.key);
-  if (item) return item.unread;
+  const card = chat.inbox.cards.find((card) =>
+    card.thread ? card.thread === line.thread : card.line.key === line.key,
+  );
+  if (card) return card.unread > 0;
   const { read, unread } = (await chat.positions.update(room)) ?? {};
   const isLateAndUnread = line.delay !== null && !!unread;
   return line.key > (read ?? "") || isLateAndUnread;
@@ -63,7 +65,7 @@ async function tell(chat, room, line) {
     group: `${room} ${author}`,
     title: `${senderOf(line)} in ${roomLabel(room)}`,
     body: textOf(line),
-    open: () => chat.open(room, key),
+    open: () => attempt(() => chat.jump(room, key)),
     isUnread: () => isStillUnread(chat, room, line),
   });
 }

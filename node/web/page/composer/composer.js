@@ -1,4 +1,4 @@
-// The input: a text, a reply or an edit. Each room has its own draft.
+// The input: a text, a reply or an edit. Each room and each thread has its own draft.
 
 import { call, isConnected } from "../connection.js";
 import { attempt, byId, h } from "../dom.js";
@@ -17,33 +17,45 @@ const touchScreen = matchMedia("(pointer: coarse)");
  * Safari ends the composition before its Enter arrives, and marks that key only by this code.
  * @type {(event: KeyboardEvent) => boolean}
  */
-export const isComposing = (event) => event.isComposing || event.keyCode === 229;
+const isComposing = (event) => event.isComposing || event.keyCode === 229;
 
 /** @type {(event: KeyboardEvent, input: HTMLTextAreaElement) => boolean} */
-export function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectionStart }) {
+function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectionStart }) {
   const isInFence = value.slice(0, selectionStart).split("```").length % 2 === 0;
   const wantsNewLine = shiftKey || touchScreen.matches || isInFence;
   return key === "Enter" && (ctrlKey || metaKey || !wantsNewLine);
 }
 
+/** @type {Map<string, {context: Context, text: string}>} The replies and edits that were begun in other rooms and threads. */
+const unfinished = new Map();
+
+/** update.js does not reload the page while an element has this attribute. */
+const protectUnfinished = () => byId("text").toggleAttribute("data-unsaved", unfinished.size > 0);
+
 export class Composer {
-  #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
+  #form;
+  #input;
+  /** The thread that a text without a context answers. */
+  #thread;
   #drafts;
   #room = "";
   /** Whether the input holds a draft that has returned, and was not touched since. */
   #isRestored = false;
   /** @type {Context | null} */
   #context = null;
-  /** @type {Map<string, {context: Context, text: string}>} The replies and edits that were begun in other rooms. */
-  #parked = new Map();
   /** @type {import("./completion.js").Completion | undefined} */
   #completion;
 
   /**
+   * @param {HTMLElement} form
    * @param {Drafts} drafts
    * @param {{send: (input: Input) => void, lastOwn: () => Line | undefined}} actions
+   * @param {{thread?: string, signal?: AbortSignal}} panel For the input of a thread, until that closes.
    */
-  constructor(drafts, actions) {
+  constructor(form, drafts, actions, { thread, signal } = {}) {
+    this.#form = form;
+    this.#input = /** @type {HTMLTextAreaElement} */ (this.#part("textarea"));
+    this.#thread = thread;
     this.#drafts = drafts;
     this.#input.addEventListener("input", () => {
       this.#changed();
@@ -55,39 +67,68 @@ export class Composer {
 
       if (this.#completion?.press(event)) event.stopPropagation();
       else if (isSendKey(event, this.#input)) this.#submit(actions.send);
-      else if (event.key === "Escape") this.#endContext();
+      else if (event.key === "Escape" && this.#context) this.#endContext();
       else if (last) this.begin("edit", last);
       else return;
       event.preventDefault();
     });
-    byId("composer").addEventListener("submit", (event) => {
+    form.addEventListener("submit", (event) => {
       event.preventDefault();
       this.#submit(actions.send);
     });
     // After an edit the draft returns, which the second half of a double tap must not send.
-    byId("send").addEventListener("click", (event) => {
+    this.#part(".send").addEventListener("click", (event) => {
       if (event.detail > 1 && this.#isRestored) event.preventDefault();
     });
     // The input keeps the focus, and a phone its keyboard.
-    byId("send").addEventListener("mousedown", (event) => event.preventDefault());
-    byId("insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
-    // Another tab has changed or sent this room's draft.
-    window.addEventListener("storage", ({ key, oldValue, newValue }) => {
-      const isShown = key?.endsWith(` draft ${this.#room}`) && !this.#context && this.#input.value === (oldValue ?? "");
-      if (isShown && newValue === this.#drafts.get(this.#room)) this.#set(newValue);
-    });
-    byId("end-context").addEventListener("click", () => this.#endContext());
+    this.#part(".send").addEventListener("mousedown", (event) => event.preventDefault());
+    this.#part(".insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
+    this.#part(".context button").addEventListener("click", () => this.#endContext());
+    window.addEventListener("storage", (event) => this.#followOtherTab(event), { signal });
+    signal?.addEventListener("abort", () => this.#park());
+  }
+
+  /** @param {string} selector */
+  #part(selector) {
+    return /** @type {HTMLElement} */ (this.#form.querySelector(selector));
+  }
+
+  get #draft() {
+    return this.#drafts.get(this.#room, this.#thread);
+  }
+
+  /**
+   * Another tab may have changed or sent this draft.
+   * @param {StorageEvent} event
+   */
+  #followOtherTab({ key, oldValue, newValue }) {
+    const isThisDraft = key?.endsWith(this.#thread ?? ` draft ${this.#room}`);
+    const isShown = isThisDraft && !this.#context && this.#input.value === (oldValue ?? "");
+    if (isShown && newValue === this.#draft) this.#set(newValue);
+  }
+
+  #park() {
+    if (this.#context) unfinished.set(this.#thread ?? this.#room, { context: this.#context, text: this.#input.value });
+    protectUnfinished();
   }
 
   /** @param {string} room */
   open(room) {
-    if (this.#context) this.#parked.set(this.#room, { context: this.#context, text: this.#input.value });
-    const parked = this.#parked.get(room);
-    this.#parked.delete(room);
+    this.#park();
+    const place = this.#thread ?? room;
+    const parked = unfinished.get(place);
+    unfinished.delete(place);
+    protectUnfinished();
     this.#room = room;
     this.#setContext(parked?.context ?? null);
-    this.showRoomName();
-    this.#set(parked?.context.kind === "edit" ? parked.text : this.#drafts.get(room));
+    if (!this.#thread) this.showRoomName();
+    this.#set(parked?.context.kind === "edit" ? parked.text : this.#draft);
+  }
+
+  /** Shows the draft again, to which a text may have returned. */
+  showDraft() {
+    const isOutdated = this.#context?.kind !== "edit" && this.#input.value !== this.#draft;
+    if (isOutdated) this.#set(this.#draft);
   }
 
   showRoomName() {
@@ -111,8 +152,8 @@ export class Composer {
     this.#context = context;
     if (!context) return;
     const { kind, line } = context;
-    byId("context").dataset.kind = kind;
-    byId("context-text").replaceChildren(
+    this.#part(".context").dataset.kind = kind;
+    this.#part(".context-text").replaceChildren(
       ...(kind === "edit"
         ? ["Editing"]
         : ["Replying to ", h("bdi", {}, senderOf(line)), ": ", h("bdi", {}, textOf(line))]),
@@ -135,7 +176,8 @@ export class Composer {
   giveBack(room, text) {
     this.#drafts.giveBack(room, text);
     // What returns is no part of a reply that was begun since.
-    if (this.#parked.get(room)?.context.kind === "reply" && text) this.#parked.delete(room);
+    if (unfinished.get(room)?.context.kind === "reply" && text) unfinished.delete(room);
+    protectUnfinished();
     if (room !== this.#room || this.#context?.kind === "edit" || !text) return;
     this.#context = null;
     this.open(room);
@@ -156,7 +198,7 @@ export class Composer {
     const shouldLoad = /[@＠:/]/.test(this.#input.value) && isConnected();
     if (!this.#completion && !shouldLoad) return;
     const { Completion } = await import("./completion.js");
-    this.#completion ??= new Completion(this.#input, "completions");
+    this.#completion ??= new Completion(this.#input, this.#thread ? "thread-completions" : "completions");
     await this.#completion.update(this.#room, { takesCommands: this.#context?.kind !== "edit" });
   }
 
@@ -172,7 +214,7 @@ export class Composer {
   #endContext() {
     const wasEdit = this.#context?.kind === "edit";
     this.#context = null;
-    this.#set(wasEdit ? this.#drafts.get(this.#room) : this.#input.value);
+    this.#set(wasEdit ? this.#draft : this.#input.value);
     this.#isRestored = wasEdit;
   }
 
@@ -180,16 +222,14 @@ export class Composer {
   #set(text) {
     this.#input.value = text;
     this.#completion?.close();
-    byId("context").hidden = !this.#context;
+    this.#part(".context").hidden = !this.#context;
     this.#changed();
   }
 
   #changed() {
     const text = this.#input.value;
     this.#isRestored = false;
-    // update.js does not reload the page while an element has this attribute.
-    this.#input.toggleAttribute("data-unsaved", this.#parked.size > 0);
-    if (this.#context?.kind !== "edit") this.#drafts.keep(this.#room, text);
+    if (this.#context?.kind !== "edit") this.#drafts.keep(this.#room, text, this.#thread);
     // If the row shrank while the text is measured, the transcript would scroll.
     const row = /** @type {HTMLElement} */ (this.#input.parentElement);
     row.style.minHeight = `${row.offsetHeight}px`;
@@ -201,8 +241,8 @@ export class Composer {
   /** @param {(input: Input) => void} send */
   #submit(send) {
     const text = this.#input.value.trimEnd();
-    const context = this.#context;
-    const input = context ? readTyped(context.kind, context.line.key, text) : { line: text };
+    const target = this.#context?.line.key ?? this.#thread;
+    const input = target ? readTyped(this.#context?.kind ?? "reply", target, text) : { line: text };
     if (!text || !input) return;
     this.#set("");
     this.#endContext();

@@ -59,6 +59,7 @@ export async function showHits(chat, { title, room, empty, takes }, load) {
   const list = h("div", { class: "list" });
   let pages = [await load()];
   let latestRequest = 0;
+  const showAgain = () => showHits(chat, { title, room, empty, takes }, load);
   const hits = () => pages.flatMap((page) => page.hits);
 
   /** @type {(loaded: HitPage[], count: number) => Promise<void>} */
@@ -81,7 +82,7 @@ export async function showHits(chat, { title, room, empty, takes }, load) {
     update(list, pages, () => {
       const shown = hits().filter(({ line }) => !line.muted && !line.deleted);
       const rows = shown.map((hit) =>
-        renderHit(hit, () => chat.jump(hit.room, hit.line.key), !room && roomLabel(hit.room)),
+        renderHit(hit, () => chat.jump(hit.room, hit.line.key, showAgain), !room && roomLabel(hit.room)),
       );
       if (pages[0]?.indexing)
         rows.unshift(h("p", { class: "banner" }, "Some older messages cannot be searched yet. Try again in a moment."));

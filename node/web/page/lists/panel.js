@@ -2,7 +2,7 @@
 
 import { catchBack, closeOnBack } from "../back.js";
 import { tryLater } from "../connection.js";
-import { button, byId, focusInput, h, throttled } from "../dom.js";
+import { button, byId, focusInput, h, isAttended, throttled } from "../dom.js";
 import { roomLabel } from "../words.js";
 
 /** @import { Child } from "../dom.js" */
@@ -15,6 +15,9 @@ import { roomLabel } from "../words.js";
  * @property {() => Promise<unknown>} [reload] Runs when lines may have changed or expired.
  * @property {(line: Line) => boolean} [shows] Whether a new or changed line calls for that.
  * @property {() => Line[]} [visible] The lines that the user can read in full.
+ * @property {() => boolean} [staysUnread] Whether those must not become read.
+ * @property {() => unknown} [back] Returns to the list whose place it has taken.
+ * @property {Node} [tool] Stands in the header.
  */
 
 const PAUSE_MS = 250;
@@ -24,6 +27,9 @@ const narrow = matchMedia("(max-width: 950px)");
 let current;
 
 export const coversChat = () => !!current && narrow.matches;
+
+/** Whether the lines that it shows become read. */
+export const isPanelRead = () => isAttended() && !current?.view.staysUnread?.();
 
 export const linesInPanel = () => current?.view.visible?.() ?? [];
 
@@ -49,6 +55,7 @@ export function openPanel(view, ...content) {
     closing: new AbortController(),
   };
   const close = button("×", closePanel, { class: "icon", "aria-label": "Close the panel" });
+  const back = view.back && button("‹", view.back, { class: "icon", "aria-label": "Back to the list" });
   const title = h(
     "div",
     { class: "title" },
@@ -56,7 +63,7 @@ export function openPanel(view, ...content) {
     view.room && h("p", {}, h("bdi", {}, roomLabel(view.room))),
   );
   panel.replaceChildren(
-    h("header", { class: "between" }, title, close),
+    h("header", { class: "between" }, back, title, view.tool, close),
     h("div", { class: "content" }, ...content),
     h("div", { class: "messages", role: "status" }),
   );
@@ -105,6 +112,6 @@ export function updatePanel(push) {
 }
 
 closeOnBack(closePanel);
-panel.addEventListener("keydown", ({ key, isComposing }) => {
-  if (key === "Escape" && !isComposing) closePanel();
+panel.addEventListener("keydown", ({ key, isComposing, defaultPrevented }) => {
+  if (key === "Escape" && !isComposing && !defaultPrevented) closePanel();
 });

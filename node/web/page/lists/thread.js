@@ -1,25 +1,38 @@
 // A thread in the panel: its first line, the replies, and an input of its own.
+//
+// It holds one page of replies, around those on the screen, and loads another when the reader comes near an end of it.
 
+import { ThreadMarks } from "../attention/thread-marks.js";
+import { Composer } from "../composer/composer.js";
 import { replyForm } from "../composer/reply.js";
-import { call } from "../connection.js";
-import { button, focusInput, h } from "../dom.js";
+import { call, tryLater } from "../connection.js";
+import { button, focusInput, h, isAttended, throttled } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
+import { isBy } from "../sender.js";
 import { followTeams, whyReadOnly } from "../teams/list.js";
 import { renderLine, replyCount } from "../transcript/line.js";
 import { Selection } from "../transcript/selection.js";
 import { Viewport } from "../transcript/viewport.js";
-import { borrow, openPanel } from "./panel.js";
+import { borrow, isPanelRead, openPanel } from "./panel.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @import { Line, Thread } from "../types.js" */
+/** @import { Input, Line, Thread, ThreadStatus } from "../types.js" */
 /** @import { Reader } from "../transcript/line.js" */
 /** @import { Row } from "../transcript/viewport.js" */
+
+/** How near to an end of the loaded replies others are loaded, in pixels. */
+const NEAR = 600;
+const PAUSE_MS = 50;
+const TICK_MS = 400;
+/** In place of the key of a line to go to. */
+const NEWEST = "newest";
+const BEFORE_ALL = "0".repeat(80);
 
 class ThreadView {
   #log = h("div", { id: "thread", role: "region", "aria-label": "Replies; the arrow keys select one", tabindex: 0 });
   #missing = h("p", { class: "empty dim" }, "The first message has disappeared, or has not arrived yet.");
   #rule = h("p", { class: "rule" });
-  #earlier = button("Show earlier replies", () => this.#load({ wantsEarlier: true }), { class: "older" });
+  #toNewest = button("Newest replies ↓", () => this.#readToEnd(), { class: "primary" });
   /** @type {Row[]} */
   #rows = [];
   #viewport = new Viewport(this.#log, () => this.#rows);
@@ -27,68 +40,201 @@ class ThreadView {
   /** @type {Reader} */
   #reader;
   #thread;
-  #latestLoad = 0;
+  #composer;
+  /** Guests have none, and neither has the user of an older node. */
+  #marks;
+  /** The key of the line that the next load goes to. Without one, the reader stays in place. */
+  #target = "";
+  /** The key of the reply under the rule "New". */
+  #firstNew;
+  /** The key of the line that the user has come for. */
+  #found = "";
+  /** The key of the newest line that was there before the user went away. */
+  #lastAttended = "";
+  #reload = throttled(PAUSE_MS, () => this.#load().catch(tryLater));
 
   /**
    * @param {Chat} chat
    * @param {Thread} thread
+   * @param {{status: ThreadStatus | null, wanted: string | null, back?: () => unknown}} start
    */
-  constructor(chat, thread) {
+  constructor(chat, thread, { status, wanted, back }) {
     const { room } = chat;
     const { key } = thread;
     const viewport = this.#viewport;
-    const reader = Object.assign(chat.reader(), { thread: key });
-    this.#reader = reader;
+    const marks = status && new ThreadMarks({ room, key }, status);
     this.#thread = thread;
+    this.#marks = marks;
+    this.#firstNew = status?.first_unread ?? "";
+    const reader = this.#readerInThread(chat.reader());
+    this.#reader = reader;
     const signal = openPanel(
       {
         title: "Thread",
         room,
-        reload: () => this.#load(),
+        back,
+        tool: reader.kind === "direct" ? undefined : marks?.levelButton,
+        reload: async () => void this.#reload(),
         shows: (line) => line.key === key || line.thread === key,
         visible: () => viewport.visible.map((row) => row.line),
+        staysUnread: () => !!marks?.isMarked,
       },
       this.#log,
     );
-    const { form, input, restore } = replyForm(chat, key, () => (viewport.isFollowing = true), signal);
-    const readOnly = h("p", { class: "banner", role: "status" });
+    const { form, input } = replyForm();
     this.#log.before(borrow(["offline", "alerts", "team-banners", "hint"], signal));
-    this.#log.after(borrow(["pending"], signal), readOnly, form);
-    restore();
+    this.#log.after(h("div", { class: "to-end" }, this.#toNewest), borrow(["pending"], signal), form);
+    hideWhileReadOnly(form, room, signal);
+    this.#composer = this.#openComposer(chat, form, signal);
     this.#selection = new Selection(this.#log, { rows: () => this.#rows, viewport, reader, signal });
-    this.#log.addEventListener("scroll", () => viewport.scrolled({ hasEnd: true }));
-    this.#log.addEventListener("load", () => viewport.resized(), { capture: true });
-    const followAccess = () => {
-      const why = whyReadOnly(room);
-      readOnly.textContent = why;
-      readOnly.hidden = !why;
-      form.hidden = !!why;
-    };
-    followTeams(followAccess, signal);
-    followAccess();
+    this.#followScreen(signal);
+    chat.inbox.addEventListener("change", () => void marks?.refresh().catch(tryLater), { signal });
+
     this.#draw();
+    if (wanted) this.#showFound(wanted);
+    else this.#scrollTo(this.#firstNew);
     focusInput(input);
+    // A reply may have been pushed while the thread was loading.
+    void this.#reload();
   }
 
-  /** Reads again at least the replies that are shown. */
-  async #load({ wantsEarlier = false } = {}) {
-    this.#latestLoad++;
-    const load = this.#latestLoad;
-    const { room } = this.#reader;
-    const { key, earlier } = this.#thread;
-    // `earlier` counts the replies that are not loaded. Asking for one more loads a whole page.
-    const maxUnloaded = wantsEarlier ? Math.max(0, earlier - 1) : earlier;
-    const thread = await call("thread", { room, key });
-    while (thread.earlier > maxUnloaded) {
-      const page = await call("thread", { room, key, before: thread.replies[0]?.key });
-      if (!page.replies.length) break;
-      thread.replies = [...page.replies, ...thread.replies];
-      thread.earlier = page.earlier;
-    }
-    if (load === this.#latestLoad) {
-      this.#thread = thread;
-      this.#draw();
-    }
+  /**
+   * Changes a reader of the room, so that what the user does with a line stays in the panel.
+   * @type {(reader: Reader) => Reader}
+   */
+  #readerInThread(reader) {
+    const markInRoom = reader.markUnread;
+    reader.thread = this.#thread.key;
+    reader.compose = (kind, line) => this.#composer.begin(kind, line);
+    reader.jump = (key) => this.#goTo(key);
+    reader.markUnread = async (line) => {
+      if (!this.#marks || line.key === reader.thread) return markInRoom(line);
+      await this.#marks.markUnread(line.key);
+      this.#firstNew = line.key;
+      return this.#draw();
+    };
+    return reader;
+  }
+
+  /** @type {(chat: Chat, form: HTMLElement, signal: AbortSignal) => Composer} */
+  #openComposer(chat, form, signal) {
+    const thread = this.#thread.key;
+    /** @param {Input} typed */
+    const send = (typed) => {
+      if ("post" in typed && typed.post.do === "reply") this.#readToEnd();
+      chat.send(typed, thread);
+    };
+    const isEditable = (/** @type {Row} */ { line }) => isBy(line, chat.me) && !line.deleted && !line.earlier;
+    const lastOwn = () => this.#viewport.visible.findLast(isEditable)?.line;
+    const composer = new Composer(form, chat.drafts, { send, lastOwn }, { thread, signal });
+    composer.open(chat.room);
+    chat.drafts.addEventListener("returned", () => composer.showDraft(), { signal });
+    return composer;
+  }
+
+  /** @param {AbortSignal} signal */
+  #followScreen(signal) {
+    const resized = () => {
+      if (this.#viewport.hasScrolledUp) this.#scrolled();
+      this.#viewport.resized();
+    };
+    this.#log.addEventListener("scroll", () => this.#scrolled());
+    this.#log.addEventListener("load", resized, { capture: true });
+    const sizes = new ResizeObserver(resized);
+    sizes.observe(this.#log);
+    const timer = setInterval(() => this.#noteSeen(), TICK_MS);
+    signal.addEventListener("abort", () => {
+      this.#noteSeen();
+      clearInterval(timer);
+      sizes.disconnect();
+    });
+  }
+
+  /** The keys of the replies on the screen. */
+  get #visibleReplies() {
+    return this.#viewport.visible.map((row) => row.line.key).filter((key) => key !== this.#thread.key);
+  }
+
+  #noteSeen() {
+    if (isAttended()) this.#lastAttended = "";
+    const [first] = this.#visibleReplies;
+    const lastRow = this.#viewport.isFollowing ? this.#rows.at(-1) : this.#viewport.lastWhole;
+    if (isPanelRead() && first && lastRow?.line.thread) this.#marks?.noteSeen(first, lastRow.line.key);
+  }
+
+  #scrolled() {
+    const viewport = this.#viewport;
+    const { earlier, later } = this.#thread;
+    viewport.scrolled({ hasEnd: later === 0 });
+    this.#toNewest.hidden = viewport.isFollowing;
+    const needsEarlier = earlier > 0 && viewport.above < NEAR;
+    const needsLater = later > 0 && viewport.below < NEAR;
+    if (needsEarlier || needsLater) void this.#reload();
+  }
+
+  #readToEnd() {
+    this.#marks?.resumeReading();
+    this.#found = "";
+    this.#goTo(NEWEST);
+  }
+
+  /** @param {string} target */
+  #goTo(target) {
+    this.#target = target;
+    void this.#reload();
+  }
+
+  /** Returns the key of the line around which replies are loaded. Without one, the newest are. */
+  #centre() {
+    if (this.#target) return this.#target === NEWEST ? "" : this.#target;
+    if (this.#viewport.isFollowing) return this.#lastAttended;
+    const visible = this.#visibleReplies;
+    return visible[Math.floor(visible.length / 2)] ?? this.#thread.key;
+  }
+
+  async #load() {
+    const viewport = this.#viewport;
+    const target = this.#target;
+    if (isAttended()) this.#lastAttended = "";
+    else this.#lastAttended ||= this.#rows.at(-1)?.line.key ?? "";
+    const centre = this.#centre();
+    const thread = await loadAround(this.#reader.room, this.#thread.key, centre);
+    // A new target has asked for a load of its own.
+    if (target !== this.#target || !this.#log.isConnected) return;
+    if (viewport.hasScrolledUp) this.#scrolled();
+    const staysInPlace = !target && !viewport.isFollowing;
+    const loaded = new Set(thread.replies.map((line) => line.key));
+    const isOutrun = staysInPlace && centre !== this.#centre() && !this.#visibleReplies.every((key) => loaded.has(key));
+    if (isOutrun) return void this.#reload();
+
+    // No reply leaves the screen unseen while the user is away.
+    const stop = !target && viewport.isFollowing ? this.#lastAttended : "";
+    this.#target = "";
+    this.#thread = thread;
+    if (target === NEWEST) viewport.isFollowing = true;
+    else if (thread.later > 0) viewport.isFollowing = false;
+    this.#draw();
+    if (target && target !== NEWEST) this.#showFound(target);
+    else this.#scrollTo(stop);
+    await this.#composer.refreshQuote();
+  }
+
+  /** @param {string} key */
+  #showFound(key) {
+    this.#marks?.jumpedTo(key);
+    this.#found = key;
+    this.#draw();
+    this.#scrollTo(key, this.#log.clientHeight / 3);
+  }
+
+  /**
+   * Brings a line to this distance from the top, if it is loaded.
+   * @type {(key: string, distance?: number) => void}
+   */
+  #scrollTo(key, distance) {
+    const row = this.#rows.find((row) => row.line.key === key);
+    if (row) this.#viewport.show(row.element, this.#thread.later === 0, distance);
+    this.#toNewest.hidden = this.#viewport.isFollowing;
   }
 
   /** @type {(line: Line, known: Row | undefined) => Row} */
@@ -104,16 +250,23 @@ class ThreadView {
   }
 
   #draw() {
-    const { root, replies, earlier, truncated } = this.#thread;
+    const { root, replies, earlier, later, truncated } = this.#thread;
+    const hasStart = earlier === 0;
+    const lines = root && hasStart ? [root, ...replies] : replies;
     const known = new Map(this.#rows.map((row) => [row.line.key, row]));
     const focused = this.#rows.find((row) => row.element.contains(document.activeElement));
     this.#viewport.keepPlace(() => {
-      this.#rule.textContent = replyCount(earlier + replies.length) + (truncated ? "; the room has more" : "");
-      this.#earlier.hidden = earlier === 0;
-      this.#rows = (root ? [root, ...replies] : replies).map((line) => this.#row(line, known.get(line.key)));
+      this.#rule.textContent = replyCount(earlier + replies.length + later) + (truncated ? "; the room has more" : "");
+      this.#rows = lines.map((line) => this.#row(line, known.get(line.key)));
+      for (const { line, element } of this.#rows) {
+        element.classList.toggle("found", line.key === this.#found);
+        if (line.key === this.#firstNew) element.dataset.rule = "New";
+        else delete element.dataset.rule;
+      }
       /** @type {Element[]} */
-      const elements = [...(root ? [] : [this.#missing]), ...this.#rows.map((row) => row.element)];
-      elements.splice(1, 0, this.#rule, this.#earlier);
+      const elements = this.#rows.map((row) => row.element);
+      if (hasStart && !root) elements.unshift(this.#missing);
+      if (hasStart) elements.splice(1, 0, this.#rule);
       // An element that stays in its place keeps the focus, and plays on.
       for (const child of [...this.#log.children]) if (!elements.includes(child)) child.remove();
       for (const [at, element] of elements.entries()) {
@@ -122,12 +275,45 @@ class ThreadView {
     });
     this.#selection.refresh();
     if (focused && !focused.element.isConnected)
-      this.#rows.find((row) => row.line.key === focused.line.key)?.element.focus();
+      this.#rows.find((row) => row.line.key === focused.line.key)?.element.focus({ preventScroll: true });
   }
 }
 
-/** @type {(chat: Chat, room: string, key: string) => Promise<void>} */
-export async function showThread(chat, room, key) {
-  const thread = await call("thread", { room, key });
-  if (chat.room === room) new ThreadView(chat, thread);
+/** @type {(form: HTMLElement, room: string, signal: AbortSignal) => void} */
+function hideWhileReadOnly(form, room, signal) {
+  const banner = h("p", { class: "banner", role: "status" });
+  form.before(banner);
+  const followAccess = () => {
+    const why = whyReadOnly(room);
+    banner.textContent = why;
+    banner.hidden = !why;
+    form.hidden = !!why;
+  };
+  followTeams(followAccess, signal);
+  followAccess();
+}
+
+/**
+ * Loads the replies around a line of the thread, or without one the newest.
+ * @type {(room: string, root: string, centre: string) => Promise<Thread>}
+ */
+function loadAround(room, root, centre) {
+  const place = centre === root ? { after: BEFORE_ALL } : { around: centre || null };
+  return call("thread", { room, key: root, ...place });
+}
+
+/**
+ * Opens the thread of a line, and its room. It opens at that line if that is a reply, else at the first unread one or at the end.
+ * @type {(chat: Chat, room: string, key: string, back?: () => unknown) => Promise<void>}
+ */
+export async function showThread(chat, room, key, back) {
+  const roomBefore = chat.room;
+  const status = chat.hasInbox ? await call("thread-status", { room, key }) : null;
+  let thread = await call("thread", { room, key, around: key });
+  const wanted = thread.key === key ? null : key;
+  if (!wanted && status?.first_unread && thread.earlier > 0) thread = await loadAround(room, key, status.first_unread);
+  if (chat.room !== roomBefore) return;
+  // The room opens only now, so that a phone does not show it, and take it as read, before the panel covers it.
+  if (chat.room !== room) chat.open(room);
+  new ThreadView(chat, thread, { status, wanted, back });
 }

@@ -1,0 +1,92 @@
+// How far the open thread is read, and whether the user follows it.
+
+import { call, tryLater } from "../connection.js";
+import { button, toast } from "../dom.js";
+
+/** @import { ThreadLevel, ThreadStatus } from "../types.js" */
+/** @typedef {{label: string, level: ThreadLevel, effect: string}} Choice */
+
+/** @type {(status: ThreadStatus) => Choice} */
+function choiceFor({ following, muted }) {
+  if (muted) return { label: "Unmute", level: "followed", effect: "New replies will appear in your inbox again." };
+  if (following)
+    return { label: "Mute", level: "muted", effect: "Only replies that mention you will appear in your inbox." };
+  return { label: "Follow", level: "followed", effect: "New replies will appear in your inbox." };
+}
+
+export class ThreadMarks {
+  levelButton = button("", () => this.#changeLevel(), { class: "tool" });
+  /** Whether the user has marked a reply as unread. That holds until they answer, or open the thread again. */
+  isMarked = false;
+  #thread;
+  #status;
+  /** The key up to which this page has reported the thread as read. */
+  #read = "";
+  /** @type {Promise<unknown>} */
+  #lastReport = Promise.resolve();
+  /** An unread reply that a jump has passed over. Nothing becomes read until the user is back there. */
+  #skipped = "";
+
+  /**
+   * @param {{room: string, key: string}} thread
+   * @param {ThreadStatus} status
+   */
+  constructor(thread, status) {
+    this.#thread = thread;
+    this.#status = status;
+    this.#showLevel();
+  }
+
+  async refresh() {
+    this.#status = (await call("thread-status", this.#thread)) ?? this.#status;
+    this.#showLevel();
+  }
+
+  /** @param {string} key */
+  jumpedTo(key) {
+    const firstUnread = this.#status.first_unread;
+    if (firstUnread && firstUnread < key) this.#skipped = firstUnread;
+  }
+
+  /** The user has answered, or has gone to the end on purpose. */
+  resumeReading() {
+    this.isMarked = false;
+    this.#skipped = "";
+  }
+
+  /**
+   * Takes the replies on the screen as read.
+   * @type {(first: string, last: string) => void}
+   */
+  noteSeen(first, last) {
+    if (first <= this.#skipped) this.#skipped = "";
+    if (this.isMarked || this.#skipped || last <= this.#read) return;
+    this.#read = last;
+    this.#lastReport = call("thread-read", { ...this.#thread, up_to: last }).catch((error) => {
+      this.#read = "";
+      tryLater(error);
+    });
+  }
+
+  /** @param {string} key */
+  async markUnread(key) {
+    this.isMarked = true;
+    this.#read = "";
+    // A report that finished later would take the mark back.
+    await this.#lastReport;
+    await call("reply-unread", { room: this.#thread.room, key });
+  }
+
+  #showLevel() {
+    const { label, effect } = choiceFor(this.#status);
+    this.levelButton.textContent = label;
+    this.levelButton.title = effect;
+  }
+
+  async #changeLevel() {
+    const { level, effect } = choiceFor(this.#status);
+    await call("thread-level", { ...this.#thread, level });
+    await this.refresh();
+    toast(effect);
+  }
+}
