@@ -64,7 +64,9 @@ export class Chat {
     this.state = state;
     this.#remembered = new Remembered(state.me);
     this.#tab = new Remembered(state.me, "sessionStorage");
-    this.positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
+    this.positions = state.guest
+      ? new GuestPositions(this.#remembered, (room) => this.reader(room))
+      : new Positions(this.#remembered);
     this.drafts = new Drafts(this.#remembered, (room) => this.#mayForget(room));
     this.#composer = new Composer(byId("composer"), this.drafts, {
       send: (input) => this.send(input),

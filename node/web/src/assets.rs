@@ -132,6 +132,7 @@ pub(super) const SOURCES: Sources = sources![
     "transcript/reactions.js",
     "transcript/reactors.js",
     "transcript/selection.js",
+    "transcript/thread-row.js",
     "transcript/toolbar.js",
     "transcript/transcript.js",
     "transcript/viewport.js",

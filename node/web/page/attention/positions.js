@@ -3,9 +3,11 @@
 import { call, tryLater } from "../connection.js";
 import { toast } from "../dom.js";
 import { isBy } from "../sender.js";
+import { isFor } from "../transcript/line.js";
 
 /** @import { Remembered } from "../dom.js" */
 /** @import { Line, Position, Room } from "../types.js" */
+/** @import { Reader } from "../transcript/line.js" */
 
 /** Greater counts are not shown in full. */
 const MAX_UNREAD = 99;
@@ -85,17 +87,17 @@ export class Positions {
 
 /** A guest's position in their one room. The browser keeps it and counts, so that guests make no call for each line. */
 export class GuestPositions extends Positions {
-  #me;
+  #readerOf;
   /** @type {Set<string>} The keys of the newest unread lines. */
   #unread = new Set();
 
   /**
    * @param {Remembered} remembered
-   * @param {string} me
+   * @param {(room: string) => Reader} readerOf
    */
-  constructor(remembered, me) {
+  constructor(remembered, readerOf) {
     super(remembered);
-    this.#me = me;
+    this.#readerOf = readerOf;
   }
 
   /** @type {Positions["update"]} */
@@ -106,15 +108,19 @@ export class GuestPositions extends Positions {
     const needsCount = wasStale || !this.known.has(room);
     if (needsCount && after) {
       this.#unread.clear();
-      const { lines = [] } = (await call("lines", { room, after }).catch(tryLater)) ?? {};
-      for (const line of lines) if (!isBy(line, this.#me) && !line.deleted) this.#unread.add(line.key);
+      const { lines = [] } = (await call("folded-lines", { room, after }).catch(tryLater)) ?? {};
+      this.arrived(room, lines);
     }
     return this.#count(room);
   }
 
   /** @type {(room: string, lines: Line[]) => void} */
   arrived(room, lines) {
-    for (const { key } of lines) this.#unread.add(key);
+    const reader = this.#readerOf(room);
+    for (const line of lines) {
+      const isNews = !isBy(line, reader.me) && !line.deleted;
+      if (isNews && (!line.folded || isFor(line, reader))) this.#unread.add(line.key);
+    }
     this.#count(room);
   }
 

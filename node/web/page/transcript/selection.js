@@ -79,7 +79,8 @@ export class Selection {
     if (row === this.#current?.row) return;
     this.#current?.row.element.classList.remove("selected");
     this.#current?.toolbar.remove();
-    const tools = row && renderToolbar(row.line, this.#reader);
+    const isMessage = row && !row.element.classList.contains("thread-row");
+    const tools = isMessage && renderToolbar(row.line, this.#reader);
     this.#current = row && tools ? { row, tapY, toolbar: tools } : undefined;
     if (!this.#current) return;
     const { toolbar } = this.#current;

@@ -1,6 +1,7 @@
 // A window of a room's lines, which follows the reader.
 //
 // The invariants: the window has no gaps, and no line leaves the screen unseen while the reader is away.
+// Of a folded thread, the window has only the newest reply, which is drawn as the thread's row.
 
 import { call, tryLater } from "../connection.js";
 import { byId, timeFormat } from "../dom.js";
@@ -10,6 +11,7 @@ import { isGroup, roomLabel } from "../words.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { MINUTE_SECONDS, isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
+import { ThreadRows, foldThreads, rowId } from "./thread-row.js";
 import { Viewport } from "./viewport.js";
 
 /** @import { Line, Position } from "../types.js" */
@@ -44,6 +46,7 @@ export class Transcript {
   #rows = [];
   #viewport = new Viewport(this.#log, () => this.#rows);
   #selection;
+  #threads;
   #folding = new Folding((element, change) => this.#keepTop(element, change));
   #sizes = new ResizeObserver((entries) => this.#resized(entries));
   /** @type {NewLines[]} */
@@ -73,6 +76,7 @@ export class Transcript {
   constructor(reader, position, isWatched) {
     this.#isWatched = isWatched;
     this.#reader = reader;
+    this.#threads = new ThreadRows(reader);
     this.#position = position.then((known) => {
       this.#read = known?.read ?? "";
       const isHistory = this.#read === FIRST_KEY && (known?.unread ?? 0) > LONG_HISTORY;
@@ -92,9 +96,14 @@ export class Transcript {
     this.#sizes.disconnect();
   }
 
-  /** The lines on the screen. */
+  /** The lines that are on the screen as messages. A thread's row does not count as showing a reply. */
   get visible() {
-    return this.#viewport.visible.map((row) => row.line);
+    return this.#viewport.visible.map((row) => row.line).filter((line) => !line.folded);
+  }
+
+  /** The key of the first row on the screen. */
+  get #topKey() {
+    return this.#viewport.visible[0]?.line.key;
   }
 
   /** Whether the room's newest line is on the screen. */
@@ -121,7 +130,7 @@ export class Transcript {
   /** Whether a jump has left unread lines above the screen. */
   get hasSkipped() {
     const first = this.#rows[0]?.line.key;
-    const top = this.visible[0]?.key;
+    const top = this.#topKey;
     if (!this.#hasJumped || !this.#read || !first || !top) return false;
     const hasUnreadBeforeWindow = !this.#hasStart && first > this.#read;
     if (hasUnreadBeforeWindow) return true;
@@ -236,8 +245,10 @@ export class Transcript {
   }
 
   /** @param {{before?: string, after?: string}} place */
-  #load(place) {
-    return call("lines", { room: this.#reader.room, ...place });
+  async #load(place) {
+    const page = await call("folded-lines", { room: this.#reader.room, ...place });
+    this.#threads.noteRoots(page.roots);
+    return page;
   }
 
   #lines() {
@@ -259,7 +270,7 @@ export class Transcript {
   #keyOf(target) {
     if (target === "unread") return this.#read;
     if (target === "newest") return undefined;
-    return target ? target.line : this.visible[0]?.key;
+    return target ? target.line : this.#topKey;
   }
 
   async #loadAnew() {
@@ -306,11 +317,18 @@ export class Transcript {
     const first = this.#rows[0]?.line.key ?? "";
     const last = this.#rows.at(-1)?.line.key ?? "";
     for (const { added, changed } of this.#pushes.splice(0)) {
+      this.#threads.noteRoots([...added, ...changed]);
       for (const line of added) {
         const isInWindow = (this.#hasStart || line.key >= first) && (this.#hasEnd || line.key <= last);
         if (isInWindow) lines.set(line.key, line);
       }
-      for (const line of changed) if (lines.has(line.key)) lines.set(line.key, line);
+      for (const line of changed) {
+        const known = lines.get(line.key);
+        if (!known) continue;
+        // What it answers has arrived late. No push names the other replies that fold because of that.
+        if (known.folded !== line.folded || known.thread !== line.thread) this.#isStale = true;
+        lines.set(line.key, line);
+      }
     }
     const sorted = [...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
     this.#show(sorted, { stopsAtUnread: !this.#isWatched() });
@@ -318,32 +336,46 @@ export class Transcript {
 
   /**
    * Makes these lines the window, without those that are far from the reader.
-   * @param {Line[]} lines
+   * @param {Line[]} loaded
    * @param {{stopsAtUnread?: boolean}} options Whether following ends where the first unread line would leave the screen.
    */
-  #show(lines, { stopsAtUnread = false } = {}) {
+  #show(loaded, { stopsAtUnread = false } = {}) {
     if (this.#closed.signal.aborted) return;
+    const lines = foldThreads(loaded);
+    this.#threads.keepRootsOf(lines);
     const viewport = this.#viewport;
     // In a busy room, this may come before the event that reports the reader's scrolling.
     if (viewport.hasScrolledUp) this.#scrolled();
     const unread = stopsAtUnread && viewport.isFollowing ? this.#firstUnread(lines) : undefined;
-    const top = viewport.isFollowing ? unread : this.visible[0]?.key;
+    const top = viewport.isFollowing ? unread : this.#topKey;
     const place = top ? lines.findIndex((line) => line.key >= top) : lines.length;
     const start = Math.max(0, Math.min(place - MAX_ROWS / 2, lines.length - MAX_ROWS));
     this.#hasStart &&= start === 0;
     this.#hasEnd &&= start + MAX_ROWS >= lines.length;
     const zone = new Date().getTimezoneOffset();
-    const old = new Map(zone === this.#zone ? this.#rows.map((row) => [row.line.key, row]) : []);
+    const old = new Map(zone === this.#zone ? this.#rows.map((row) => [rowId(row.line), row]) : []);
     this.#zone = zone;
-    const draw = (/** @type {Line} */ line) => this.#draw(line, old.get(line.key));
-    viewport.keepPlace(() => this.#replace(lines.slice(start, start + MAX_ROWS).map(draw), unread ?? this.#firstNew));
+    const draw = (/** @type {Line} */ line) => this.#draw(line, old.get(rowId(line)));
+    const firstNew = unread ?? this.#firstNewAmong(lines);
+    viewport.keepPlace(() => this.#replace(lines.slice(start, start + MAX_ROWS).map(draw), firstNew));
     const stop = this.#rows.find((row) => row.line.key === unread);
     if (stop) viewport.show(stop.element, this.#hasEnd);
     this.#showWayBack();
   }
 
+  /**
+   * The rule "New" stays in its place when the reply under it is folded away.
+   * @param {Line[]} lines
+   */
+  #firstNewAmong(lines) {
+    const isAboveReply = this.#rows.some(({ line }) => line.key === this.#firstNew && line.thread);
+    const next = isAboveReply ? lines.find((line) => line.key >= this.#firstNew) : undefined;
+    return next?.key ?? this.#firstNew;
+  }
+
   /** @type {(line: Line, known: Row | undefined) => Row} */
   #draw(line, known) {
+    if (line.folded) return this.#threads.draw(line, known);
     const json = known?.line === line ? known.json : JSON.stringify([line, isFor(line, this.#reader)]);
     if (known?.json === json) return known;
     const element = renderLine(line, this.#reader);
@@ -359,7 +391,8 @@ export class Transcript {
 
   /** @param {Line[]} lines */
   #firstUnread(lines) {
-    const counts = (/** @type {Line} */ line) => !isBy(line, this.#reader.me) && !line.muted && !line.deleted;
+    const counts = (/** @type {Line} */ line) =>
+      line.folded ? this.#threads.concernsReader(line) : !isBy(line, this.#reader.me) && !line.muted && !line.deleted;
     const first = lines.find((line) => line.key > this.#read && counts(line));
     if (first) return first.key;
     // The first unread line may come after the window, so the last line stands in for it.
@@ -386,14 +419,32 @@ export class Transcript {
         // Other rows change their height only with the width of the whole.
         if (row.line.file || row.line.muted || mayBeLong(row.line.text)) this.#sizes.observe(row.element);
       }
-      if (!before || oldPredecessors.get(row) !== before || keysWithNewRule.includes(row.line.key))
+      if (row.line.folded) this.#moveAfter(row, before);
+      const hasNewNeighbour = !before || oldPredecessors.get(row) !== before;
+      if (hasNewNeighbour || row.line.folded || keysWithNewRule.includes(row.line.key))
         this.#separate(row, before?.line);
+      if (row.line.replies) {
+        const next = rows[at + 1]?.line;
+        row.element.toggleAttribute("data-above-replies", !!next?.folded && next.thread === row.line.key);
+      }
     });
     this.#rows = rows;
     this.showRoomName();
     this.#selection.refresh();
     if (focused && !kept.has(focused))
       rows.find((row) => row.line.key === focused.line.key)?.element.focus({ preventScroll: true });
+  }
+
+  /**
+   * Moves a thread's row to the place of its newest reply.
+   * @type {(row: Row, before: Row | undefined) => void}
+   */
+  #moveAfter({ element }, before) {
+    if (element.previousElementSibling === (before?.element ?? null)) return;
+    const focused = document.activeElement;
+    if (before) before.element.after(element);
+    else this.#log.prepend(element);
+    if (focused instanceof HTMLElement && element.contains(focused)) focused.focus({ preventScroll: true });
   }
 
   /** Names the room above its first line, if that is loaded. */
@@ -417,7 +468,8 @@ export class Transcript {
     else delete element.dataset.rule;
     const isSameTalk = before?.author === line.author && !before.bot && !line.bot && line.time - before.time < GROUP_MS;
     const showsDelay = (line.delay ?? 0) >= MINUTE_SECONDS;
-    element.classList.toggle("continues", isSameTalk && !rule && !line.action && !showsDelay);
+    const isBesideThread = line.folded || before?.folded;
+    element.classList.toggle("continues", isSameTalk && !isBesideThread && !rule && !line.action && !showsDelay);
   }
 
   /**

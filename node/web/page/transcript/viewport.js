@@ -83,16 +83,13 @@ export class Viewport {
   /** @param {() => void} change */
   keepPlace(change) {
     if (!this.isFollowing) this.resized();
-    const key = this.isFollowing ? undefined : this.visible[0]?.line.key;
     // The bottom edge stays put even if a line gains or loses its heading.
-    const edge = () =>
-      this.#rows()
-        .find((row) => row.line.key === key)
-        ?.element.getBoundingClientRect().bottom;
-    const before = edge();
+    const edge = (/** @type {Row} */ row) => row.element.getBoundingClientRect().bottom;
+    const edges = new Map(this.isFollowing ? [] : this.visible.map((row) => [row.line.key, edge(row)]));
     change();
-    const after = edge();
-    this.#moveBy(before === undefined || after === undefined ? 0 : after - before);
+    // The first line on the screen may be gone, as when a thread's row has moved on to a new reply.
+    const kept = this.#rows().find((row) => edges.has(row.line.key));
+    this.#moveBy(kept ? edge(kept) - (edges.get(kept.line.key) ?? 0) : 0);
   }
 
   /**

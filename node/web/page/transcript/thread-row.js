@@ -1,0 +1,102 @@
+// The one row that stands for the replies of a folded thread. The node decides what folds.
+
+import { button, h } from "../dom.js";
+import { senderOf, textOf } from "../sender.js";
+import { shortKey } from "../words.js";
+import { isFor } from "./line.js";
+
+/** @import { Line } from "../types.js" */
+/** @import { Reader } from "./line.js" */
+/** @import { Row } from "./viewport.js" */
+
+/** More of a text never fits into the row. */
+const EXCERPT = /^.{0,160}/u;
+
+/**
+ * Identifies a line's row. A thread keeps its row when a reply arrives.
+ * @type {(line: Line) => string}
+ */
+export const rowId = (line) => (line.folded ? `thread ${line.thread}` : line.key);
+
+/**
+ * Leaves out the replies for which a newer one stands. The lines must be sorted.
+ * @type {(lines: Line[]) => Line[]}
+ */
+export function foldThreads(lines) {
+  const newest = new Map(lines.filter((line) => line.folded).map((line) => [line.thread, line.key]));
+  return lines.filter((line) => line.key >= (newest.get(line.thread) ?? ""));
+}
+
+/** @type {(line: Line | undefined) => (Node | string)[]} */
+function excerptOf(line) {
+  if (!line) return ["an earlier message"];
+  if (line.deleted) return ["a deleted message"];
+  if (line.muted) return ["a muted message"];
+  // The row has no space for the warning that belongs to such a text.
+  if (line.retired || line.after_removal) return ["a message with a warning"];
+  const text = line.file ? line.file.caption || line.file.name : textOf(line);
+  const digits = line.ambiguous ? ` ${shortKey(line.author)}` : "";
+  return [h("bdi", {}, senderOf(line)), `${digits}: `, h("bdi", {}, EXCERPT.exec(text.trimStart())?.[0])];
+}
+
+export class ThreadRows {
+  #reader;
+  /** @type {Map<string, Line>} The first lines of the threads, which may be far outside of the window. */
+  #roots = new Map();
+  /** @type {Map<string, number>} How many replies are unread in the inbox, by the thread's first line. */
+  unread = new Map();
+
+  /** @param {Reader} reader */
+  constructor(reader) {
+    this.#reader = reader;
+  }
+
+  /** @param {Line[]} lines Any that were loaded or pushed. */
+  noteRoots(lines) {
+    for (const line of lines) if (line.replies) this.#roots.set(line.key, line);
+  }
+
+  /** @param {Line[]} lines Those of the window. */
+  keepRootsOf(lines) {
+    const needed = new Set(lines.map((line) => line.thread ?? line.key));
+    for (const key of this.#roots.keys()) if (!needed.has(key)) this.#roots.delete(key);
+  }
+
+  /** @param {Line} newest */
+  concernsReader(newest) {
+    return isFor(newest, this.#reader) || !!this.unread.get(newest.thread ?? "");
+  }
+
+  /**
+   * A known row keeps its button, so that a click and the focus survive a new reply.
+   * @type {(newest: Line, known: Row | undefined) => Row}
+   */
+  draw(newest, known) {
+    const thread = newest.thread ?? "";
+    const root = this.#roots.get(thread);
+    const unread = this.unread.get(thread) ?? 0;
+    const isHighlighted = this.#reader.hasInbox ? unread > 0 : isFor(newest, this.#reader);
+    const json = JSON.stringify([newest, root, unread, isHighlighted]);
+    if (known?.json === json) return known;
+
+    const row = known ?? this.#emptyRow(newest, thread);
+    row.line = newest;
+    row.json = json;
+    row.element.classList.toggle("mentions", isHighlighted);
+    // The new count is pushed just after the reply.
+    const count = root?.replies ?? 0;
+    const replies = count > 1 ? `${count} replies` : "Replies";
+    const title = h("span", {}, h("strong", {}, replies), " to ", ...excerptOf(root));
+    const news = unread > 0 && h("strong", {}, `${unread} new · `);
+    const latest = h("span", { class: "newest" }, news, ...excerptOf(newest));
+    row.element.querySelector("button")?.replaceChildren(title, latest);
+    return row;
+  }
+
+  /** @type {(line: Line, thread: string) => Row} */
+  #emptyRow(line, thread) {
+    const open = button(null, () => this.#reader.openThread({ key: thread }));
+    const element = h("article", { class: "line thread-row", tabindex: -1, "data-thread": thread }, open);
+    return { line, json: "", element };
+  }
+}
