@@ -172,7 +172,11 @@ impl FromRequestParts<Site> for User {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, site: &Site) -> Result<Self, Problem> {
-        let name = site.cookie_name();
+        let name = match site.audience {
+            // Linking this computer changes the author in the cookie's name, but not the token.
+            Audience::Owner => format!("distchat-{:?}-", site.audience),
+            Audience::Guests => site.cookie_name(),
+        };
         // Other programs on this host set cookies, too, and theirs may hold any bytes.
         let headers = parts.headers.get_all(header::COOKIE).into_iter();
         let cookies = headers.flat_map(|header| header.as_bytes().split(|byte| *byte == b';'));

@@ -35,6 +35,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     super::lists::OPERATIONS,
     super::desktop::OPERATIONS,
     super::desktop::BACKUP,
+    super::desktop::LINKING,
     compat::OPERATIONS,
 ];
 

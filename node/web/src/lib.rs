@@ -52,6 +52,7 @@ use distchat_node::RoomName;
 use tokio_util::sync::DropGuard;
 
 use self::access::Audience;
+pub use self::desktop::linking::{LinkOrder, LinkProgress, Linking};
 use self::desktop::tickets::Tickets;
 use self::guests::Guests;
 use self::guests::roster::GuestRoster;
@@ -61,6 +62,7 @@ use self::remote::hosting::Hosting;
 pub use self::remote::phones::CODE_MINUTES;
 use self::remote::phones::Phones;
 use self::remote::ports;
+pub use self::saved::hand_over_page;
 use self::saved::{Credential, WebStore};
 
 #[derive(Clone, Debug)]
@@ -83,6 +85,7 @@ struct Web {
     saved: WebStore,
     service: Option<Service>,
     tickets: Tickets,
+    linking: Arc<Linking>,
     hub: Hub,
     hosting: Hosting,
     phones: Phones,
@@ -135,6 +138,7 @@ impl Server {
             saved,
             service: options.service,
             tickets: Tickets::default(),
+            linking: Arc::default(),
             hub: Hub::default(),
             hosting,
             phones: Phones::new(options.public_url),
@@ -170,6 +174,10 @@ impl Server {
     /// Makes a URL with which one phone can sign in, within [`CODE_MINUTES`].
     pub fn phone_url(&self) -> Option<String> {
         self.web.phones.new_code().map(|code| code.url)
+    }
+
+    pub fn linking(&self) -> Arc<Linking> {
+        self.web.linking.clone()
     }
 
     /// Serves until the node has ended for good.

@@ -46,6 +46,21 @@ pub(super) struct Content {
     pub(super) guests: Vec<SavedGuest>,
 }
 
+impl Content {
+    fn new() -> Self {
+        Self {
+            token: Credential::random(),
+            phone_token: None,
+            code: Credential::random(),
+            code_room: None,
+            other_codes: BTreeMap::new(),
+            ports: [None; 2],
+            given_ports: None,
+            guests: Vec::new(),
+        }
+    }
+}
+
 pub(super) struct WebStore {
     /// `None` for a profile in memory.
     path: Option<PathBuf>,
@@ -64,17 +79,7 @@ impl WebStore {
             Some((lock, stored)) => (Some(lock), stored),
             None => (None, None),
         };
-        let new = || Content {
-            token: Credential::random(),
-            phone_token: None,
-            code: Credential::random(),
-            code_room: None,
-            other_codes: BTreeMap::new(),
-            ports: [None; 2],
-            given_ports: None,
-            guests: Vec::new(),
-        };
-        let content = stored.unwrap_or_else(new);
+        let content = stored.unwrap_or_else(Content::new);
         Ok(Self { path, content: Mutex::new(content), writing: Default::default(), _lock: lock })
     }
 
@@ -98,6 +103,13 @@ impl WebStore {
         *lock(&self.content) = changed;
         Ok(result)
     }
+}
+
+/// Gives another profile the owner's token and the ports, so that the owner's open pages go on with it. Phones and guests
+/// do not. Blocks.
+pub fn hand_over_page(from_profile: &Path, to_profile: &Path) -> std::io::Result<()> {
+    let Some(Content { token, ports, given_ports, .. }) = read(&from_profile.join(FILE))? else { return Ok(()) };
+    write(&to_profile.join(FILE), &Content { token, ports, given_ports, ..Content::new() })
 }
 
 /// Takes the lock, and reads the file if there is one.

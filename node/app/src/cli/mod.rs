@@ -301,25 +301,42 @@ async fn serve(
         let chat = Box::pin(Session::new(client.clone(), stdin, printer, signals, options, args.stay).await.run());
         return notify::beside(client, args.notifications(), chat).await;
     };
-    // A daemon reports warnings itself. So does another process that runs the node, but a warning about an address of
-    // `--connect` belongs to this command.
-    let shows_warnings = verb != Verb::Daemon && (client.attached_to().is_none() || !args.connect.is_empty());
-    let warnings = if shows_warnings { Some(client.notices().await) } else { None };
     let mut context = Context::new(client, args.clone(), printer);
-    let work = async {
-        context.warn_of_profile().await?;
-        verb.run(&mut context).await
-    };
-    let result = tokio::select! {
-        never = show_warnings(warnings, &verb, &diagnostics) => match never {},
-        result = work => result,
-        () = signals.recv() => verb.interrupted(),
-    };
+    let mut result = Box::pin(run_verb(&verb, &mut context, &mut signals, &diagnostics)).await;
+    while context.runs_again
+        && let Some(verb) = context.args.verb.clone()
+    {
+        context.runs_again = false;
+        result = Box::pin(run_verb(&verb, &mut context, &mut signals, &diagnostics)).await;
+    }
     let closed = tokio::select! {
         closed = context.close() => closed,
         () = signals.recv() => Ok(()),
     };
     result.and(closed)
+}
+
+/// Runs a command until it is done, or a signal ends it.
+async fn run_verb(
+    verb: &Verb,
+    context: &mut Context,
+    signals: &mut Signals,
+    diagnostics: &Diagnostics,
+) -> Result<(), Failure> {
+    // A daemon reports warnings itself. So does another process that runs the node, but a warning about an address of
+    // `--connect` belongs to this command.
+    let shows_warnings =
+        *verb != Verb::Daemon && (context.client.attached_to().is_none() || !context.args.connect.is_empty());
+    let warnings = if shows_warnings { Some(context.client.notices().await) } else { None };
+    let work = async {
+        context.warn_of_profile().await?;
+        verb.run(context).await
+    };
+    tokio::select! {
+        never = show_warnings(warnings, verb, diagnostics) => match never {},
+        result = work => result,
+        () = signals.recv() => verb.interrupted(),
+    }
 }
 
 /// Writes the node's warnings to stderr while a command runs.

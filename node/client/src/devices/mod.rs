@@ -1,5 +1,6 @@
 //! What users do with their devices, in a chat or with a command.
 
+pub mod giving;
 pub mod old_key;
 pub mod report;
 

@@ -66,12 +66,15 @@ impl Visits {
         self.rooms().remove(room);
     }
 
-    /// Ends a program's visits, and leaves the rooms that nobody else needs.
-    pub(super) async fn end(&self, visitor: RoomVisitor, node: &Node) {
+    /// Ends a program's visits, or `only` that of one room. Leaves the rooms that nobody else needs.
+    pub(super) async fn end(&self, visitor: RoomVisitor, only: Option<&RoomName>, node: &Node) {
         let leave = async |room: RoomName| node.close_room(&room).await;
         let leaving = {
             let mut rooms = self.rooms();
-            let unneeded = rooms.extract_if(.., |_, needed| {
+            let unneeded = rooms.extract_if(.., |room, needed| {
+                if only.is_some_and(|only| only != room) {
+                    return false;
+                }
                 let was_visiting = needed.visitors.remove(&visitor);
                 was_visiting && needed.visitors.is_empty() && !needed.stays_open
             });

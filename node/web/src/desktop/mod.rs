@@ -1,6 +1,7 @@
-//! What a user without a terminal needs: signing in from the icon, starting at login, a backup, and quitting.
+//! What a user without a terminal needs: signing in from the icon, starting at login, a backup, linking, and quitting.
 
 pub(super) mod backup;
+pub(super) mod linking;
 pub(super) mod tickets;
 
 use distchat_client::files::deposit::{self, words};
@@ -14,6 +15,7 @@ use super::calls::Caller;
 use super::lines::escaped;
 
 pub(super) const BACKUP: &[Operation<Caller>] = backup::OPERATIONS;
+pub(super) const LINKING: &[Operation<Caller>] = linking::OPERATIONS;
 
 /// How many of a room's newest lines are searched for undelivered ones.
 const RECENT_LINES: usize = 200;

@@ -1,13 +1,19 @@
 //! The owner's devices, and linking another one.
 
+use std::time::Duration;
+
 use distchat_client::clock::Clock;
+use distchat_client::devices::giving;
 use distchat_client::devices::report::{asking, how_to_link, row};
-use distchat_client::rpc::{Problem, operations};
-use distchat_node::{Device, DeviceKind, LinkState};
+use distchat_client::rpc::{Client, Problem, operations};
+use distchat_node::{Device, DeviceKind, LinkState, RoomName};
 use serde::Serialize;
 
 use crate::calls::Caller;
 use crate::lines::escaped;
+
+/// How long a new device may take to come back with the key.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Serialize)]
 pub(crate) struct Devices {
@@ -47,6 +53,17 @@ pub(crate) struct LinkCode {
     how: String,
 }
 
+/// Links the device that asks, and has these rooms open while it copies them.
+async fn link_and_serve(node: &Client, closed_rooms: &[RoomName]) -> Result<(), Problem> {
+    for room in closed_rooms {
+        node.visit_room(room).await?;
+    }
+    let Some(id) = giving::give_key(node, CONFIRMATION_TIMEOUT).await? else {
+        return Err(Problem::new("unconfirmed", "the new computer has not answered: open DistributedChat there"));
+    };
+    giving::serve(node, id).await
+}
+
 operations! {
     impl Caller, without stubs;
 
@@ -59,6 +76,23 @@ operations! {
             _ => None,
         };
         Ok(Devices { rows, is_open: state == Some(LinkState::Open), asking })
+    }
+
+    /// Allows the device that asks, and returns once it has stopped copying. The result says whether the public rooms that
+    /// the user has left were too many to copy.
+    #[operation("link-allow", Once, page = Owner)]
+    fn link_allow(&self) -> bool {
+        let node = &self.web.node;
+        let to_copy = giving::rooms_to_copy(node).await?;
+        let mut closed_rooms = to_copy.rooms;
+        closed_rooms.retain(|room| node.room_info(room).is_none());
+        let served = self.web.hosting.ended.run_until_cancelled(Box::pin(link_and_serve(node, &closed_rooms))).await;
+        let Some(result) = served else { return Err(Problem::new("closed", "DistributedChat has stopped")) };
+        for room in closed_rooms {
+            // A node of an older release lacks this operation, and keeps the room open until this program ends.
+            let _ = node.end_visit(room).await;
+        }
+        result.map(|()| to_copy.omits_left)
     }
 
     #[operation("link-code", Once, page = Owner)]

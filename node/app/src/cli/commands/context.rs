@@ -37,6 +37,8 @@ pub(super) enum IfNewRoom {
 pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) args: Args,
+    /// Set by a command that has replaced `client` and `args`, and is to run again with them.
+    pub(crate) runs_again: bool,
     pub(super) printer: Printer,
     pub(super) policy: Policy,
     answers: Answers,
@@ -52,7 +54,7 @@ impl Context {
             waiting: WaitPolicy::ToTheEnd { linger: args.linger },
             reader: printer.reader(),
         };
-        Self { client, args, printer, policy, answers, teams: None }
+        Self { client, args, runs_again: false, printer, policy, answers, teams: None }
     }
 
     /// Carries out a command in a room, and fails if that room could not catch up.

@@ -335,14 +335,7 @@ impl Verb {
             }
             Self::Here(here) => context.run(here.target.as_ref(), here.command()).await,
             Self::Addresses(addresses) => context.run(None, addresses.command()).await,
-            Self::Web(web) => {
-                distchat_client::notify::beside(
-                    context.client.clone(),
-                    context.args.notifications(),
-                    Box::pin(web.run(context)),
-                )
-                .await
-            }
+            Self::Web(web) => Box::pin(web.run(context)).await,
             Self::Id => context.run(None, Command::Identity).await,
             Self::Daemon => daemon::run(context).await,
             // These need no node, and have run before one would be opened.

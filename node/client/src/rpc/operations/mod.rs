@@ -92,7 +92,7 @@ impl ClientSession {
 
     /// Ends the client's visits, because it has gone.
     pub(super) async fn close(&self) {
-        self.visits.end(self.visitor, &self.node).await;
+        self.visits.end(self.visitor, None, &self.node).await;
     }
 
     /// Returns an open room.

@@ -33,6 +33,12 @@ operations! {
         opened.map(drop)
     }
 
+    #[operation("end-visit", Idempotent)]
+    fn end_visit(&self, room: RoomName) {
+        self.visits.end(self.visitor, Some(&room), &self.node).await;
+        Ok(())
+    }
+
     #[operation("leave", Once)]
     fn leave_room(&self, room: RoomName) {
         self.visits.forget(&room);

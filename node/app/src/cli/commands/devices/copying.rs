@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use distchat_client::catch_up;
+use distchat_client::exit::Failure;
 use distchat_client::rpc::{Client, Problem};
-use distchat_node::{FileState, RoomName, SharedFile, Standing};
+use distchat_node::{FileState, RoomName, SharedFile, Standing, SyncState};
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
@@ -15,8 +16,40 @@ const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
 const ENTER_TIMEOUT: Duration = Duration::from_secs(3);
 const PAGE: usize = 200;
 
+/// Copies decisions, teams, rooms and files. `joined` and `left` are the public rooms. Describes what is still missing.
+pub(super) async fn copy_all(
+    node: &Client,
+    joined: &[RoomName],
+    left: &[RoomName],
+    timeout: Duration,
+    linger: Duration,
+) -> Result<Vec<String>, Failure> {
+    // Contacts come first, from the user's own room. Otherwise, their envelopes in public rooms would appear as requests
+    // from strangers.
+    let own_room = node.contact("me".to_owned()).await?.room;
+    let until = Instant::now() + timeout;
+    while node.room_info(&own_room).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
+        sleep(POLL).await;
+    }
+    // This applies the decisions that have arrived in the own room.
+    node.agree_now().await?;
+    for room in joined {
+        node.visit_room(room).await?;
+    }
+    if let Err(why) = catch_up::wait(node, &own_room, until.saturating_duration_since(Instant::now())).await {
+        return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
+    }
+    // More decisions may have come meanwhile.
+    node.agree_now().await?;
+    for team in node.teams().await? {
+        distchat_client::team::sync::wait(node, &team.name, until.saturating_duration_since(Instant::now())).await?;
+    }
+    let rooms = [joined.to_vec(), left.to_vec(), node.aliases().await?].concat();
+    Ok(copy(node, &rooms, linger).await?)
+}
+
 /// Catches up with these rooms, and fetches the user's own files in them. Describes what is still missing.
-pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec<String>, Problem> {
+async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec<String>, Problem> {
     let peer_timeout = linger.max(ENTER_TIMEOUT);
     for room in rooms {
         node.visit_room(room).await?;

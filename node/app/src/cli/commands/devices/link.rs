@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::catch_up;
+use distchat_client::devices::giving::{self, MAX_GRANTED_ROOMS};
 use distchat_client::devices::report::DeviceReport;
 use distchat_client::escape::visible;
 use distchat_client::exit::{Failure, IN_USE};
@@ -11,8 +11,8 @@ use distchat_client::question::{self, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Client, Problem};
 use distchat_client::units::seconds;
-use distchat_node::{Builder, Config, Device, DeviceError, DeviceId, LinkCode, LinkState, Linked, SyncState};
-use tokio::time::{Instant, sleep};
+use distchat_node::{Builder, Config, DeviceError, LinkCode, LinkState, Linked};
+use tokio::time::sleep;
 
 use super::{
     aside::{Aside, SetAsideConsent},
@@ -25,13 +25,6 @@ use crate::cli::terminal::paste::{self, Expected};
 const POLL: Duration = Duration::from_millis(25);
 /// How long this command stays after a refusal, so that the other device learns of it.
 const REFUSAL_LINGER: Duration = Duration::from_millis(500);
-/// How long the node goes on for a new device that stays connected, once nothing is sent to it.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// A room does not show whether its files are being sent. So the node also stays for as long as all files would take at
-/// this rate.
-const SLOW_BYTES_PER_SECOND: u64 = 500_000;
-/// How many public rooms a new device is told of.
-const MAX_GRANTED_ROOMS: usize = 200;
 
 /// Use your identity and rooms on a second computer.
 ///
@@ -131,22 +124,14 @@ impl Link {
         }
 
         open_rooms_to_copy(context, &node).await?;
-        let allow = true;
-        node.answer_link(allow).await?;
-        let Some(LinkState::Allowed(id)) = node.link_state().await? else { return Err(DeviceError::Gone.into()) };
-        let until = Instant::now() + self.timeout;
-        while listed_device(&node, id).await?.is_none() {
-            if Instant::now() > until {
-                let why = format!(
-                    "{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are \
-                         online"
-                );
-                return Err(Failure::unconfirmed(why));
-            }
-            sleep(POLL).await;
-        }
+        let Some(id) = giving::give_key(&node, self.timeout).await? else {
+            let why = format!(
+                "{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are online"
+            );
+            return Err(Failure::unconfirmed(why));
+        };
         context.say_if_read(&Report::Device(DeviceReport::Linked { name, author: node.author() })).await?;
-        Ok(serve(&node, id).await?)
+        Ok(giving::serve(&node, id).await?)
     }
 
     /// On the new device, which has the key by now: copies decisions, teams, rooms and files.
@@ -162,29 +147,7 @@ impl Link {
         let report = DeviceReport::Linked { name: linked.from.clone(), author: linked.author };
         context.say_if_read(&Report::Device(report)).await?;
 
-        // Contacts come first, from the user's own room. Otherwise, their envelopes in public rooms would appear as requests
-        // from strangers.
-        let own_room = node.contact("me".to_owned()).await?.room;
-        let until = Instant::now() + self.timeout;
-        while node.room_info(&own_room).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
-            sleep(POLL).await;
-        }
-        // This applies the decisions that have arrived in the own room.
-        node.agree_now().await?;
-        for room in &linked.rooms {
-            node.visit_room(room).await?;
-        }
-        if let Err(why) = catch_up::wait(&node, &own_room, until.saturating_duration_since(Instant::now())).await {
-            return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
-        }
-        // More decisions may have come meanwhile.
-        node.agree_now().await?;
-        for team in node.teams().await? {
-            distchat_client::team::sync::wait(&node, &team.name, until.saturating_duration_since(Instant::now()))
-                .await?;
-        }
-        let rooms = [linked.rooms.clone(), linked.left.clone(), node.aliases().await?].concat();
-        let missing = copying::copy(&node, &rooms, linger).await?;
+        let missing = Box::pin(copying::copy_all(&node, &linked.rooms, &linked.left, self.timeout, linger)).await?;
         if !missing.is_empty() {
             let remedy = format!("before you wipe {}, `export` or `get` there what you need", linked.from);
             context.notice(format!("not copied to this device: {}; {remedy}", missing.join(", "))).await?;
@@ -195,23 +158,14 @@ impl Link {
 
 /// Opens the rooms that the new device will copy.
 async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), Failure> {
-    let mut rooms = node.rooms_for_devices().await?;
-    // Rooms that the user has left are copied, too. If listing the aliases fails, the running node is of an older
-    // release. It would not name these rooms to the new device, so they are not opened.
-    if let Ok(aliases) = node.aliases().await {
-        let stored = node.stored_rooms().await?.into_iter().map(|room| room.name);
-        let left: Vec<_> = stored.filter(|room| room.is_public() && !rooms.contains(room)).collect();
-        if rooms.len() + left.len() > MAX_GRANTED_ROOMS {
-            let notice = format!(
-                "you have over {MAX_GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them"
-            );
-            context.notice(notice).await?;
-        } else {
-            rooms.extend(left);
-        }
-        rooms.extend(aliases);
+    let to_copy = giving::rooms_to_copy(node).await?;
+    if to_copy.omits_left {
+        let notice = format!(
+            "you have over {MAX_GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them"
+        );
+        context.notice(notice).await?;
     }
-    for room in rooms {
+    for room in to_copy.rooms {
         node.visit_room(&room).await?;
     }
     Ok(())
@@ -235,27 +189,4 @@ fn has_typo(text: &str) -> bool {
     const MIN_GROUP_LEN: usize = 3;
     let Some(code) = LinkCode::find(text).and_then(|range| text.get(range)) else { return false };
     code.split('-').filter(|group| group.len() >= MIN_GROUP_LEN).count() >= GROUPS
-}
-
-async fn listed_device(node: &Client, id: DeviceId) -> Result<Option<Device>, Problem> {
-    Ok(node.devices().await?.into_iter().find(|device| device.id == Some(id)))
-}
-
-/// Keeps the node running, and its rooms open, while the new device catches up.
-async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
-    // If another process runs the node, the states of its rooms stay current only during a subscription.
-    let _notices = node.notices().await;
-    let mut last_busy = Instant::now();
-    let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();
-    let idle_limit = IDLE_TIMEOUT + Duration::from_secs(bytes / SLOW_BYTES_PER_SECOND);
-    loop {
-        sleep(4 * POLL).await;
-        if node.rooms().iter().any(|room| matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })) {
-            last_busy = Instant::now();
-        }
-        let is_online = listed_device(node, id).await?.is_some_and(|device| device.online);
-        if !is_online || last_busy.elapsed() >= idle_limit {
-            return Ok(());
-        }
-    }
 }

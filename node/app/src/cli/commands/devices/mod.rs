@@ -2,9 +2,11 @@
 
 pub(super) mod aside;
 mod copying;
+pub(super) mod from_page;
 mod link;
 mod retire;
 mod retiring;
+mod staging;
 mod teams;
 
 use clap::Args;

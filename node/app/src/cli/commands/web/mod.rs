@@ -10,15 +10,18 @@ use clap::Args;
 use distchat_client::execute::receive_left_rooms;
 use distchat_client::exit::Failure;
 use distchat_client::files::blocking;
+use distchat_client::notify;
 use distchat_client::private::secret;
 use distchat_client::report::Report;
+use distchat_client::rpc::FrontEnd;
 use distchat_client::service::Service;
 use distchat_client::session;
 use distchat_node::{RoomName, StateChange};
-use distchat_web::{self, CODE_MINUTES, PublicUrl, Server, WebOptions};
+use distchat_web::{self, CODE_MINUTES, LinkProgress, PublicUrl, Server, WebOptions};
 
-use super::Context;
 use super::context::IfNewRoom;
+use super::devices::from_page::{CopiedProfile, PageLinker};
+use super::{Context, Verb};
 use crate::cli::{self, kept};
 
 /// The light border that a QR code needs, in *modules*, which are its small squares.
@@ -45,6 +48,10 @@ pub(crate) struct Web {
     /// Whether the icon or the system has started it. Its output then goes to a log, which must get no token.
     #[arg(skip)]
     pub(in crate::cli) is_background: bool,
+
+    /// What the page is told, if the command runs again after linking this computer.
+    #[arg(skip)]
+    link_outcome: Box<LinkProgress>,
 }
 
 // Where the pages are served. This is no doc comment, because clap would print it as the help of the command.
@@ -89,6 +96,41 @@ impl Addresses {
 
 impl Web {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let node = context.client.clone();
+        let notifications = context.args.notifications();
+        let linked = notify::beside(node, notifications, Box::pin(self.serve(context))).await?;
+        match linked {
+            Some(profile) => Box::pin(self.switch_to(context, profile)).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Has the command run again: with the linked profile, or with the present one if that cannot be replaced.
+    async fn switch_to(&self, context: &mut Context, profile: CopiedProfile) -> Result<(), Failure> {
+        context.client.shutdown().await;
+        let outcome = profile.swap().await;
+        let is_swapped = matches!(outcome, LinkProgress::Done { .. });
+        let mut web = Self { no_open: true, link_outcome: Box::new(outcome), ..self.clone() };
+        // The profile remembers which port the system has chosen, and the open pages need the same one.
+        web.addresses.port = web.addresses.port.filter(|port| *port != 0);
+        let mut args = context.args.clone();
+        if is_swapped {
+            // These were meant for the former identity.
+            (web.addresses.public_url, web.addresses.guest_public_url) = self.public_urls();
+            web.guests = None;
+            args.nick = None;
+            args.rooms.retain(|room| room.is_public());
+            args.rooms_are_given = false;
+            args.rooms_are_typed = false;
+        }
+        args.verb = Some(Verb::Web(web));
+        (context.client, context.args) = Box::pin(cli::open(args, FrontEnd::Page)).await?;
+        context.runs_again = true;
+        Ok(())
+    }
+
+    /// Serves the page until the program ends, or until the page has linked a new profile.
+    async fn serve(&self, context: &mut Context) -> Result<Option<CopiedProfile>, Failure> {
         let (public_url, guest_public_url) = self.public_urls();
         let addresses = Addresses { public_url, guest_public_url, ..self.addresses };
         let service = match self.service(context, addresses.options()?).await {
@@ -107,20 +149,38 @@ impl Web {
         let guests = self.guests.clone();
         let background = service.clone().filter(Service::is_background);
         let download_dir = context.args.download_dir.clone();
-        let options = WebOptions { port, public_url, guests, guest_listen, guest_public_url, service, download_dir };
+        let options = WebOptions {
+            port,
+            public_url,
+            guests,
+            guest_listen,
+            guest_public_url,
+            service: service.clone(),
+            download_dir,
+        };
         let server = match Box::pin(Server::bind(context.client.clone(), options)).await {
             // Another process serves the page already. The error is not logged, because its message contains the token.
-            Err(problem) if self.is_background && problem.code == "web-in-use" => return Ok(()),
+            Err(problem) if self.is_background && problem.code == "web-in-use" => return Ok(None),
             bound => bound?,
         };
         for notice in server.notices() {
             context.notice(notice).await?;
         }
+        let link_outcome = LinkProgress::clone(&self.link_outcome);
+        let linker = service.map(|service| PageLinker::new(context, service, server.linking(), link_outcome));
+        let linking = Box::pin(async {
+            match linker {
+                Some(linker) => linker.run().await,
+                None => std::future::pending().await,
+            }
+        });
         if let Some(service) = background {
-            return tokio::select! {
-                ended = Box::pin(server.run(events)) => Ok(ended?),
-                quit = service.serving() => Ok(quit?),
-            };
+            tokio::select! {
+                ended = Box::pin(server.run(events)) => ended?,
+                quit = service.serving() => quit?,
+                profile = linking => return Ok(Some(profile)),
+            }
+            return Ok(None);
         }
 
         self.announce(context, &server).await?;
@@ -134,8 +194,9 @@ impl Web {
             std::future::pending().await
         };
         tokio::select! {
-            ended = Box::pin(server.run(events)) => Ok(ended?),
+            ended = Box::pin(server.run(events)) => ended.map(|()| None).map_err(Failure::from),
             failed = opening => failed,
+            profile = linking => Ok(Some(profile)),
         }
     }
 
