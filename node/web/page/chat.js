@@ -14,7 +14,7 @@ import { Remembered, attempt, byId, errorToast, focusInput, h, isAttended, sleep
 import { coversChat, isPanelRead, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
-import { showHeader, showOnline } from "./panels/header.js";
+import { showHeader, showOnline, showTopic } from "./panels/header.js";
 import { showOwnName } from "./panels/own-name.js";
 import { showRooms } from "./panels/sidebar.js";
 import { showMembers } from "./people/members.js";
@@ -25,7 +25,6 @@ import { followTeams, isListed, loadTeams, siblingRoom, teamNameOf } from "./tea
 import { uniqueFirstName } from "./transcript/address.js";
 import { isFor } from "./transcript/line.js";
 import { calledName } from "./transcript/markup.js";
-import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
 import { COPIES_STAY, roomLabel, withTitles } from "./words.js";
@@ -190,7 +189,7 @@ export class Chat {
       byId("log").replaceChildren();
       byId("log").dataset.start = "Choose a room from your list, or “Join or create a room”.";
     }
-    byId("topic").textContent = "";
+    showTopic("", [], this.reader());
     this.#composer.open(room);
     this.typing.open(room);
     this.#showState();
@@ -402,8 +401,10 @@ export class Chat {
         makeWayFor(room);
         this.#composer.begin(kind, line);
       },
-      pickEmoji: async (line) =>
-        (await import("./composer/picker.js")).pickEmoji(room, "React", (emoji) => toggleReaction(line, emoji, reader)),
+      get rooms() {
+        return chat.rooms;
+      },
+      openRoom: (name) => (this.#info(name)?.closed ? this.command({ do: "join", room: name }) : this.open(name)),
       askToDelete: (line) =>
         confirm("Delete this message?", effect, "Delete", () => reader.post({ do: "delete", to: line.key })),
       jump: (key) => {
@@ -466,8 +467,8 @@ export class Chat {
   }
 
   /** @param {About} about */
-  #showAbout({ topic, members, hint }) {
-    byId("topic").textContent = byId("topic").title = topic ?? "";
+  #showAbout({ topic, topic_links: links = [], members, hint }) {
+    showTopic(topic ?? "", links, this.reader());
     showHint(this.room, hint, this.command);
     this.typing.setMembers(members);
     const firstNameBefore = this.#firstName();

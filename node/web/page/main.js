@@ -4,6 +4,7 @@
 // compare as strings, and "" comes before all of them. The room "" means that no room is shown.
 
 import { Chat } from "./chat.js";
+import { acceptDocuments } from "./composer/paste.js";
 import { stayConnected } from "./connection.js";
 import { byId, messageOf } from "./dom.js";
 import { acceptFiles } from "./files/uploads.js";
@@ -30,6 +31,7 @@ function begin(state) {
   followLinks(chat);
   prepareNotifications();
   ["sidebar", "members"].forEach(makeDrawer);
+  acceptDocuments();
   acceptFiles(() => chat.reader());
 
   return chat;

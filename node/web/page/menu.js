@@ -1,17 +1,39 @@
-// A menu beside the control that has opened it. It is the one dialog, so the focus, Escape and Back work as they do there.
+// A menu or popover beside the control that has opened it. It is the one dialog, so the focus, Escape and Back work as they do there.
 
 import { openDialog } from "./dialogs.js";
 import { button, byId, h } from "./dom.js";
 
 /** @import { Child } from "./dom.js" */
 /** @typedef {[label: string, action: () => unknown, isChosen?: boolean]} Item */
+/** @typedef {Pick<Element, "getBoundingClientRect">} Anchor */
 
 const MARGIN = 8;
 
-/** @type {(title: string, anchor: Element, items: (Item | false)[], note?: Child) => void} */
-export function openMenu(title, anchor, items, note) {
+/** @type {(title: string, anchor: Anchor, ...content: Child[]) => ReturnType<typeof openDialog>} */
+export function openPopover(title, anchor, ...content) {
   const dialog = byId("dialog");
   const { left, top, bottom } = anchor.getBoundingClientRect();
+  const opened = openDialog(title, ...content);
+  const signal = opened.closed;
+  dialog.classList.add("menu");
+  signal.addEventListener("abort", () => dialog.classList.remove("menu"));
+
+  const { offsetWidth: width, offsetHeight: height } = dialog;
+  dialog.style.setProperty("--left", `${Math.max(MARGIN, Math.min(left, innerWidth - width - MARGIN))}px`);
+  const fitsBelow = bottom + height + MARGIN < innerHeight;
+  const menuTop = fitsBelow ? bottom : top - height;
+  dialog.style.setProperty("--top", `${Math.max(MARGIN, menuTop)}px`);
+
+  /** @param {MouseEvent} event */
+  const closeOnBackdrop = ({ target }) => {
+    if (target === dialog) opened.close();
+  };
+  dialog.addEventListener("click", closeOnBackdrop, { signal });
+  return opened;
+}
+
+/** @type {(title: string, anchor: Anchor, items: (Item | false)[], note?: Child) => void} */
+export function openMenu(title, anchor, items, note) {
   const buttons = items
     .filter((item) => item !== false)
     .map(([label, action, isChosen], at) =>
@@ -28,15 +50,7 @@ export function openMenu(title, anchor, items, note) {
         },
       ),
     );
-  const { close, closed: signal } = openDialog(title, note, h("div", {}, ...buttons));
-  dialog.classList.add("menu");
-  signal.addEventListener("abort", () => dialog.classList.remove("menu"));
-
-  const { offsetWidth: width, offsetHeight: height } = dialog;
-  dialog.style.setProperty("--left", `${Math.max(MARGIN, Math.min(left, innerWidth - width - MARGIN))}px`);
-  const fitsBelow = bottom + height + MARGIN < innerHeight;
-  const menuTop = fitsBelow ? bottom : top - height;
-  dialog.style.setProperty("--top", `${Math.max(MARGIN, menuTop)}px`);
+  const { close, closed: signal } = openPopover(title, anchor, note, h("div", {}, ...buttons));
 
   /** @param {KeyboardEvent} event */
   const move = (event) => {
@@ -46,10 +60,5 @@ export function openMenu(title, anchor, items, note) {
     const focused = buttons.findIndex((entry) => entry === document.activeElement);
     buttons.at((focused + step) % buttons.length)?.focus();
   };
-  dialog.addEventListener("keydown", move, { signal });
-  /** @param {MouseEvent} event */
-  const closeOnBackdrop = ({ target }) => {
-    if (target === dialog) close();
-  };
-  dialog.addEventListener("click", closeOnBackdrop, { signal });
+  byId("dialog").addEventListener("keydown", move, { signal });
 }

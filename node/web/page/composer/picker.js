@@ -1,10 +1,11 @@
 // Choosing an emoji: by its group, or by its name.
 
-import { openDialog } from "../dialogs.js";
 import { Remembered, attempt, button, h } from "../dom.js";
+import { openPopover } from "../menu.js";
 import { isComposing } from "./composer.js";
 import { emojiIn, findEmoji } from "./vocabulary.js";
 
+/** @import { Anchor } from "../menu.js" */
 /** @import { EmojiGroup } from "../types.js" */
 
 const USUAL = ["👍", "👎", "❤️", "😂", "🎉", "🙏", "👀", "🤔", "😮", "😢", "✅", "🔥"];
@@ -38,8 +39,8 @@ function fillGrid(container, buttons) {
   };
 }
 
-/** @type {(room: string, title: string, picked: (emoji: string) => void) => Promise<void>} */
-export async function pickEmoji(room, title, picked) {
+/** @type {(room: string, title: string, picked: (emoji: string) => void, anchor?: Anchor) => Promise<void>} */
+export async function pickEmoji(room, title, picked, anchor = document.activeElement ?? document.body) {
   /** @type {EmojiGroup[]} */
   let groups = [];
   /** @type {Map<string, string>} */
@@ -91,8 +92,12 @@ export async function pickEmoji(room, title, picked) {
   const tabs = h("div", { class: "groups", role: "toolbar", "aria-label": "Groups" });
   const heading = h("small", { role: "status" });
   const grid = h("div", { class: "emoji", role: "group", "aria-label": "Emoji" });
-  const { close } = openDialog(title, h("div", { id: "emoji-picker", class: "stack" }, search, tabs, heading, grid));
   show();
+  const { close } = openPopover(
+    title,
+    anchor,
+    h("div", { id: "emoji-picker", class: "stack" }, search, tabs, heading, grid),
+  );
   await attempt(async () => {
     groups = await emojiIn(room);
     titles = new Map(

@@ -4,6 +4,8 @@ import { isConnected } from "../connection.js";
 import { byId, h, update } from "../dom.js";
 import { shownTeamOf, teamNameOf } from "../teams/list.js";
 import { lockOf } from "../teams/lock.js";
+import { withLinks } from "../transcript/markup.js";
+import { linkRooms } from "../transcript/room-links.js";
 import { awaitsTitle, isGroup, privateRooms, roomLabel } from "../words.js";
 
 /** @import { Room } from "../types.js" */
@@ -85,4 +87,12 @@ export function showHeader(room, info) {
   showOnline(isSame ? online : null);
   for (const id of ["pins", "files", "levels", "room-menu"]) byId(`show-${id}`).hidden = !room;
   byId("show-levels").classList.toggle("silent", info?.notify === "none");
+}
+
+/** @type {(topic: string, links: string[], reader: import("../transcript/line.js").Reader) => void} */
+export function showTopic(topic, links, reader) {
+  const element = byId("topic");
+  element.title = topic;
+  update(element, topic, () => [...h("span", {}, ...withLinks(topic, links)).childNodes]);
+  linkRooms(element, reader);
 }

@@ -46,6 +46,22 @@ export function showRoomMenu(chat, anchor) {
       ["Files", () => showFiles(chat)],
       chat.hasInbox && ["Notifications", () => showLevels(chat, anchor)],
     ],
-    h("small", { dir: "auto" }, byId("topic").textContent),
+    h("small", { dir: "auto" }, ...topicCopy()),
   );
+}
+
+/** The header may cut the topic off. A link in the copy presses its original, since a copy has no listeners. */
+function topicCopy() {
+  return [...byId("topic").childNodes].map((original) => {
+    const copy = original.cloneNode(true);
+    if (original instanceof HTMLAnchorElement) {
+      copy.addEventListener("click", (event) => {
+        event.preventDefault();
+        event.stopPropagation();
+        document.querySelector("dialog")?.close();
+        original.click();
+      });
+    }
+    return copy;
+  });
 }

@@ -8,6 +8,7 @@ import { addresses } from "./address.js";
 import { mayBeLong } from "./folding.js";
 import { calledName, markup } from "./markup.js";
 import { renderReactions } from "./reactions.js";
+import { linkRooms } from "./room-links.js";
 
 /** @import { Delivery, Line, Post } from "../types.js" */
 
@@ -29,7 +30,8 @@ import { renderReactions } from "./reactions.js";
  * @property {(line: Line, anchor: Element) => unknown} showAuthor
  * @property {(post: Post) => void} post
  * @property {(kind: "reply" | "edit", line: Line) => void} compose
- * @property {(line: Line) => void} pickEmoji
+ * @property {import("../types.js").Room[]} rooms All that the reader has.
+ * @property {(room: string) => unknown} openRoom
  * @property {(line: Line) => void} askToDelete
  * @property {(key: string) => void} jump
  */
@@ -129,6 +131,8 @@ export function renderLine(line, reader) {
       part.addEventListener("click", () => reader.showAuthor(line, part));
     }
   }
+  const textWithHash = text.includes("#") && element.querySelector(".text");
+  if (textWithHash) linkRooms(textWithHash, reader);
   if (mayBeLong(text) && !reader.thread) element.querySelector(".text")?.classList.add("long");
   element.classList.toggle("has-receipt", !!line.delivery);
   return element;

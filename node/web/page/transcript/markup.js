@@ -17,6 +17,21 @@ function renderLink(text, inner) {
   return h("a", { href, target: "_blank", rel: "noopener noreferrer", dir: "ltr" }, inner);
 }
 
+/**
+ * Returns a text as it is, with the links that the program has found in it.
+ * @type {(text: string, links: string[]) => (Node | string)[]}
+ */
+export function withLinks(text, links) {
+  const nodes = [];
+  let rest = text;
+  for (const link of links) {
+    const at = rest.indexOf(link);
+    nodes.push(rest.slice(0, at), renderLink(link, link));
+    rest = rest.slice(at + link.length);
+  }
+  return [...nodes, rest].filter(Boolean);
+}
+
 /** @type {(span: Span) => Node | string} */
 const renderSpan = ({ text, styles }) =>
   styles.reduceRight(
@@ -50,8 +65,11 @@ const renderItem = ({ label, depth, spans }) =>
   );
 
 /** @type {(block: Block) => HTMLElement} */
-const renderCode = ({ label, spans }) =>
-  h("pre", { dir: "ltr" }, !!label && h("small", {}, `${label}\n`), ...spans.map(renderSpan));
+function renderCode({ label, spans }) {
+  // Wrapped rows would lose their columns, so a table scrolls sideways.
+  if (label === "table") return h("pre", { class: "table", dir: "ltr", tabindex: 0 }, ...spans.map(renderSpan));
+  return h("pre", { dir: "ltr" }, !!label && h("small", {}, `${label}\n`), ...spans.map(renderSpan));
+}
 
 /** @type {(blocks: Block[], last: Block | undefined) => (Node | string)[]} */
 const renderBlocks = (blocks, last) =>

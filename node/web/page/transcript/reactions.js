@@ -9,7 +9,7 @@ import { button, h } from "../dom.js";
 /** @type {(line: Line, emoji: string, reader: Reader) => void} */
 export function toggleReaction(line, emoji, reader) {
   const isOwn = line.reactions.some((reaction) => reaction.emoji === emoji && reaction.authors.includes(reader.me));
-  reader.post({ do: "react", to: line.key, emoji: isOwn ? "" : emoji });
+  reader.post({ do: "set-emoji", to: line.key, emoji, given: !isOwn });
 }
 
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
@@ -20,7 +20,7 @@ export function renderReactions(line, reader) {
       const names = await namesOf(authors, reader);
       element.title = names.join(", ");
     };
-    // Without a connection there is no tooltip. The button behind the reactions would say why.
+    // Without a connection there is no tooltip. "Who reacted" in the menu would say why.
     const addTooltip = () => {
       if (isConnected()) void name().catch(() => element.removeAttribute("title"));
     };
@@ -31,7 +31,7 @@ export function renderReactions(line, reader) {
     });
     return element;
   };
-  const showAll = async () => (await import("./reactors.js")).showReactors(line, reader);
-  const who = button("Who?", showAll, { class: "who", "aria-label": "Who reacted" });
-  return h("div", { class: "reactions buttons" }, ...line.reactions.map(reaction), who);
+  // The program's order changes when somebody adds an emoji, which would move a button away from under the pointer.
+  const sorted = [...line.reactions].sort((a, b) => (a.emoji < b.emoji ? -1 : 1));
+  return h("div", { class: "reactions buttons" }, ...sorted.map(reaction));
 }
