@@ -4,6 +4,7 @@ mod access;
 mod attention;
 #[cfg(feature = "full")]
 mod browsers;
+mod busy;
 mod calls;
 mod chat;
 #[cfg(target_os = "linux")]

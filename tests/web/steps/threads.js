@@ -66,8 +66,7 @@ export async function openThreadFromInbox() {
   await waitForNotifications(1);
   await page.click("#show-inbox");
   await at(".hit", "Thread · general").click();
-  await click("2 replies");
-  await see("#thread", "me too");
+  await see("#thread .found", "me too");
 }
 
 export async function pinLunch() {

@@ -1,0 +1,3 @@
+//! The page on a busy day.
+
+mod panel;
