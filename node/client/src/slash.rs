@@ -249,6 +249,9 @@ pub const COMMANDS: &[Slash] = &[
     slash("/quit", "leave the chat", |arg| arg.none(Command::Quit)),
 ];
 
+/// The commands for finding faults. The help lists them, but completion does not offer them.
+const DIAGNOSTICS: &[&str] = &["/counters", "/crash", "/fingerprint", "/peers", "/restart"];
+
 /// The names that people know from other chats.
 const ALIASES: &[(&str, &str)] = &[
     ("/j", "/join"),
@@ -273,6 +276,10 @@ impl Slash {
 
     pub fn name(&self) -> &'static str {
         self.usage.split(' ').next().unwrap_or(self.usage)
+    }
+
+    pub fn is_suggested(&self) -> bool {
+        !DIAGNOSTICS.contains(&self.name())
     }
 
     pub fn takes_room(&self) -> bool {

@@ -38,11 +38,12 @@ fn is_offered(command: &Slash, is_guest: bool) -> bool {
 operations! {
     impl Caller, without stubs;
 
-    /// Returns the commands that this user can type. `room` is there only because each call of a guest must name their room.
+    /// Returns the commands to suggest to this user. `room` is there only because each call of a guest must name their room.
     #[operation("commands", Read, page = Guests)]
     fn commands(&self, room: Option<RoomName>) -> Vec<CommandHelp> {
         let _ = room;
-        let offered = COMMANDS.iter().filter(|command| is_offered(command, self.user.guest().is_some()));
+        let suggested = COMMANDS.iter().filter(|command| command.is_suggested());
+        let offered = suggested.filter(|command| is_offered(command, self.user.guest().is_some()));
         Ok(offered.map(|command| CommandHelp { usage: command.usage, help: command.help }).collect())
     }
 

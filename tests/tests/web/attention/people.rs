@@ -50,7 +50,7 @@ fn people_are_managed_from_their_menu_and_no_command_is_a_dead_end() {
     for usage in commands.as_array().unwrap().iter().map(|command| command["usage"].as_str().unwrap()) {
         let (name, argument) = usage.split_once(' ').unwrap_or((usage, ""));
         let argument = match name {
-            "/leave" | "/crash" | "/restart" | "/help" => "nowhere",
+            "/leave" | "/help" => "nowhere",
             "/connect" | "/forget" => "127.0.0.1:0",
             "/nick" => "Ann Lee",
             _ if argument.is_empty() || argument.starts_with('[') => "",
