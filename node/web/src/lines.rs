@@ -200,7 +200,7 @@ impl File {
         let status = line.body.file()?;
         let FileStatus { file, state, .. } = status;
         let is_owner = audience == Audience::Owner;
-        let phrase = if is_owner { words::phrase(status) } else { None };
+        let phrase = if is_owner { words::note(status) } else { None };
         Some(Self {
             name: escaped(&file.name),
             size: file.size,

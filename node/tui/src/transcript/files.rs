@@ -10,7 +10,7 @@ const BAR_WIDTH: u64 = 10;
 
 /// Returns what stands below a file's state, escaped: whether the relay has the file, or whom its download waits for.
 pub(super) fn advice(line: &Line) -> Option<String> {
-    match words::phrase(line.body.file()?) {
+    match words::note(line.body.file()?) {
         Some(phrase) => Some(visible(&phrase).into_owned()),
         None => awaited_sender(line),
     }

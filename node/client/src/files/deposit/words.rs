@@ -40,6 +40,15 @@ pub fn phrase(status: &FileStatus) -> Option<String> {
     Some(phrase)
 }
 
+/// Like [`phrase`], for under a file in a transcript. It stays there for good, so it leaves out what no longer matters.
+pub fn note(status: &FileStatus) -> Option<String> {
+    match status.relay.as_ref()? {
+        FileDeposit::NotKept { .. } if !status.is_only_here => None,
+        FileDeposit::NotKept { code, .. } if code == "expired" => Some("available while you are online".to_owned()),
+        _ => phrase(status),
+    }
+}
+
 /// Like [`phrase`], with the file's name.
 pub fn sentence(status: &FileStatus) -> Option<String> {
     let phrase = phrase(status)?;
