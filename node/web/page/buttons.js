@@ -1,9 +1,20 @@
 // Asks the program to carry out what a button stands for.
 
-import { call } from "./connection.js";
+import { Problem, call } from "./connection.js";
+import { exactWords } from "./notices.js";
 
-/** @import { Button, Output, Question } from "./types.js" */
+/** @import { Button, Operations, Output, Question } from "./types.js" */
 /** @typedef {(button: Button, room?: string) => Promise<unknown>} Command Presses a button, and shows what came of it. */
+
+/** @type {(request: Operations["press"]["takes"]) => Promise<Output>} */
+async function send(request) {
+  try {
+    return await call("press", request);
+  } catch (error) {
+    if (error instanceof Problem) throw new Problem(error.code, exactWords(error.message));
+    throw error;
+  }
+}
 
 /**
  * Returns null if the user cancels a question.
@@ -13,12 +24,12 @@ import { call } from "./connection.js";
  * @returns {Promise<Output | null>}
  */
 export async function press(button, room, ask) {
-  let output = await call("press", { room, button });
+  let output = await send({ room, button });
   while (output.question) {
     const label = await ask(output.question);
     if (label === null) return null;
     const answer = { label, invitees: output.question.invitees };
-    output = await call("press", { room, button, answer });
+    output = await send({ room, button, answer });
   }
   return output;
 }

@@ -12,9 +12,11 @@ import { viewFor } from "./controls.js";
 import { choose, confirm, openDialog } from "./dialogs.js";
 import { Remembered, attempt, byId, errorToast, focusInput, h, isAttended, sleep, toast, update } from "./dom.js";
 import { coversChat, isPanelRead, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
+import { exactWords, plainWords } from "./notices.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
 import { showHeader, showOnline, showTopic } from "./panels/header.js";
+import { hideNoRoom, showNoRoom } from "./panels/no-room.js";
 import { showOwnName } from "./panels/own-name.js";
 import { showRooms } from "./panels/sidebar.js";
 import { showMembers } from "./people/members.js";
@@ -27,7 +29,7 @@ import { isFor } from "./transcript/line.js";
 import { calledName } from "./transcript/markup.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
-import { COPIES_STAY, roomLabel, withTitles } from "./words.js";
+import { COPIES_STAY, indexTitles, roomLabel } from "./words.js";
 
 /** @import { About, Button, Input, Line, Member, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
@@ -86,7 +88,9 @@ export class Chat {
       done: ({ room, input, thread }, output) => {
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
-        this.#showOutput(room ?? "", typedCommand, output);
+        // Whoever types a command is told the names and commands to type next.
+        const notices = OTHER_COMMAND.test(typedCommand) ? output.notices : output.notices.map(plainWords);
+        this.#showOutput(room ?? "", typedCommand, { ...output, notices });
       },
     });
     for (const id of ["to-newest", "mark-read"])
@@ -106,6 +110,7 @@ export class Chat {
     const last = state.rooms.find(({ name }) => name === wanted) ?? state.rooms.find(isListed);
     // Setting the room first keeps `open` from taking this for a return to the room, which would end its unread mark.
     this.room = last?.name ?? "";
+    this.#showRoomNames();
     this.open(this.room);
     followTeams(() => this.#showTeams());
     document.addEventListener("visibilitychange", () => this.#subscribe());
@@ -180,15 +185,14 @@ export class Chat {
       void position?.then(() => this.positions.marked.delete(room));
       this.#clearMembers();
     }
+    const previous = this.room;
     this.room = room;
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
     this.#transcript = position && new Transcript(this.reader(), position, isWatched);
     if (key) this.#transcript?.jump(key);
-    if (!room) {
-      byId("log").replaceChildren();
-      byId("log").dataset.start = "Choose a room from your list, or “Join or create a room”.";
-    }
+    if (room) hideNoRoom();
+    else showNoRoom(this, previous);
     showTopic("", [], this.reader());
     this.#composer.open(room);
     this.typing.open(room);
@@ -219,29 +223,42 @@ export class Chat {
    * @type {(button: Button, room?: string) => Promise<void>}
    */
   command = async (button, room = this.room) => {
-    const output = await press(button, room || null, choose);
+    const output = await press(button, room || null, (question) => choose(question, exactWords));
     const title = button.do === "show_invitation" ? "Invitation" : "Result";
-    if (output) this.#showOutput(room, title, output);
+    if (!output) return;
+    const notices = await this.plainNotices(output);
+    this.#showOutput(room, title, { ...output, notices });
   };
 
+  /**
+   * Rewords the notices of a button. They may name somebody who has only just become a contact.
+   * @type {(output: Output) => Promise<string[]>}
+   */
+  async plainNotices({ notices }) {
+    const namesContact = notices.some((text) => text.includes("dm/"));
+    if (namesContact) await this.#showWaiting().catch(tryLater);
+    return notices.map(plainWords);
+  }
+
   /** @type {(room: string, title: string, output: Output) => void} */
-  #showOutput(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
+  #showOutput(room, title, { posted, entered, left, data, hits, notices, form }) {
     if (entered) this.open(entered);
     else if (left && room === this.room) this.open(siblingRoom(room, this.rooms) ?? "");
-    const texts = advice === null ? notices : [advice, ...notices];
     if (hits.length)
       void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));
-    else if (form === "toasts") data.forEach((text) => toast(text));
-    else if (form === "banners") texts.forEach(keepResult);
-    else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...texts.map((text) => h("p", {}, text)));
-    else texts.forEach((text) => toast(text));
+    else if (form === "toasts") data.forEach((text) => toast(plainWords(text)));
+    else if (form === "banners") notices.forEach(keepResult);
+    else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
+    else notices.forEach((text) => toast(text));
     // A command may have changed the members or the alerts.
     if (!posted && !this.state.guest) this.#subscribe();
   }
 
   async #showWaiting() {
     await this.#partners.refresh();
-    showRooms(this, this.#partners);
+    await this.#partners.names.load().catch(tryLater);
+    this.#showRoomNames();
+    this.#showState();
     await this.inbox.loadWaiting();
     update(byId("inbox"), this.inbox.waiting, () => this.inbox.waiting.map((waiting) => renderWaiting(this, waiting)));
   }
@@ -257,7 +274,7 @@ export class Chat {
         this.#receiveState(push);
         break;
       case "teams":
-        if (push.news) toast(push.news);
+        if (push.news) toast(plainWords(push.news));
         this.#loadTeams();
         break;
       case "lines":
@@ -273,7 +290,7 @@ export class Chat {
         this.#takeCount(push);
         break;
       case "notice":
-        errorToast(withTitles(push.text));
+        errorToast(plainWords(push.text));
         break;
       case "inbox":
         void this.#showWaiting().catch(tryLater);
@@ -299,6 +316,7 @@ export class Chat {
     const isOtherNode = this.state.old_node !== state.old_node;
     const hasOtherRooms = this.state.rooms.length !== state.rooms.length;
     this.state = state;
+    this.#showRoomNames();
 
     const info = this.#info(this.room);
     if (info && !before) this.#subscribe();
@@ -453,10 +471,15 @@ export class Chat {
     update(byId("members"), null, () => []);
   }
 
-  /** A team has the titles of its rooms, and the user's role in it decides which tools stand beside the members. */
-  #showTeams() {
+  #showRoomNames() {
+    indexTitles(this.rooms.map(({ name }) => name));
     this.#composer.showRoomName();
     this.#transcript?.showRoomName();
+  }
+
+  /** A team has the titles of its rooms, and the user's role in it decides which tools stand beside the members. */
+  #showTeams() {
+    this.#showRoomNames();
     this.#showState();
     if (this.#members) showMembers(this, this.#members);
   }

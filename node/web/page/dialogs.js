@@ -107,14 +107,14 @@ export function confirm(title, explanation, label, action) {
 /**
  * Asks the program's question, and returns the answer, or null if the user cancels. A user who types on must not answer, so
  * no button has the focus.
- * @type {(question: Omit<Question, "invitees">) => Promise<string | null>}
+ * @type {(question: Omit<Question, "invitees">, reword?: (text: string) => string) => Promise<string | null>}
  */
-export function choose({ title, text, answers }) {
+export function choose({ title, text, answers }, reword = withTitles) {
   return new Promise((resolve) => {
     const explanation = h(
       "div",
       { tabindex: "-1", autofocus: true },
-      ...text.map((line) => h("p", { class: "paragraph" }, withTitles(line))),
+      ...text.map((line) => h("p", { class: "paragraph" }, reword(line))),
     );
     const { close, closed } = openDialog(
       capitalized(title),
@@ -122,7 +122,7 @@ export function choose({ title, text, answers }) {
       button("Cancel", () => close(), { class: "primary" }),
       ...answers.map((answer) =>
         button(
-          withTitles(withoutCommand(answer)),
+          reword(withoutCommand(answer)),
           () => {
             resolve(answer);
             close();

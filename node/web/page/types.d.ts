@@ -30,6 +30,7 @@ export interface Operations {
   "inbox-seen": { takes: { room: string; keys: string[] }; returns: null };
   "is-own-guest": { takes: { author: string }; returns: boolean };
   "keep-held": { takes: { room: string }; returns: null };
+  "left-rooms": { takes: {}; returns: string[] };
   "lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: Lines };
   "link-allow": { takes: {}; returns: boolean };
   "link-cancel": { takes: {}; returns: null };
@@ -40,6 +41,7 @@ export interface Operations {
   "make-backup": { takes: {}; returns: string };
   "mark-unread": { takes: { room: string; key: string }; returns: null };
   "message-count": { takes: { room: string }; returns: number | null };
+  "names-of": { takes: { authors: string[] }; returns: [string, string][] };
   "nearby": { takes: { room?: string | null }; returns: NearbyRoom[] };
   "network": { takes: { room: string }; returns: Network };
   "notified": { takes: { key: string }; returns: null };
@@ -131,7 +133,7 @@ export type RoomKind = "public" | "private" | "direct";
 export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";
 export type Span = { text: string; styles: SpanStyle[] };
 export type SpanStyle = "strike" | "bold" | "italic" | "code" | "link";
-export type State = { me: string; guest: boolean; hosts: boolean; typing_off: boolean; old_node: boolean; rooms: Room[] };
+export type State = { me: string; nick: string | null; guest: boolean; hosts: boolean; typing_off: boolean; old_node: boolean; rooms: Room[] };
 export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
 export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
 export type Team = { name: string; role: string | null; standing: string; joining: boolean; behind: boolean; needs_backup: boolean; can_create_private: boolean; members: TeamMember[]; former: string[]; rooms: string[]; private_rooms: PrivateTeamRoom[]; archived: string[]; titles: [string, string][]; invitations: TeamInvitation[]; relay: string | null; log: TeamEvent[]; alerts: string[] };

@@ -36,16 +36,66 @@ export const awaitsTitle = (room) => WITH_DIGITS.test(room) && !privateRooms.has
 /** @type {(room: string) => boolean} */
 export const isGroup = (room) => privateRooms.get(room)?.group ?? (awaitsTitle(room) && room.includes("/dm-group-"));
 
+/** @type {Map<string, string>} What the conversations are called, by their aliases. `ContactNames` keeps them current. */
+export const contactNames = new Map();
+
+/** @type {Map<string, string[]>} The user's rooms, by their titles in lower case. */
+const roomsByTitle = new Map();
+
+/** @type {(room: string) => string} */
+export const withoutPrefix = (room) => room.slice(room.indexOf("/") + 1);
+
 /**
- * Shows `dm/ann` as `@ann`, and a title after its team's name. A bare name could be taken for a public room.
+ * Returns what a room is called under a heading that says of which team or kind it is.
+ * @type {(room: string) => string}
+ */
+export function roomTitle(room) {
+  const title = roomTitles.get(room) ?? contactNames.get(room);
+  if (title) return title;
+  if (isGroup(room)) return "Group message";
+  return withoutPrefix(awaitsTitle(room) ? room.replace(WITH_DIGITS, "$1") : room);
+}
+
+/**
+ * Returns a title with the room's team or kind: "general (acme)". A public room has neither.
+ * @type {(room: string) => string}
+ */
+export function fullLabel(room) {
+  const title = roomTitle(room);
+  if (!room.includes("/")) return title;
+  const [prefix] = room.split("/");
+  if (prefix === "dm") return `${title} (direct message)`;
+  if (prefix === "p") return `${title} (private)`;
+  return privateRooms.has(room) ? `${title} (${prefix}, private)` : `${title} (${prefix})`;
+}
+
+/**
+ * Returns what a room is called anywhere else: its title, or its full label if another room has that title.
  * @type {(room: string) => string}
  */
 export function roomLabel(room) {
-  const title = roomTitles.get(room);
-  if (isGroup(room)) return title ?? "Group message";
-  if (awaitsTitle(room)) return room.replace(WITH_DIGITS, "$1");
-  return title ? room.slice(0, room.indexOf("/") + 1) + title : room.replace(/^dm\//, "@");
+  const title = roomTitle(room);
+  const hasNamesake = roomsByTitle.get(title.toLowerCase())?.some((other) => other !== room);
+  return hasNamesake ? fullLabel(room) : title;
 }
+
+/**
+ * Tells `roomLabel` of the open rooms. Call it whenever these or their titles change.
+ * @type {(open: string[]) => void}
+ */
+export function indexTitles(open) {
+  roomsByTitle.clear();
+  for (const room of new Set([...open, ...wholeTeamRooms])) {
+    const title = roomTitle(room).toLowerCase();
+    roomsByTitle.set(title, [...(roomsByTitle.get(title) ?? []), room]);
+  }
+}
+
+/**
+ * Returns what the program's texts call a team's room that has a title: `acme/Big Deal`.
+ * @type {(room: string) => string}
+ */
+export const titleWithPrefix = (room) => room.slice(0, room.indexOf("/") + 1) + roomTitle(room);
 
 /**
  * Words a text of the program as `TeamRooms::with_titles` does: a private room goes by its title, and in a command by the
@@ -58,7 +108,8 @@ export function withTitles(text) {
     const before = text.slice(0, start);
     if (!room || /["“<]/.test(before)) return name;
     const isCommand = before.split("`").length % 2 === 0 || /\/(join|restart) $/.test(before);
-    return isCommand ? room.typed : roomLabel(name);
+    if (isCommand) return room.typed;
+    return room.group ? roomTitle(name) : titleWithPrefix(name);
   });
 }
 
@@ -73,6 +124,12 @@ export const withoutCommand = (answer) => answer.replace(/ \(\/[^()]*\)$/, "");
  * @type {(key: string) => string}
  */
 export const shortKey = (key) => key.slice(0, 8);
+
+/**
+ * The program calls a person without a name by the digits of their key.
+ * @type {(person: {author: string, nick: string}) => string}
+ */
+export const personName = ({ author, nick }) => (nick === shortKey(author) ? "Somebody" : nick);
 
 /** @type {(text: string) => string} */
 export const capitalized = (text) => text.replace(/^./, (first) => first.toUpperCase());

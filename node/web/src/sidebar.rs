@@ -68,6 +68,18 @@ operations! {
         partners(&self.web.node).await
     }
 
+    /// Returns the names that these people have now. This reads the history, so it is no part of `partners`, which is polled.
+    #[operation("names-of", Read, page = Owner)]
+    fn names_of(&self, authors: Vec<AuthorId>) -> Vec<(AuthorId, String)> {
+        names_of(&self.web.node, authors).await
+    }
+
+    /// Returns the private rooms and conversations to which the user can return. A team lists its own rooms.
+    #[operation("left-rooms", Read, page = Owner)]
+    fn left_rooms(&self) -> Vec<RoomName> {
+        left_rooms(&self.web.node).await
+    }
+
     /// Moves the reading position forwards to `up_to`, and counts the lines after it. Later counts are pushed.
     #[operation("position", Idempotent, page = Owner)]
     fn position(&self, room: RoomName, up_to: Option<Key>) -> Position {
@@ -118,6 +130,32 @@ fn links_in(text: &str) -> Vec<String> {
     let blocks = markup::parse(text).unwrap_or_default();
     let spans = blocks.into_iter().flat_map(|block| block.spans);
     spans.filter(|span| span.styles.contains(&SpanStyle::Link)).map(|span| span.text).collect()
+}
+
+async fn names_of(node: &Client, authors: Vec<AuthorId>) -> Result<Vec<(AuthorId, String)>, Problem> {
+    let mut names = Vec::new();
+    // Acquaintances came with teams.
+    if !node.capabilities().teams {
+        return Ok(names);
+    }
+    for known in node.acquaintances(authors).await? {
+        if let Some(nick) = &known.person.nick {
+            names.push((known.person.author, escaped(nick)));
+        }
+    }
+    Ok(names)
+}
+
+async fn left_rooms(node: &Client) -> Result<Vec<RoomName>, Problem> {
+    let mut rooms = node.aliases().await?;
+    rooms.retain(|room| room.team().is_none() && !room.is_conversation());
+    for contact in node.contacts().await? {
+        if contact.standing == Standing::Accepted {
+            rooms.push(contact.room);
+        }
+    }
+    rooms.retain(|room| node.room_info(room).is_none());
+    Ok(rooms)
 }
 
 pub(super) async fn partners(node: &Client) -> Result<Vec<Partner>, Problem> {

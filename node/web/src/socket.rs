@@ -43,6 +43,8 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(35);
 #[derive(Serialize)]
 pub(super) struct State {
     me: AuthorId,
+    /// The name in the owner's profile, for when no room is open.
+    nick: Option<String>,
     guest: bool,
     /// Whether a room is open to guests.
     hosts: bool,
@@ -214,7 +216,16 @@ fn state(web: &Web, user: &User) -> State {
     let hosts = web.guests().is_some();
     let rooms = rooms.into_iter().map(|info| listed_room(web, user, info)).collect();
     let typing_off = !is_guest && web.hub.profile_state().typing_off;
-    State { me: user.author(web), guest: is_guest, hosts, typing_off, old_node: !web.node.capabilities().inbox, rooms }
+    let nick = if is_guest { None } else { web.hub.profile_state().nick.as_deref().map(escaped) };
+    State {
+        me: user.author(web),
+        nick,
+        guest: is_guest,
+        hosts,
+        typing_off,
+        old_node: !web.node.capabilities().inbox,
+        rooms,
+    }
 }
 
 fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {

@@ -63,7 +63,7 @@ async function tell(chat, room, line) {
     author,
     key,
     group: `${room} ${author}`,
-    title: `${senderOf(line)} in ${roomLabel(room)}`,
+    title: room.startsWith("dm/") && !line.bot ? roomLabel(room) : `${senderOf(line)} in ${roomLabel(room)}`,
     body: textOf(line),
     open: () => attempt(() => chat.jump(room, key)),
     isUnread: () => isStillUnread(chat, room, line),

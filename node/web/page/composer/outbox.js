@@ -7,7 +7,8 @@
 import { Problem, call, isConnected, tryLater } from "../connection.js";
 import { choose } from "../dialogs.js";
 import { Remembered, byId, errorToast, h, messageOf, sleep } from "../dom.js";
-import { roomLabel } from "../words.js";
+import { ContactNames } from "../people/names.js";
+import { roomLabel, roomTitle } from "../words.js";
 import { asTyped } from "./commands.js";
 import { hasSecret } from "./drafts.js";
 
@@ -61,6 +62,7 @@ async function submit(item, again = false) {
 export class Partners {
   #remembered;
   #renamed;
+  names;
   /** @type {Partner[]} */
   #known;
 
@@ -72,6 +74,8 @@ export class Partners {
     this.#remembered = remembered;
     this.#renamed = renamed;
     this.#known = JSON.parse(remembered.get("partners") || "[]");
+    this.names = new ContactNames(remembered);
+    this.names.setPartners(this.#known);
   }
 
   /** @type {(room: string) => string | undefined} */
@@ -96,6 +100,7 @@ export class Partners {
     const current = await call("partners");
     const before = this.#known;
     this.#known = current;
+    this.names.setPartners(current);
     this.#remembered.set("partners", JSON.stringify(current));
     for (const { room, author } of before) {
       const newPartner = this.authorOf(room);
@@ -103,7 +108,7 @@ export class Partners {
       if (!alias || alias === room) continue;
       if (newPartner)
         errorToast(
-          `Messages to ${roomLabel(room)} now go to their new key. The earlier ones are under ${roomLabel(alias)}.`,
+          `Messages to ${roomTitle(room)} now go to their new key. The earlier ones are under ${roomTitle(alias)}.`,
         );
       else this.#renamed(room, alias);
     }

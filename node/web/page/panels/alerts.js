@@ -3,14 +3,14 @@
 import { call } from "../connection.js";
 import { choose } from "../dialogs.js";
 import { button, byId, h, update } from "../dom.js";
-import { withTitles } from "../words.js";
+import { exactWords, plainWords } from "../notices.js";
 
 /** @import { Alert } from "../types.js" */
 /** @import { Command } from "../buttons.js" */
 
 /** @type {(alert: Alert, command: Command) => Promise<void>} */
 async function decide({ room, title, text, choices }, command) {
-  const label = await choose({ title, text, answers: choices.map((choice) => choice.label) });
+  const label = await choose({ title, text, answers: choices.map((choice) => choice.label) }, exactWords);
   const chosen = choices.find((choice) => choice.label === label);
   if (chosen) await command(chosen.button, room ?? undefined);
 }
@@ -29,12 +29,13 @@ export function showAlerts(present, currentRoom, command) {
     return h(
       "p",
       { class: "banner" },
-      h("bdi", {}, withTitles(alert.summary)),
+      h("bdi", {}, plainWords(alert.summary)),
       " ",
       button(alert.choices.length ? "Review" : "Details", ask),
     );
   };
-  update(byId("alerts"), shown, () => shown.map(banner));
+  const summaries = shown.map((alert) => plainWords(alert.summary));
+  update(byId("alerts"), [shown, summaries], () => shown.map(banner));
 }
 
 /**
@@ -45,5 +46,5 @@ export async function movesOf(room) {
   const alerts = await call("alerts", { room });
   const unrelated = ["relay", "clocks", "missing days"];
   const aboutReaders = alerts.filter((alert) => alert.room === room && !unrelated.includes(alert.title));
-  return aboutReaders.flatMap((alert) => alert.text).join(" ");
+  return aboutReaders.flatMap((alert) => alert.text.map(plainWords)).join(" ");
 }

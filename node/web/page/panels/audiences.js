@@ -4,7 +4,7 @@ import { h } from "../dom.js";
 import { PeoplePicker } from "../people/picker.js";
 import { historyField, options, plainName, relayPlaceholder, textInput } from "../teams/fields.js";
 import { teamNameOf, teams } from "../teams/list.js";
-import { LIFETIMES, isGroup, privateRooms, roomLabel } from "../words.js";
+import { LIFETIMES, fullLabel, isGroup, privateRooms, roomLabel, roomTitle, withoutPrefix } from "../words.js";
 
 /** @import { Button, Room, Team } from "../types.js" */
 
@@ -41,14 +41,14 @@ function namesakePlan(typed, prefix, rooms) {
   const wanted = plainName(typed);
   if (!wanted || typed.startsWith(prefix)) return undefined;
   /** @type {(name: string) => boolean} */
-  const isMeant = (name) => plainName(name.slice(name.indexOf("/") + 1)) === wanted;
+  const isMeant = (name) => plainName(name) === wanted;
   const outside = rooms.filter(({ name }) => !isGroup(name) && (!name.startsWith(prefix) || privateRooms.has(name)));
-  const namesakes = outside.filter(({ name }) => isMeant(name) || isMeant(roomLabel(name)));
+  const namesakes = outside.filter(({ name }) => isMeant(withoutPrefix(name)) || isMeant(roomTitle(name)));
   const room = namesakes.find(({ kind }) => kind !== "public") ?? namesakes[0];
   if (!room) return undefined;
   const ofTeams = teams.flatMap((team) => team.private_rooms);
   const privateNamesakes = ofTeams.filter(({ label, left }) => !left && label === wanted);
-  const shown = room.kind === "public" ? `the public room ${room.name}` : roomLabel(room.name);
+  const shown = room.kind === "public" ? `the public room ${room.name}` : fullLabel(room.name);
   return {
     label: `Open ${shown}`,
     note: `You already have ${shown}. For a new room in the team, type ${prefix}${wanted}.`,
@@ -74,7 +74,7 @@ function wholeTeam(team, rooms, lifetime) {
     // A room that was made in a terminal may have a name such as `v1.0`.
     const spellings = [typed.toLowerCase(), prefix + typed.toLowerCase(), name];
     const named = spellings.find((spelling) => team.rooms.includes(spelling));
-    const titled = team.rooms.find((room) => name !== "" && plainName(roomLabel(room), prefix) === name);
+    const titled = team.rooms.find((room) => name !== "" && plainName(roomTitle(room), prefix) === name);
     const room = named ?? titled;
     if (room)
       return {
@@ -87,7 +87,7 @@ function wholeTeam(team, rooms, lifetime) {
     if (ofNamesake) return ofNamesake;
     return {
       label: CREATE,
-      note: name ? `It will be called ${name}.` : "",
+      note: name ? `It will be called ${withoutPrefix(name)}.` : "",
       refusal: refusalOfOtherTeam(typed, team),
       fields: [lifetime.element, history.element],
       button: { do: "create_team_room", name, from: history.room(), keep: lifetime.value() },

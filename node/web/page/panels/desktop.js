@@ -8,7 +8,7 @@ import { showBackup } from "./backup.js";
 
 async function quit() {
   await call("quit");
-  const advice = "To get messages again, click the DistributedChat icon, or run “distchat open”.";
+  const advice = "To get messages again, open DistributedChat.";
   const { close, closed } = openDialog("DistributedChat has quit", h("p", {}, advice));
   let wasDown = false;
   void whileOpen(closed, async () => {

@@ -2,7 +2,7 @@
 
 import { isConnected } from "../connection.js";
 import { byId, h, update } from "../dom.js";
-import { shownTeamOf, teamNameOf } from "../teams/list.js";
+import { teamNameOf } from "../teams/list.js";
 import { lockOf } from "../teams/lock.js";
 import { withLinks } from "../transcript/markup.js";
 import { linkRooms } from "../transcript/room-links.js";
@@ -45,7 +45,8 @@ function audience({ name, kind }) {
     return former.length > 0 ? `Group message, no longer reaches ${former.join(", ")}` : "Group message";
   }
   if (privateRooms.has(name)) return "Only people who were added";
-  return teamNameOf(name) ? "The whole team" : AUDIENCE[kind];
+  const team = teamNameOf(name);
+  return team ? `Everybody in ${team}` : AUDIENCE[kind];
 }
 
 /** @type {(room: Room) => string} */
@@ -74,13 +75,11 @@ export function showOnline(count) {
 
 /** @type {(room: string, info: Room | undefined) => void} */
 export function showHeader(room, info) {
-  const team = shownTeamOf(room);
   const label = roomLabel(room);
   update(byId("room-name"), [label, privateRooms.has(room)], () => {
-    if (!team) return [new Text(label || "No room")];
-    const name = [h("span", { class: "team-prefix" }, `${team}/`), new Text(label.slice(team.length + 1))];
+    const name = new Text(label || "Choose a room");
     const lock = lockOf(room);
-    return lock ? [...name, lock] : name;
+    return lock ? [name, lock] : [name];
   });
   const isSame = room === shown?.name;
   shown = info;

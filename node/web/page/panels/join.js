@@ -5,7 +5,8 @@ import { call, tryLater } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, button, h, sleep, update } from "../dom.js";
 import { textInput } from "../teams/fields.js";
-import { findTeam, loadTeams, teamNameOf } from "../teams/list.js";
+import { findTeam, hasEarlierSuffix, loadTeams, teamNameOf } from "../teams/list.js";
+import { fullLabel } from "../words.js";
 import { firstAudienceId, listAudiences } from "./audiences.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -106,13 +107,31 @@ function roomForm(chat, firstId, done) {
   return h("form", { class: "stack", submit }, name, question, note, fields, h("div", {}, send));
 }
 
+/** @type {(chat: Chat, section: HTMLElement, done: () => void) => Promise<void>} */
+async function listLeftRooms(chat, section, done) {
+  /** @type {(room: string) => HTMLElement} */
+  const entry = (room) => {
+    const enter = async () => {
+      await chat.command({ do: "join", room });
+      done();
+    };
+    return h("li", {}, button(h("bdi", {}, fullLabel(room)), enter, { class: "entry" }));
+  };
+  // Removed people can read an earlier room, and its successor shows its messages.
+  const rooms = (await call("left-rooms")).filter((room) => !hasEarlierSuffix(room));
+  section.hidden = rooms.length === 0;
+  section.append(h("h3", {}, "Return to"), h("ul", {}, ...rooms.map(entry)));
+}
+
 /** @type {(chat: Chat, team?: string) => Promise<void>} */
 export async function showJoin(chat, team) {
   // A page that has just loaded does not know the teams yet, and would start with a public room.
   await loadTeams();
   const form = roomForm(chat, firstAudienceId(chat.room, team), () => close());
   const nearby = h("section", { id: "nearby", hidden: true });
-  const { close, closed } = openDialog("Join or create a room", form, nearby);
+  const left = h("section", { id: "left-rooms", hidden: true });
+  const { close, closed } = openDialog("Join or create a room", form, nearby, left);
+  void listLeftRooms(chat, left, close).catch(tryLater);
   /** @type {(room: NearbyRoom) => HTMLElement} */
   const entry = ({ name, peers }) => {
     const enter = async () => {

@@ -2,7 +2,6 @@
 
 import { call, tryLater } from "../connection.js";
 import { byId, h, update } from "../dom.js";
-import { shortKey } from "../words.js";
 
 /** @import { Room, State } from "../types.js" */
 
@@ -11,26 +10,25 @@ let offered = null;
 let isNameless = false;
 
 /** @type {(state: State, room: Room | undefined) => void} */
-export function showOwnName({ me, guest, rooms }, room) {
-  const nick = (room ?? rooms[0])?.nick;
+export function showOwnName({ nick: profileNick, guest, rooms }, room) {
+  const { nick } = room ?? rooms[0] ?? { nick: profileNick };
   isNameless = nick === null && !guest;
-  if (isNameless) return void announce(me).catch(tryLater);
+  if (isNameless) return void announce().catch(tryLater);
   offered = null;
-  byId("own-nick").textContent = nick ?? shortKey(me);
+  byId("own-nick").textContent = nick ?? "a guest";
   byId("name-note").hidden = true;
 }
 
-/** @type {(me: string) => Promise<void>} */
-async function announce(me) {
+async function announce() {
   offered ??= call("offered-name");
   const login = await offered.catch((error) => {
     offered = null;
     throw error;
   });
   if (!isNameless || login === null) return;
-  const name = login || shortKey(me);
-  const lead = login ? "You will appear as " : "You have no name, and will appear as the code ";
-  byId("own-nick").textContent = name;
-  update(byId("name-note-text"), name, () => [new Text(lead), h("bdi", {}, name), new Text(".")]);
+  byId("own-nick").textContent = login || "unnamed";
+  update(byId("name-note-text"), login, () =>
+    login ? [new Text("You will appear as "), h("bdi", {}, login), new Text(".")] : [new Text("You have no name yet.")],
+  );
   byId("name-note").hidden = false;
 }

@@ -5,7 +5,7 @@ import { call, tryLater } from "../connection.js";
 import { openDialog, whileOpen } from "../dialogs.js";
 import { button, h, sleep, update } from "../dom.js";
 import { switchTheme } from "../theme.js";
-import { shortKey } from "../words.js";
+import { roomTitle } from "../words.js";
 import { rename, signOut } from "./account.js";
 import { DesktopSection } from "./desktop.js";
 
@@ -53,13 +53,13 @@ const ownerSections = ({ room, rooms, command }, blocked) => [
     "Blocked people",
     blocked.length === 0 && row("You have blocked nobody."),
     ...blocked.map(({ room, author }) => {
-      const name = room.replace(/^dm\//, "");
+      const name = roomTitle(room);
       const unblock = async () => {
         await command({ do: "block", author, blocked: false });
         // This lists the conversation again, without going there.
         await call("press", { button: { do: "join", room } });
       };
-      return row(`${name} (${shortKey(author)})`, button("Unblock", unblock, { "aria-label": `Unblock ${name}` }));
+      return row(name, button("Unblock", unblock, { "aria-label": `Unblock ${name}` }));
     }),
   ),
   section("Keyboard", ...Object.entries(KEYS).map(([keys, text]) => row(text, h("kbd", {}, keys)))),

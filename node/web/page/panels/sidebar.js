@@ -5,7 +5,7 @@ import { shownCount } from "../attention/positions.js";
 import { departure } from "../people/former.js";
 import { closedRooms, isListed, shownTeamOf, teamNameOf, teams, whyReadOnly } from "../teams/list.js";
 import { lockOf } from "../teams/lock.js";
-import { isGroup, privateRooms, roomLabel } from "../words.js";
+import { isGroup, privateRooms, roomLabel, roomTitle } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 
@@ -65,8 +65,9 @@ export function showRooms(chat, partners) {
       click: () => chat.open(name),
     };
 
-    const team = shownTeamOf(name);
-    const label = team ? [h("span", { class: "unseen" }, `${team}/`), shown.slice(team.length + 1)] : [shown];
+    // The heading above it says the rest, except to a screen reader.
+    const title = roomTitle(name);
+    const label = [title, shown !== title && h("span", { class: "unseen" }, shown.slice(title.length))];
     const state = archived.includes(name) ? "archived" : isSilent && "silent";
     const words = [departures.get(name), state].filter(Boolean).join(" · ");
     const mark = words !== "" && h("small", {}, words);

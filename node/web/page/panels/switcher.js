@@ -6,7 +6,7 @@ import { attempt, byId, folded, h } from "../dom.js";
 import { knownPeople } from "../people/known.js";
 import { absenceLabel, closedRooms } from "../teams/list.js";
 import { lockOf } from "../teams/lock.js";
-import { isGroup, privateRooms, roomLabel, shortKey } from "../words.js";
+import { isGroup, personName, privateRooms, roomLabel, shortKey } from "../words.js";
 import { badge, listedRooms } from "./sidebar.js";
 
 /** @typedef {{name: string, label?: string, mark?: import("../dom.js").Child, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
@@ -111,8 +111,10 @@ export async function showSwitcher(chat) {
   draw();
   const { close } = openDialog("Go to", input, h("div", { class: "places" }, list, none));
 
-  for (const [author, name] of await knownPeople(chat.rooms)) {
-    const detail = h("small", {}, `direct message · ${shortKey(author)}`);
+  for (const { author, nick, note, showsKey } of await knownPeople(chat.rooms)) {
+    const name = personName({ author, nick });
+    const facts = ["direct message", note, showsKey && shortKey(author)];
+    const detail = h("small", {}, facts.filter(Boolean).join(" · "));
     if (author !== chat.me) places.push({ name, detail, go: () => chat.command({ do: "message", author }) });
   }
   draw();

@@ -49,9 +49,7 @@ export function showMembers(chat, members) {
     await chat.command({ do: "leave" }, room);
     // The command itself says what closing a team's room means.
     if (team) return;
-    const typed = kind === "public" ? "its name with “Anybody on this network”" : room;
-    const way = `choose “Join or create a room”, and enter ${typed}`;
-    toast(`The messages of ${roomLabel(room)} stay on this computer. To return, ${way}.`);
+    toast(`The messages of ${roomLabel(room)} stay on this computer. You can return with “Join or create a room”.`);
   };
   const effect = "You get no new messages there until a member adds you again. The earlier ones stay on this computer.";
   const askToLeave = () => confirm(`Leave ${roomLabel(room)}?`, effect, "Leave the room", leave);

@@ -3,8 +3,8 @@
 import { call } from "../connection.js";
 import { h } from "../dom.js";
 import { openMenu } from "../menu.js";
-import { findTeam, isAdmin, teamNameOf } from "../teams/list.js";
-import { privateRooms, shortKey } from "../words.js";
+import { findTeam, isAdmin, isColleague, teamNameOf } from "../teams/list.js";
+import { personName, privateRooms, shortKey } from "../words.js";
 import { departure } from "./former.js";
 import { block } from "./waiting.js";
 
@@ -22,10 +22,12 @@ export async function showPerson(chat, { author, nick }, anchor) {
   const canLeaveOut = !!team?.role && !!privateRoom && !privateRoom.group && privateRoom.members.includes(author);
   const hasOwnNode = !member?.guest;
   const run = (/** @type {import("../types.js").Button} */ button) => () => chat.command(button, room);
-  const facts = [shortKey(author), role, contact?.verified && "verified", contact?.blocked && "blocked"];
+  // Only its key says who a stranger is.
+  const needsKey = member?.ambiguous || !isColleague(author);
+  const facts = [needsKey && shortKey(author), role, contact?.verified && "verified", contact?.blocked && "blocked"];
   facts.push(departure(author));
   openMenu(
-    nick,
+    personName({ author, nick }),
     anchor,
     [
       hasOwnNode && !contact?.blocked && ["Send a message", run({ do: "message", author })],

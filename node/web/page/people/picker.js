@@ -2,7 +2,7 @@
 
 import { isComposing } from "../composer/composer.js";
 import { folded, h } from "../dom.js";
-import { shortKey } from "../words.js";
+import { personName, shortKey } from "../words.js";
 
 /** @typedef {{author: string, nick: string, showsKey?: boolean, note?: string}} Candidate */
 
@@ -16,8 +16,10 @@ export class PeoplePicker {
    * @param {Candidate[]} people
    */
   constructor(label, people) {
-    const sorted = [...people].sort((a, b) => a.nick.localeCompare(b.nick));
-    const names = people.map(({ nick }) => folded(nick));
+    const sorted = people
+      .map((person) => ({ ...person, nick: personName(person) }))
+      .sort((a, b) => a.nick.localeCompare(b.nick));
+    const names = sorted.map(({ nick }) => folded(nick));
     this.#rows = sorted.map((person) => {
       const { author, nick, note } = person;
       const hasNamesake = names.indexOf(folded(nick)) !== names.lastIndexOf(folded(nick));

@@ -2,7 +2,9 @@
 
 import { confirm } from "../dialogs.js";
 import { button, h, toast } from "../dom.js";
-import { isolated, roomLabel, shortKey } from "../words.js";
+import { plainWords } from "../notices.js";
+import { isColleague } from "../teams/list.js";
+import { isolated, roomTitle, shortKey } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Waiting } from "../types.js" */
@@ -37,13 +39,15 @@ export function renderWaiting(chat, { room, author, label, moved, id, namesake, 
     button("Accept", accept, { class: "primary" }),
     id !== null && button("Decline", () => command({ do: "decline", invitation: id })),
     namesake !== null && button("Use their new key…", () => askToRebind(namesake, author, command)),
-    button("Block", () => block(chat, room.replace(/^dm\//, ""), author)),
+    button("Block", () => block(chat, roomTitle(room), author)),
   ];
-  const who = [h("bdi", {}, roomLabel(room)), " ", h("small", {}, shortKey(author)), " "];
+  const name = roomTitle(room);
+  const needsKey = !isColleague(author) && !name.includes(shortKey(author));
+  const who = [h("bdi", {}, name), " ", needsKey && h("small", {}, `${shortKey(author)} `)];
   return h(
     "div",
     { class: "card" },
-    moved ? h("p", {}, h("bdi", {}, `${moved}.`)) : h("p", {}, ...who, ...what),
+    moved ? h("p", {}, h("bdi", {}, `${plainWords(moved)}.`)) : h("p", {}, ...who, ...what),
     obstacle && h("p", {}, `It was not accepted automatically, because ${obstacle}.`),
     relay !== null && h("p", {}, `It uses the relay ${relay}, which sees your IP address.`),
     namesake !== null &&

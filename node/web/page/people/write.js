@@ -3,7 +3,7 @@
 import { h } from "../dom.js";
 import { CommandDialog } from "../teams/command-dialog.js";
 import { form } from "../teams/fields.js";
-import { loadTeams, teams } from "../teams/list.js";
+import { loadTeams } from "../teams/list.js";
 import { knownPeople } from "./known.js";
 import { PeoplePicker } from "./picker.js";
 
@@ -11,10 +11,7 @@ import { PeoplePicker } from "./picker.js";
 export async function showWrite(chat) {
   await loadTeams();
   const people = await knownPeople(chat.rooms);
-  people.delete(chat.me);
-  const colleagues = new Set(teams.flatMap((team) => team.members).map(({ author }) => author));
-  // A stranger can take a name that looks like a colleague's.
-  const candidates = [...people].map(([author, nick]) => ({ author, nick, showsKey: !colleagues.has(author) }));
+  const candidates = people.filter(({ author }) => author !== chat.me);
   const picker = new PeoplePicker("Find people", candidates);
   picker.input.autofocus = true;
   picker.tickOnEnter();

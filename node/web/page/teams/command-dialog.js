@@ -4,6 +4,7 @@ import { press } from "../buttons.js";
 import { Problem, tryLater } from "../connection.js";
 import { choose, openDialog } from "../dialogs.js";
 import { h, messageOf } from "../dom.js";
+import { exactWords } from "../notices.js";
 import { keepResult } from "./banners.js";
 import { followTeams, loadTeams } from "./list.js";
 
@@ -76,6 +77,7 @@ export class CommandDialog {
     try {
       const output = await press(button, null, (question) => this.#ask(question));
       await loadTeams().catch(tryLater);
+      if (output) output.notices = await this.chat.plainNotices(output);
       // A user who has closed the dialog may be typing in another room by now.
       if (output?.entered && this.isOpen) {
         this.close();
@@ -99,7 +101,7 @@ export class CommandDialog {
 
   /** @type {(question: Question) => Promise<string | null>} */
   async #ask(question) {
-    const answer = await choose({ ...question, title: this.#title });
+    const answer = await choose({ ...question, title: this.#title }, exactWords);
     this.open();
     return answer;
   }

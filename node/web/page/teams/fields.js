@@ -2,7 +2,7 @@
 
 import { hasSecret } from "../composer/drafts.js";
 import { attempt, h } from "../dom.js";
-import { privateRooms, roomLabel } from "../words.js";
+import { fullLabel, privateRooms } from "../words.js";
 import { teamNameOf, teams } from "./list.js";
 
 /** @import { Attributes, Child } from "../dom.js" */
@@ -93,7 +93,7 @@ export function historyField(rooms, team = "") {
   const sources = rooms.filter(
     ({ name, kind }) => kind !== "direct" && teamNameOf(name) !== team && !privateRooms.has(name),
   );
-  const choices = options(sources.map(({ name }) => [name, roomLabel(name)]));
+  const choices = options(sources.map(({ name }) => [name, fullLabel(name)]));
   const select = h("select", {}, ...options([["", "No room"]]), ...choices);
   const element = h("label", { hidden: sources.length === 0 }, "Include the earlier messages of", select);
   return { element, room: () => select.value || null };

@@ -1,8 +1,9 @@
 // Inviting people to a team, and the invitations that are still open.
 
 import { button, h, update } from "../dom.js";
+import { departure } from "../people/former.js";
 import { knownPeople } from "../people/known.js";
-import { shortKey } from "../words.js";
+import { personName, shortKey } from "../words.js";
 import { form, options, row, textInput } from "./fields.js";
 import { isAdmin } from "./list.js";
 
@@ -10,6 +11,15 @@ import { isAdmin } from "./list.js";
 /** @import { Team, TeamInvitation } from "../types.js" */
 
 const DAY_MS = 86_400_000;
+
+/**
+ * Anybody can take a name, and an invitation opens the whole history. So this has the digits of the key.
+ * @type {(person: {author: string, nick: string}) => string}
+ */
+function recipientLabel(person) {
+  const parts = [`${personName(person)} (${shortKey(person.author)})`, departure(person.author)];
+  return parts.filter(Boolean).join(" · ");
+}
 
 /** @type {(invitation: string) => HTMLElement} */
 function copyable(invitation) {
@@ -44,16 +54,15 @@ function sendingForm(dialog, name) {
     adjust();
   };
   const element = form("Send the invitation", send, h("label", {}, "Or send one to", picked), other);
-  /** @type {Promise<Map<string, string>> | undefined} */
+  /** @type {ReturnType<typeof knownPeople> | undefined} */
   let known;
   const show = async (/** @type {Team} */ { members }) => {
     known ??= knownPeople(dialog.chat.rooms);
-    const people = [...(await known)]
-      .filter(([author]) => members.every((member) => member.author !== author))
-      .sort(([, a], [, b]) => a.localeCompare(b));
+    const people = (await known)
+      .filter(({ author }) => members.every((member) => member.author !== author))
+      .sort((a, b) => a.nick.localeCompare(b.nick));
     const before = picked.value;
-    // Anybody can take a name, and an invitation opens the whole history.
-    const choices = options(people.map(([author, nick]) => [author, `${nick} (${shortKey(author)})`]));
+    const choices = options(people.map((person) => [person.author, recipientLabel(person)]));
     for (const choice of choices) choice.selected = choice.value === before;
     update(picked, people, () => [...options([["", "Choose a person, or type below"]]), ...choices]);
     adjust();

@@ -54,8 +54,14 @@ export const shownTeamOf = (room) => (isGroup(room) ? undefined : teamNameOf(roo
 /** @type {(name: string | undefined) => Team | undefined} */
 export const findTeam = (name) => teams.find((team) => team.name === name);
 
+/** @type {(author: string) => boolean} */
+export const isColleague = (author) => teams.some(({ members }) => members.some((member) => member.author === author));
+
 /** @type {(who: {role: string | null}) => boolean} */
 export const isAdmin = ({ role }) => role === "admin" || role === "owner";
+
+/** @type {(room: string) => boolean} */
+export const hasEarlierSuffix = (room) => /-old(-?\d+)?$/.test(room);
 
 /**
  * Whether a room is an earlier one, whose messages a room of its team shows.
@@ -63,7 +69,7 @@ export const isAdmin = ({ role }) => role === "admin" || role === "owner";
  */
 function isTeamHistory(room) {
   // The team's list lacks such a room, but also one that was just created. The suffix tells them apart.
-  return !!teamNameOf(room) && /-old(-?\d+)?$/.test(room) && !findTeam(teamNameOf(room))?.rooms.includes(room);
+  return !!teamNameOf(room) && hasEarlierSuffix(room) && !findTeam(teamNameOf(room))?.rooms.includes(room);
 }
 
 /**

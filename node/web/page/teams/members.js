@@ -2,7 +2,8 @@
 
 import { call } from "../connection.js";
 import { button, h, messageOf, timeFormat, update } from "../dom.js";
-import { shortKey } from "../words.js";
+import { reworded } from "../notices.js";
+import { personName, shortKey, withoutPrefix } from "../words.js";
 import { row } from "./fields.js";
 import { isAdmin } from "./list.js";
 
@@ -19,12 +20,13 @@ export function membersTab(dialog, name) {
   const entry = ({ author, nick, role, online, unaware }, team) => {
     const isOwn = author === dialog.chat.me;
     const owns = team.role === "owner";
-    const hasNamesake = team.members.some((other) => other.nick === nick && other.author !== author);
+    const shown = personName({ author, nick });
+    const hasNamesake = team.members.some((other) => personName(other) === shown && other.author !== author);
     const presence = online ? "online" : "away";
     const facts = [hasNamesake && shortKey(author), role, isOwn ? "you" : presence];
     const about = [
       h("span", { class: online || isOwn ? "dot online" : "dot" }),
-      h("bdi", {}, nick),
+      h("bdi", {}, shown),
       h("small", {}, facts.filter(Boolean).join(" · ")),
       unaware &&
         h(
@@ -59,7 +61,10 @@ export function changesTab(dialog, name) {
   /** @type {(event: Team["log"][0]) => HTMLElement} */
   const entry = ({ text, time_ms }) =>
     // The time is its author's word, and may be no date at all.
-    row([h("bdi", {}, text)], !isNaN(new Date(time_ms).getTime()) && h("small", {}, dateTime(time_ms)));
+    row(
+      [h("bdi", {}, reworded(text, withoutPrefix))],
+      !isNaN(new Date(time_ms).getTime()) && h("small", {}, dateTime(time_ms)),
+    );
   const draw = (/** @type {Team["log"]} */ log) => update(element, log, () => log.map(entry).reverse());
   let shownVersion = "";
   const load = async (/** @type {Team["log"]} */ latest) => {

@@ -1,7 +1,7 @@
 // Gives a team's room a title.
 
 import { button, h, toast } from "../dom.js";
-import { privateRooms, roomTitles, withTitles } from "../words.js";
+import { privateRooms, roomLabel, roomTitles } from "../words.js";
 import { CommandDialog } from "./command-dialog.js";
 import { form, textInput } from "./fields.js";
 
@@ -10,7 +10,7 @@ import { form, textInput } from "./fields.js";
  * @type {(chat: import("../chat.js").Chat, room: string, parent?: CommandDialog) => void}
  */
 export function showRename(chat, room, parent) {
-  const dialog = new CommandDialog(chat, withTitles(`Rename ${room}`));
+  const dialog = new CommandDialog(chat, `Rename ${roomLabel(room)}`);
   const input = textInput({ required: true, autofocus: true });
   input.value = roomTitles.get(room) ?? "";
   const rename = async (/** @type {string | null} */ title) => {

@@ -1,7 +1,7 @@
 // The rooms of a team, and a new one.
 
 import { button, h, update } from "../dom.js";
-import { privateRooms, roomLabel, roomTitles } from "../words.js";
+import { privateRooms, roomTitle, roomTitles, withoutPrefix } from "../words.js";
 import { exportSection } from "./export.js";
 import { row } from "./fields.js";
 import { absenceLabel, isAdmin } from "./list.js";
@@ -18,14 +18,16 @@ export function roomsTab(dialog, name) {
   const entry = (room, team) => {
     const isArchived = team.archived.includes(room);
     const isPrivate = privateRooms.has(room);
-    const spoken = isPrivate ? roomLabel(room) : room;
-    const facts = isPrivate ? [] : [roomTitles.has(room) && room, isArchived && "archived", absence(room)];
+    const spoken = roomTitle(room);
+    const facts = isPrivate
+      ? []
+      : [roomTitles.has(room) && withoutPrefix(room), isArchived && "archived", absence(room)];
     /** @type {(label: string, pressed: Button) => HTMLElement} */
     const action = (label, pressed) => button(label, () => dialog.run(pressed), { "aria-label": `${label} ${spoken}` });
     /** @type {Button} */
     const open = { do: "join", room };
     // The keyboard needs only one stop for opening a room.
-    const title = button(h("bdi", {}, roomLabel(room)), () => dialog.run(open), { class: "room-title", tabindex: -1 });
+    const title = button(h("bdi", {}, roomTitle(room)), () => dialog.run(open), { class: "room-title", tabindex: -1 });
     const rename = button("Rename", () => showRename(dialog.chat, room, dialog), { "aria-label": `Rename ${spoken}` });
     return row(
       [title, lockOf(room), h("small", {}, facts.filter(Boolean).join(" · "))],

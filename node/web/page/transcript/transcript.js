@@ -7,7 +7,7 @@ import { call, tryLater } from "../connection.js";
 import { byId, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
 import { isBy } from "../sender.js";
-import { isGroup, roomLabel } from "../words.js";
+import { isGroup, roomLabel, roomTitle } from "../words.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { MINUTE_SECONDS, isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
@@ -461,7 +461,7 @@ export class Transcript {
     const isNew = line.key === this.#firstNew;
     const isNewDay = !before || new Date(before.time).toDateString() !== new Date(line.time).toDateString();
     const isOtherRoom = (before?.earlier ?? null) !== line.earlier;
-    const move = isOtherRoom && (line.earlier ? `Old room: ${line.earlier}` : "The new room begins");
+    const move = isOtherRoom && (line.earlier ? `Old room: ${roomTitle(line.earlier)}` : "The new room begins");
     const rule = [isNew && "New", move, isNewDay && day(line.time)].filter(Boolean).join(" · ");
     if (line.earlier) element.dataset.end = "The new room begins";
     if (rule) element.dataset.rule = rule;
