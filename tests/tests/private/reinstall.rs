@@ -142,7 +142,7 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     ann.reload();
     ann.wait_visible("#inbox .card");
     ann.say("/join dm/bob");
-    ann.wait_room("@bob");
+    ann.wait_room("bob");
     ann.wait_line("before");
     // The page loses its connection, and so misses the change.
     ann.run("common.cutConnection");
@@ -151,17 +151,17 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     ann.say("this too");
     run(chat.launch(), &["rebind", "bob", &new]);
     ann.run("common.restoreConnection");
-    ann.wait_text(&format!("earlier ones are under @bob-{old}"));
+    ann.wait_text(&format!("earlier ones are under bob ({old})"));
     ann.wait_draft("for the old key\nthis too");
     ann.say("on purpose");
     ann.wait_line("on purpose");
     ann.say(&format!("/join dm/bob-{old}"));
-    ann.wait_room(&format!("@bob-{old}"));
+    ann.wait_room(&format!("bob ({old})"));
     ann.fill("#text", "a draft");
     assert_eq!(texts(chat.launch(), "dm/bob"), ["it is me", "on purpose"]);
     run(chat.launch(), &["rebind", "bob", &old]);
-    ann.wait_text(&format!("earlier ones are under @bob-{new}"));
+    ann.wait_text(&format!("earlier ones are under bob ({new})"));
     ann.wait_line("before");
-    ann.wait_room("@bob");
+    ann.wait_room("bob");
     ann.wait_draft("a draft");
 }

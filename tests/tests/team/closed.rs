@@ -153,9 +153,9 @@ fn sender_is_told_of_a_forgotten_room_until_it_is_opened_from_the_list() {
         let server = serve_page(machine.chat("bob").room(GENERAL));
         let mut page = Browser::open(&machine, wait_event(&server, "web")["url"].as_str().unwrap(), (1280, 800));
         page.click_on("#rooms [data-id='acme/general']");
-        page.wait_text_in("#room-name", GENERAL);
+        page.wait_containing("#room-state", "Everybody in acme");
         page.say("ann, from the page");
-        page.wait_containing(".card.error", UNREACHED);
+        page.wait_containing(".card.error", "does not receive general");
     }
 
     // A script waits for the check only if it asks.

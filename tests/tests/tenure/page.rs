@@ -55,7 +55,7 @@ fn new_room_on_the_page_starts_with_the_team() {
     page.click_on("#rooms [data-id='acme/general']");
 
     name_a_room(&mut page, "salaries");
-    page.wait_text_in("#dialog", "It will be called acme/salaries.");
+    page.wait_text_in("#dialog", "It will be called salaries.");
     assert_eq!(page.violations(), json!([]));
     page.press("Enter");
     wait_entered(&mut page, "acme/salaries");
@@ -80,7 +80,7 @@ fn new_room_on_the_page_starts_with_the_team() {
     page.wait_text_in("#dialog", "You have no team called acne.");
     page.press("Enter");
     page.fill_labelled("Room name, or an invitation", "acme/lunch");
-    page.wait_containing("#dialog", "It will be called acme/lunch.");
+    page.wait_containing("#dialog", "It will be called lunch.");
     page.fill_labelled("Room name, or an invitation", "Lunch");
     page.click("Open the public room lunch");
     wait_entered(&mut page, "lunch");

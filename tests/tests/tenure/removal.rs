@@ -123,7 +123,7 @@ fn page_fetches_files_before_a_removal_and_shows_all_changes() {
     let server = Server::start(ann.launch().clone(), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
     page.click_on("#rooms [data-id='acme/general']");
-    page.wait_text_in("#room-name", GENERAL);
+    page.wait_containing("#room-state", "Everybody in acme");
     page.click("Invite somebody");
     page.click("Members");
     page.click("Remove: eve");
@@ -136,7 +136,7 @@ fn page_fetches_files_before_a_removal_and_shows_all_changes() {
     fill_log(&ann);
     ann.ask("/team room acme/last", "joined");
     page.click("Changes");
-    for change in ["ann created acme/last", "ann created the team"] {
+    for change in ["ann created last", "ann created the team"] {
         page.run_with("teams.see", json!([".team", change]));
     }
 }

@@ -44,7 +44,7 @@ fn page_makes_private_rooms_and_group_messages() {
     ann.expect_count(".choices input:checked", 1);
     assert_eq!(ann.violations(), json!([]));
     ann.click("Create the room");
-    wait_entered(&mut ann, "acme/deal");
+    wait_entered(&mut ann, "deal");
     ann.wait_containing("#room-state", "Only people who were added");
     ann.expect_count(PEOPLE, 2);
     ann.say("the price is nine");
@@ -97,7 +97,7 @@ fn page_makes_private_rooms_and_group_messages() {
     let party = create_room(&cyd, "acme/party", &["ann"]);
     post(&cyd, &party, "@ann bring a cake");
     ann.click_on("#show-inbox");
-    ann.wait_containing("#panel", "Mention · acme/party");
+    ann.wait_containing("#panel", "Mention · party");
     assert_accessible_without_digits(&mut ann);
     ann.fill("#words", "price");
     ann.press_in("#words", "Enter");

@@ -74,7 +74,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     ann.click_text_in("#audiences", "Only people I invite");
     ann.fill("#via", &relay.address);
     ann.press_in("#via", "Enter");
-    ann.wait_containing("#room-name", "p/team");
+    ann.wait_containing("#room-name", "team");
     ann.say("anybody?");
     ann.run("via.waitForPromiseOfDelivery");
     let stored = ann.run("common.stored");
@@ -89,7 +89,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     ann.wait_text_in("#alerts", "has stopped using a relay");
     ann.click("Review");
     ann.click("stop using it, too");
-    ann.wait_text("p/team has no relay");
+    ann.wait_text("team has no relay");
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn page_shows_a_lost_relay_and_lines_from_the_future() {
     let (_server, mut ann) = page(&home, launch.room("p/team"));
     ann.wait_text_in("#alerts", "1 message dated in the future, from bob");
     relay.process.kill9();
-    let lost = "p/team cannot reach its relay";
+    let lost = "team cannot reach its relay";
     ann.wait_text_in("#alerts", lost);
     ann.reload();
     ann.wait_text_in("#alerts", lost);

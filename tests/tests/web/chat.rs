@@ -196,7 +196,7 @@ fn lines_behind_a_switch_are_given_back_and_an_unconfirmed_command_is_not_repeat
     ann.reload();
     ann.wait_text_in("#people", "bob");
     for (command, room, draft) in
-        [("/join p/none", "general", "/join p/none\nsecret\nhalf"), ("/private team", "p/team", "secret\nhalf")]
+        [("/join p/none", "general", "/join p/none\nsecret\nhalf"), ("/private team", "team", "secret\nhalf")]
     {
         ann.say(command);
         ann.say("secret");

@@ -58,7 +58,7 @@ fn tab_keeps_its_room_until_that_is_left() {
     ann.run_with("state.reloadWhileAnotherTabIsInGeneral", json!([server.url]));
     let terminal = machine.chat("ann").room("kitchen").start();
     terminal.send("/leave");
-    ann.wait_text_in("#room-name", "No room");
+    ann.wait_text_in("#room-name", "Choose a room");
     ann.wait_text("You have left kitchen");
 }
 

@@ -35,7 +35,7 @@ fn team_is_created_joined_and_managed_by_mouse() {
     ann.fill_labelled("team’s name", "--Design Team");
     see(&mut ann, "dialog", "called design-team.");
     ann.click("Create the team");
-    see(&mut ann, "#room-name", "design-team/general");
+    see(&mut ann, "#room-name", "general (design-team)");
     ann.say("before Bob");
     ann.wait_line("before Bob");
     ann.click("Invite somebody");
@@ -63,14 +63,14 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.click("Close this room");
     bob.wait_hidden(listed);
     bob.click("Browse all rooms");
-    bob.click_text_in("dialog li", "design-team/general");
+    bob.click_text_in("dialog li", "general");
     bob.wait_line("before Bob");
     bob.wait_hidden("#rooms li .entry:not([data-id])");
     bob.click("Close this room");
     bob.wait_hidden(listed);
-    bob.wait_any("#log[data-start^='Choose a room']");
+    bob.wait_any("#no-room");
     bob.click("Browse all rooms");
-    bob.click("Open design-team/general");
+    bob.click("Open general");
     bob.wait_line("before Bob");
     bob.wait_hidden("#rooms li .entry:not([data-id])");
     bob.click("Close this room");
@@ -84,7 +84,7 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.wait_hidden(listed);
     bob.click("Browse all rooms (you miss mentions in 1)");
     see(&mut bob, "dialog", "left, no mentions arrive");
-    bob.click("Open design-team/general");
+    bob.click("Open general");
     bob.wait_line("@all look");
 
     // An open dialog follows the user's role.
@@ -99,11 +99,11 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.click("New room");
     bob.fill_labelled("Room name, or an invitation", "Ops");
     bob.click("Create the room");
-    bob.wait_text_in("#room-name", "design-team/ops");
+    bob.wait_text_in("#room-name", "ops");
 
     // Closing a room leads to another one of its team.
     bob.click("Close this room");
-    bob.wait_text_in("#room-name", "design-team/general");
+    bob.wait_text_in("#room-name", "general (design-team)");
     bob.click("Browse all rooms");
     bob.click("New room");
     bob.fill_labelled("Room name, or an invitation", "Dev");
@@ -113,24 +113,24 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.fill("#text", "fleeting");
     assert!(!bob.run("common.stored").to_string().contains("fleeting"));
     ann.click("Rooms");
-    ann.click("Archive design-team/dev");
+    ann.click("Archive dev");
     see(&mut ann, ".results", "archived");
     see(&mut bob, "#read-only", "archived");
     bob.expect_with("common.isVisible", json!(["#text"]), false);
-    ann.click("Unarchive design-team/dev");
+    ann.click("Unarchive dev");
     see(&mut ann, ".results", "open again");
     bob.wait_any("#text");
 
-    ann.click("Rename design-team/dev");
+    ann.click("Rename dev");
     ann.fill_labelled("title that all members see", "<b>R&D");
     ann.click("Save the title");
-    see(&mut ann, "dialog li", "design-team/<b>R&D");
-    see(&mut bob, "#room-name", "design-team/<b>R&D");
-    bob.wait_any("#text[placeholder='Message design-team/<b>R&D']");
-    ann.click("Rename design-team/dev");
+    see(&mut ann, "dialog li", "<b>R&D");
+    see(&mut bob, "#room-name", "<b>R&D");
+    bob.wait_any("#text[placeholder='Message <b>R&D']");
+    ann.click("Rename <b>R&D");
     ann.click("Remove the title");
-    see(&mut bob, "#room-name", "design-team/dev");
-    ann.wait_button("Rename design-team/dev");
+    see(&mut bob, "#room-name", "dev");
+    ann.wait_button("Rename dev");
 
     ann.click("Members");
     ann.click("Remove: <b>Bob");
@@ -147,7 +147,7 @@ fn team_is_created_joined_and_managed_by_mouse() {
     ann.run("teams.chooseFirstRecipient");
     ann.click("Send the invitation");
     bob.run("teams.acceptInvitation");
-    see(&mut bob, "#room-name", "design-team/general");
+    see(&mut bob, "#room-name", "general (design-team)");
     bob.click_on(".team-name button");
     bob.click_text_in(".tabs", "Settings");
     bob.click("Leave the team");

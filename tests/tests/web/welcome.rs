@@ -43,14 +43,13 @@ fn leaving_a_room_and_a_name_with_spaces_need_no_question() {
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
 
     ann.say("/private Our Plans");
-    ann.wait_text_in("#room-name", "p/our-plans");
+    ann.wait_text_in("#room-name", "our-plans");
     ann.say("kept");
     ann.wait_line("kept");
     ann.click("Leave");
-    ann.wait_text("and enter p/our-plans");
+    ann.wait_text("The messages of our-plans stay");
     ann.click("Join or create a room");
-    ann.fill("dialog input", "p/our-plans");
-    ann.press("Enter");
+    ann.click("our-plans (private)");
     ann.wait_line("kept");
 }
 
@@ -96,8 +95,13 @@ fn user_who_stays_alone_is_told_of_the_doctor() {
     let server = Server::start(lan.host(0).chat("ann"), &[]);
     let mut ann = Browser::open(lan.host(0), &server.url, PHONE);
 
-    ann.wait_text_in("#hint", "distchat doctor");
+    ann.wait_text_in("#hint", "Nobody else was found");
     assert_accessible(&mut ann);
+    ann.click("Expecting somebody?");
+    ann.click_on("#dialog summary");
+    ann.wait_text_in("#dialog", "distchat doctor");
+    assert_accessible(&mut ann);
+    ann.click("Close");
 
     ann.click("Dismiss this hint");
     ann.wait_detached("#hint .banner");

@@ -112,7 +112,7 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
     ann.click("Choose people");
     ann.wait_text_in("dialog", "bob");
     ann.click("move, and invite these people");
-    ann.wait_containing("#room-name", "p/team");
+    ann.wait_containing("#room-name", "team");
     ann.say("a new line");
     ann.wait_containing(".line[data-rule*=\"The new room begins\"]", "a new line");
     ann.wait_containing(".line[data-rule*=\"Old room: general\"]", "hello from");
@@ -140,7 +140,7 @@ fn expired_line_leaves_every_list_of_the_page() {
     let (_server, mut browser) = page(&machine, ann.launch().clone());
     bob.say("zqfleeting, @ann");
     bob.send("/pin");
-    browser.click_text_in("#rooms", "p/team");
+    browser.click_on("#rooms [data-id='p/team']");
     browser.run("years.hoverOverPinnedLine");
     browser.click("Reply");
     browser.run("years.openEachListInATab");

@@ -28,11 +28,11 @@ export async function selectLineByKeyboard() {
 }
 
 export async function waitForNotificationFromBob() {
-  await page.waitForFunction(() => window.notifications.at(-1)?.title.endsWith(" in @bob"));
+  await page.waitForFunction(() => window.notifications.at(-1)?.title === "bob");
 }
 
 export async function waitForUnreadFromBob() {
-  await page.locator(".entry", { hasText: "@bob" }).getByText("1 unread").waitFor();
+  await page.locator("#rooms [data-id='dm/bob']").getByText("1 unread").waitFor();
 }
 
 export async function htmlOfPrivateRoom() {

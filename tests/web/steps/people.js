@@ -72,13 +72,13 @@ export async function removeBobFromTeam(device) {
 
 export async function movePrivateRoomIntoTeam() {
   await say("/private dev");
-  await see("#room-name", "p/dev");
+  await see("#room-name", "dev");
   await say("earlier");
   await line("earlier").waitFor();
   await say("/team room keys/dev --from p/dev");
   await at("dialog .primary + button").click();
-  await see("#room-name", "keys/dev");
-  await see("#rooms", "keys/dev");
+  await see("#room-state", "Everybody in keys");
+  await see("#rooms [data-id='keys/dev']");
 }
 
 export async function countOldRooms() {
@@ -117,8 +117,8 @@ export async function muteAndUnmuteBob() {
 
 export async function openConversationWithBob() {
   await chooseInBobsMenu("Send a message");
-  await see("#room-name", "@");
-  await enter("p/plans");
+  await see("#room-state", "Only the two of you");
+  await enter("plans");
 }
 
 export async function cancelRemovalOfCem() {
@@ -151,6 +151,6 @@ export async function unblockEve() {
   await at("dialog button", "Unblock").click();
   await see("dialog", "blocked nobody");
   await click("Close");
-  await enter("@eve");
+  await enter("eve");
   await line("psst").waitFor();
 }

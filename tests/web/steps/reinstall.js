@@ -12,6 +12,6 @@ export async function declineBoardAndAcceptTeam() {
   await card("board").getByText("Decline").click();
   await card("board").waitFor({ state: "detached" });
   await card("team").getByText("Accept").click();
-  await page.locator("#room-name").getByText("p/team").waitFor();
+  await page.locator("#room-name").getByText("team").waitFor();
   await card("party").waitFor();
 }

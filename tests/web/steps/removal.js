@@ -3,7 +3,7 @@
 import { page } from "../chromium.js";
 
 export async function enterTeamRoom() {
-  await page.locator("#rooms").getByRole("button", { name: "p/team" }).click();
+  await page.click("#rooms [data-id='p/team']");
 }
 
 export async function waitForRefusalOfProfileFile() {

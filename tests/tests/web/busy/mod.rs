@@ -1,3 +1,4 @@
 //! The page on a busy day.
 
 mod panel;
+mod words;

@@ -97,7 +97,7 @@ fn upgrade_and_quit_are_explained_and_unsent_text_outlives_its_tab() {
     ann.click("Quit");
     ann.wait_text("has quit");
     ann.click("Close");
-    ann.wait_text_in("#offline", "distchat open");
+    ann.wait_text_in("#offline", "open it again");
     ann.say("fleeting");
     ann.click("lobby");
     for text in ["one", "p/x~abcdefghijklmnopqrstuvwxyz234567", "two"] {
