@@ -112,6 +112,7 @@ export class Chat {
     this.room = last?.name ?? "";
     this.#showRoomNames();
     this.open(this.room);
+    this.inbox.addEventListener("change", () => this.#transcript?.showUnreadReplies(this.inbox.cards));
     followTeams(() => this.#showTeams());
     document.addEventListener("visibilitychange", () => this.#subscribe());
     this.#loadTeams();
@@ -190,6 +191,7 @@ export class Chat {
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
     this.#transcript = position && new Transcript(this.reader(), position, isWatched);
+    this.#transcript?.showUnreadReplies(this.inbox.cards);
     if (key) this.#transcript?.jump(key);
     if (room) hideNoRoom();
     else showNoRoom(this, previous);

@@ -25,7 +25,7 @@ import { linkRooms } from "./room-links.js";
  * @property {boolean} hasInbox Whether the node says what concerns the reader.
  * @property {boolean} hasThreads
  * @property {string} [thread] The thread in whose panel the lines are.
- * @property {(line: Line) => unknown} openThread
+ * @property {(line: Pick<Line, "key">) => unknown} openThread
  * @property {(line: Line) => unknown} markUnread
  * @property {(line: Line, anchor: Element) => unknown} showAuthor
  * @property {(post: Post) => void} post

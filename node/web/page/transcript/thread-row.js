@@ -5,7 +5,7 @@ import { senderOf, textOf } from "../sender.js";
 import { shortKey } from "../words.js";
 import { isFor } from "./line.js";
 
-/** @import { Line } from "../types.js" */
+/** @import { InboxCard, Line } from "../types.js" */
 /** @import { Reader } from "./line.js" */
 /** @import { Row } from "./viewport.js" */
 
@@ -43,8 +43,8 @@ export class ThreadRows {
   #reader;
   /** @type {Map<string, Line>} The first lines of the threads, which may be far outside of the window. */
   #roots = new Map();
-  /** @type {Map<string, number>} How many replies are unread in the inbox, by the thread's first line. */
-  unread = new Map();
+  /** @type {Map<string | null, number>} How many replies are unread in the inbox, by the thread's first line. */
+  #unread = new Map();
 
   /** @param {Reader} reader */
   constructor(reader) {
@@ -62,9 +62,14 @@ export class ThreadRows {
     for (const key of this.#roots.keys()) if (!needed.has(key)) this.#roots.delete(key);
   }
 
+  /** @param {InboxCard[]} cards */
+  noteUnread(cards) {
+    this.#unread = new Map(cards.map((card) => [card.thread, card.unread]));
+  }
+
   /** @param {Line} newest */
   concernsReader(newest) {
-    return isFor(newest, this.#reader) || !!this.unread.get(newest.thread ?? "");
+    return isFor(newest, this.#reader) || !!this.#unread.get(newest.thread ?? "");
   }
 
   /**
@@ -74,7 +79,7 @@ export class ThreadRows {
   draw(newest, known) {
     const thread = newest.thread ?? "";
     const root = this.#roots.get(thread);
-    const unread = this.unread.get(thread) ?? 0;
+    const unread = this.#unread.get(thread) ?? 0;
     const isHighlighted = this.#reader.hasInbox ? unread > 0 : isFor(newest, this.#reader);
     const json = JSON.stringify([newest, root, unread, isHighlighted]);
     if (known?.json === json) return known;

@@ -14,7 +14,7 @@ import { Selection } from "./selection.js";
 import { ThreadRows, foldThreads, rowId } from "./thread-row.js";
 import { Viewport } from "./viewport.js";
 
-/** @import { Line, Position } from "../types.js" */
+/** @import { InboxCard, Line, Position } from "../types.js" */
 /** @import { Reader } from "./line.js" */
 /** @import { Row } from "./viewport.js" */
 /** @typedef {{added: Line[], changed: Line[]}} NewLines */
@@ -146,6 +146,12 @@ export class Transcript {
     this.#read = read;
     const first = this.#firstUnread(this.#lines()) ?? "";
     if (first !== this.#firstNew) this.#viewport.keepPlace(() => this.#replace(this.#rows, first));
+  }
+
+  /** @param {InboxCard[]} cards */
+  showUnreadReplies(cards) {
+    this.#threads.noteUnread(cards);
+    for (const row of this.#rows) if (row.line.folded) this.#threads.draw(row.line, row);
   }
 
   jumpToUnread() {

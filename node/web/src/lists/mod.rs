@@ -59,7 +59,7 @@ operations! {
             (Some(before), None, None) => ThreadPage::Before(before),
             (None, Some(after), None) => ThreadPage::After(after),
             (None, None, Some(HexKey(reply))) => ThreadPage::Around(reply),
-            _ => return Err(Problem::new("invalid-request", "give only one of before, after and around")),
+            _ => return Err(Problem::new("question", "give only one of before, after and around")),
         };
         let distchat_node::Thread { key, root, replies, earlier, later, truncated, .. } =
             self.web.room(&room).thread_page(key, page, LOAD_SIZE).await?;
