@@ -15,8 +15,9 @@ use distchat_tests::{Browser, Chat, Machine, PATIENCE, gauge, is, skip};
 use serde_json::{Value, json};
 use tungstenite::{WebSocket, client::IntoClientRequest};
 
-use crate::machine::percentile;
+use crate::{inbox::Socket, machine::percentile};
 
+const THREAD_REPLIES: usize = 2_000;
 const GUESTS: u32 = 100;
 /// How many messages each guest sends, and how far apart: 50 a second in all.
 const POSTS_PER_GUEST: u32 = 10;
@@ -51,6 +52,29 @@ pub(crate) fn page(short: &Path, long: &Path, scratch: &Path) -> Result<()> {
             browser.wait_any(".line");
             println!("  1,000 messages/s arrive: {}", flood(&launch.start(), || browser.run("figures.timeTyping")));
         }
+    }
+    long_threads()
+}
+
+/// Opens a room that ends with one long thread. In a chained thread, each reply answers the one before.
+fn long_threads() -> Result<()> {
+    for (shape, is_chained) in [("flat", false), ("chained", true)] {
+        let machine = Machine::loopback();
+        let server = Chat::start(machine.chat("host").room("general").options(["web", "--no-open", "--port", "0"]));
+        let url = server.wait_for("its URL", PATIENCE, |event| is(event, "web"))["url"].clone();
+        let mut socket = Socket::of(&server)?;
+        let texts = vec!["before the thread"; 200];
+        socket.ask("post-texts", json!({"texts": texts}))?;
+        let mut parent = socket.ask("say", json!({"text": "root"}))?["message"]["key"].take();
+        for _ in 0..THREAD_REPLIES {
+            let mut answer = socket.ask("reply", json!({"to": parent, "text": "a reply"}))?;
+            if is_chained {
+                parent = answer["message"]["key"].take();
+            }
+        }
+        let mut browser = Browser::open(&machine, url.as_str().context("no URL")?, (1280, 800));
+        let time = browser.run_with("figures.timeOpeningFoldedRoom", json!([THREAD_REPLIES]));
+        println!("  opening a room that ends with a {shape} thread of {THREAD_REPLIES}: {time} ms");
     }
     Ok(())
 }

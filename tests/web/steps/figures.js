@@ -1,6 +1,6 @@
 // Steps of `examples/figures/web.rs`.
 
-import { context, page } from "../chromium.js";
+import { context, page, say } from "../chromium.js";
 
 export async function bytesOnTheWire() {
   await page.waitForSelector(".line");
@@ -76,4 +76,24 @@ export async function timeScrolling() {
     }
     return `${((performance.now() - start) / 1000).toFixed(0)} s; at most ${most} elements`;
   });
+}
+
+/** Returns the median time from a click on `general` to the frame with its thread's row and the lines before that. */
+export async function timeOpeningFoldedRoom(replies) {
+  const times = [];
+  while (times.length < 9) {
+    await page.locator(".thread-row", { hasText: `${replies} replies` }).waitFor();
+    await say("/join other");
+    await page.locator(".thread-row").waitFor({ state: "detached" });
+    await page.waitForTimeout(1000);
+    const time = await page.evaluate(async () => {
+      const start = performance.now();
+      document.querySelector("#rooms [data-id=general]").click();
+      while (!document.querySelector("#log .line + .thread-row")) await new Promise(requestAnimationFrame);
+      await new Promise((resolve) => setTimeout(resolve));
+      return performance.now() - start;
+    });
+    times.push(time);
+  }
+  return Math.round(times.sort((a, b) => a - b)[4]);
 }

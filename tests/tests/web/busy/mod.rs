@@ -1,4 +1,5 @@
 //! The page on a busy day.
 
+mod fold;
 mod panel;
 mod words;

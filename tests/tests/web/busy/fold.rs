@@ -1,0 +1,61 @@
+//! A thread as one row of the transcript.
+
+use distchat_tests::{Browser, Machine, skip};
+use serde_json::json;
+
+use crate::{
+    inbox::ask,
+    web::{DESKTOP, Server, assert_accessible, join},
+};
+
+#[test]
+#[ignore = "slow"]
+fn thread_is_one_row_that_follows_its_newest_reply_without_moving_the_reader() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let bob = machine.chat("bob").room("general").start();
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.wait_text_in("#people", "bob");
+    let say_forty = |word: &str| {
+        let texts: Vec<String> = (1..=40).map(|number| format!("{word} {number}")).collect();
+        ask(bob.launch(), "post-texts", json!({"room": "general", "texts": texts}));
+    };
+    say_forty("earlier");
+    let root = ask(bob.launch(), "say", json!({"room": "general", "text": "<b>plan</b>"}))["message"]["key"].take();
+    let reply = |text: &str| {
+        ask(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
+    };
+
+    reply("answer 1");
+    ann.wait_visible("#log .quote");
+    for number in 2..=40 {
+        reply(&format!("answer {number}"));
+    }
+    ann.expect("fold.rows", json!([["40 replies to bob: <b>plan</b>", "bob: answer 40"]]));
+    ann.expect_count("#log .quote", 0);
+
+    say_forty("later");
+    ann.wait_line("later 40");
+    let place = ann.run("fold.focusRowAtTop");
+    reply("@ann look");
+    // The replies now fill more than a page of lines.
+    for number in 42..=150 {
+        reply(&format!("answer {number}"));
+    }
+    ann.expect("fold.rows", json!([["150 replies to bob: <b>plan</b>", "1 new · bob: answer 150"]]));
+    ann.expect_with("fold.hasKeptPlace", json!([place]), true);
+    ann.expect_count("#log .thread-row:last-child button:focus", 1);
+    assert_accessible(&mut ann);
+
+    let mut cem = Browser::open_on_phone(&machine, &server.guest_url);
+    join(&mut cem, "Cem");
+    cem.expect("fold.rows", json!([["150 replies to bob: <b>plan</b>", "bob: answer 150"]]));
+    cem.expect_count("#log .line", 82);
+    ask(bob.launch(), "delete", json!({"room": "general", "to": root}));
+    cem.expect("fold.rows", json!([["150 replies to a deleted message", "bob: answer 150"]]));
+    cem.run("fold.tapRow");
+    cem.wait_containing("#thread", "answer 150");
+}
