@@ -185,6 +185,12 @@ impl Browser {
         self.run_with("common.hoverLine", json!([text]));
     }
 
+    /// Presses an action in the toolbar or the menu of the last line with this text.
+    #[track_caller]
+    pub fn act_on(&mut self, text: &str, action: &str) {
+        self.run_with("common.actOn", json!([text, action]));
+    }
+
     /// Replaces the text of a field.
     #[track_caller]
     pub fn fill(&mut self, selector: &str, text: &str) {

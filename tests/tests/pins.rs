@@ -107,8 +107,7 @@ fn page_and_guest_pin_and_list() {
     ann.say("/pin");
     cem.wait_in_line("the rota", "Pinned");
     cem.say("my slides");
-    cem.hover_line("my slides");
-    cem.click("Pin");
+    cem.act_on("my slides", "Pin");
 
     for page in [&mut ann, &mut cem] {
         page.wait_in_line("my slides", "Pinned");
@@ -117,7 +116,7 @@ fn page_and_guest_pin_and_list() {
         assert_eq!(page.violations(), json!([]));
         page.click_on(".hit");
     }
-    cem.run("pins.unpinRota");
+    cem.act_on("the rota", "Unpin");
     ann.run("pins.waitUntilRotaIsUnpinned");
     ann.say("/unpin");
     cem.run("pins.waitUntilNothingIsPinned");

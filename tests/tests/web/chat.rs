@@ -25,9 +25,7 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
     ann.hover_line("lunch");
     ann.click("Thumbs up");
     ann.wait_visible(".reactions");
-    ann.hover_line("lunch");
-    ann.click("Reply");
-    ann.say("at nono");
+    ann.say("/reply at nono");
     ann.wait_visible(".quote");
     ann.press_in("#text", "ArrowUp");
     ann.say("at noon");
@@ -54,6 +52,7 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
         assert_accessible(&mut ann);
     }
     ann.run("chat.selectLineByKeyboard");
+    ann.click("More actions");
     ann.click("Delete");
     ann.click("Delete");
     ann.wait_line("was deleted");

@@ -5,12 +5,15 @@ use serde_json::json;
 
 use super::*;
 
+/// Only in a direct conversation is a reply written in the room's own input.
+const NOTES: &str = "#rooms [data-id='dm/me']";
+
 /// Goes to `kitchen`, and back to `general`.
 #[track_caller]
 fn visit_kitchen(browser: &mut Browser) {
     browser.click("kitchen");
     browser.run("drafts.waitForKitchen");
-    browser.click("general");
+    browser.click_on(NOTES);
 }
 
 #[test]
@@ -23,13 +26,13 @@ fn reply_and_edit_outlive_a_change_of_room_and_a_sent_draft_leaves_other_tabs() 
     let server = Server::on_loopback(machine.chat("ann"));
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
 
-    ann.say("lunch?");
-    ann.wait_line("lunch?");
+    ann.say("/msg me lunch?");
+    ann.wait_visible(NOTES);
     ann.click("Join or create a room");
     ann.fill("dialog input", "#Kitchen");
     ann.click("Join");
     ann.run("drafts.waitForKitchen");
-    ann.click("general");
+    ann.click_on(NOTES);
     ann.hover_line("lunch?");
     ann.click("Reply");
     ann.fill("#text", "at nono");

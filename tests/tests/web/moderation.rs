@@ -7,12 +7,6 @@ use super::calls::{call, connect};
 use super::*;
 use crate::tui::{SIZE, sit};
 
-/// Clicks a button in the toolbar of the line with this text.
-#[track_caller]
-fn use_tool(browser: &mut Browser, text: &str, button: &str) {
-    browser.run_with("moderation.useTool", json!([text, button]));
-}
-
 #[test]
 #[ignore = "slow"]
 fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
@@ -28,11 +22,11 @@ fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
 
     ann.say("agenda");
     ann.say("rules");
-    use_tool(&mut ann, "rules", "Pin");
+    ann.act_on("rules", "Pin");
     join(&mut cem, "<i>Cem</i>");
     let image = file(&launch, "spam.gif", GIF);
-    use_tool(&mut cem, "agenda", "Pin");
-    use_tool(&mut cem, "rules", "Thumbs up");
+    cem.act_on("agenda", "Pin");
+    cem.act_on("rules", "Thumbs up");
     cem.say("spam one");
     cem.say("spam two");
     cem.wait_line("spam two");
@@ -40,7 +34,7 @@ fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
     cem.click("Share");
     bob.wait("all of it", |screen| ["spam one", "spam two", "spam.gif", "👍"].iter().all(|text| screen.contains(text)));
     ann.wait_any(".picture img");
-    use_tool(&mut ann, "spam one", "Delete");
+    ann.act_on("spam one", "Delete");
     ann.wait_text_in("dialog", "<i>Cem</i>");
     assert_accessible(&mut ann);
 
@@ -59,7 +53,7 @@ fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
     fs::write(&roster, fs::read_to_string(&roster).unwrap() + "\n{\"id\":").unwrap();
     let server = Server::start(launch, &["--port", "0"]);
     ann.goto(&server.url);
-    use_tool(&mut ann, "spam two", "Delete");
+    ann.act_on("spam two", "Delete");
     ann.click("Delete all their messages…");
     ann.wait_text("Delete all messages of");
     ann.click("Delete");

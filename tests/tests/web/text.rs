@@ -120,9 +120,8 @@ fn keyboard_completes_picks_emoji_and_shows_who_reacted() {
     bob.send("/react :pizza:");
     ann.run("text.hoverOverPizza");
     ann.wait_visible(".reactions [title=\"<b>ob\"]");
-    ann.run("text.focusThumbsUp");
-    ann.press("Tab");
-    ann.press("Enter");
+    ann.run("text.openMenuOfLunchByKeyboard");
+    ann.click("Who reacted");
     ann.expect("text.reactors", "👍 ann (you)");
     assert_accessible(&mut ann);
 }
@@ -160,6 +159,8 @@ fn guest_on_a_phone_writes_lines_and_completes_by_touch() {
     }
     assert_eq!(draft_after(&mut cem, &[]), "@bob 🍇");
     bob.send("/react :+1:");
+    cem.tap(".line:has(.reactions) .text");
+    cem.run_with("text.tapButton", json!(["More actions"]));
     cem.run_with("text.tapButton", json!(["Who reacted"]));
     cem.expect("text.reactors", "👍 bob");
     assert_accessible(&mut cem);

@@ -32,6 +32,20 @@ export async function hoverLine(text) {
   await line(text).hover();
 }
 
+const IN_TOOLBAR = ["Thumbs up", "React", "Reply", "More actions"];
+
+/** Presses an action of the line with this locator, in its toolbar or its menu. */
+export async function act(row, name) {
+  const isInMenu = !IN_TOOLBAR.includes(name);
+  await row.hover();
+  await row.getByRole("button", { name: isInMenu ? "More actions" : name, exact: true }).click();
+  if (isInMenu) await page.locator("dialog").getByRole("button", { name, exact: true }).click();
+}
+
+export async function actOn(text, name) {
+  await act(line(text), name);
+}
+
 export async function fill(selector, text) {
   await page.fill(selector, text);
 }

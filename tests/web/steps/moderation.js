@@ -1,6 +1,6 @@
 // Steps of `tests/tests/web/moderation.rs`.
 
-import { line, page } from "../chromium.js";
+import { page } from "../chromium.js";
 
 export async function confirmSignOut() {
   await page.locator("dialog").getByRole("button", { name: "Sign out" }).click();
@@ -8,9 +8,4 @@ export async function confirmSignOut() {
 
 export async function waitUntilSpamIsGone() {
   await page.getByText("spam").first().waitFor({ state: "detached" });
-}
-
-export async function useTool(text, name) {
-  await line(text).hover();
-  await line(text).getByRole("button", { name, exact: true }).click();
 }

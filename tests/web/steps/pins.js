@@ -2,11 +2,6 @@
 
 import { line, page } from "../chromium.js";
 
-export async function unpinRota() {
-  await line("the rota").hover();
-  await line("the rota").getByRole("button", { name: "Unpin" }).click();
-}
-
 export async function waitUntilRotaIsUnpinned() {
   await line("the rota").getByText("Pinned").waitFor({ state: "detached" });
 }

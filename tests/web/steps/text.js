@@ -44,8 +44,11 @@ export async function hoverOverPizza() {
   await page.getByRole("button", { name: "🍕 1" }).hover();
 }
 
-export async function focusThumbsUp() {
+export async function openMenuOfLunchByKeyboard() {
+  await page.mouse.move(0, 0);
+  await page.keyboard.press("Tab");
   await page.getByRole("button", { name: "👍 1" }).focus();
+  for (const key of ["Tab", "Tab", "Tab", "Tab", "Enter"]) await page.keyboard.press(key);
 }
 
 export async function reactors() {

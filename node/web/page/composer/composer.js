@@ -204,11 +204,12 @@ export class Composer {
 
   async #insertEmoji() {
     const { pickEmoji } = await import("./picker.js");
-    await pickEmoji(this.#room, "Insert an emoji", (emoji) => {
+    const insert = (/** @type {string} */ emoji) => {
       this.#input.setRangeText(emoji, this.#input.selectionStart, this.#input.selectionEnd, "end");
       this.#input.focus();
       this.#changed();
-    });
+    };
+    await pickEmoji(this.#room, "Insert an emoji", insert, this.#part(".insert-emoji"));
   }
 
   #endContext() {

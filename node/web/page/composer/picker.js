@@ -39,8 +39,8 @@ function fillGrid(container, buttons) {
   };
 }
 
-/** @type {(room: string, title: string, picked: (emoji: string) => void, anchor?: Anchor) => Promise<void>} */
-export async function pickEmoji(room, title, picked, anchor = document.activeElement ?? document.body) {
+/** @type {(room: string, title: string, picked: (emoji: string) => void, anchor: Anchor) => Promise<void>} */
+export async function pickEmoji(room, title, picked, anchor) {
   /** @type {EmojiGroup[]} */
   let groups = [];
   /** @type {Map<string, string>} */

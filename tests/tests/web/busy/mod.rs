@@ -2,4 +2,5 @@
 
 mod fold;
 mod panel;
+mod react;
 mod words;
