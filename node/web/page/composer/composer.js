@@ -17,7 +17,7 @@ const touchScreen = matchMedia("(pointer: coarse)");
  * Safari ends the composition before its Enter arrives, and marks that key only by this code.
  * @type {(event: KeyboardEvent) => boolean}
  */
-const isComposing = (event) => event.isComposing || event.keyCode === 229;
+export const isComposing = (event) => event.isComposing || event.keyCode === 229;
 
 /** @type {(event: KeyboardEvent, input: HTMLTextAreaElement) => boolean} */
 function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectionStart }) {
