@@ -3,12 +3,12 @@
 import { call } from "../connection.js";
 import { openDialog, qrCode, whileOpen } from "../dialogs.js";
 import { button, h, toast, update } from "../dom.js";
-import { COPIES_STAY, fullLabel, shortKey } from "../words.js";
+import { COPIES_STAY, shortKey } from "../words.js";
 
 /** @import { GuestList, HostingStatus, ListedGuest } from "../types.js" */
 
 /** @type {(room: string) => HTMLElement} */
-const named = (room) => h("strong", {}, h("bdi", {}, fullLabel(room)));
+const named = (room) => h("strong", {}, h("bdi", {}, room));
 
 /** @type {(status: HostingStatus, room: string) => string} */
 function afterRestart({ at_start: atStart }, room) {

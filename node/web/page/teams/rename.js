@@ -16,12 +16,14 @@ export function showRename(chat, room, parent) {
   const rename = async (/** @type {string | null} */ title) => {
     const output = await dialog.run({ do: "rename_room", room, title });
     if (!output || !dialog.isOpen) return;
+    // The page shows the new title itself, and needs no name for commands.
+    const notices = output.notices.filter((text) => !text.includes(" is now titled "));
     if (parent) {
       parent.open();
-      parent.tell(output.notices);
+      parent.tell(notices);
     } else {
       dialog.close();
-      output.notices.forEach(toast);
+      notices.forEach(toast);
     }
   };
   const field = h("label", {}, "The title that all members see", input);
