@@ -143,6 +143,7 @@ fn expired_line_leaves_every_list_of_the_page() {
     browser.click_on("#rooms [data-id='p/team']");
     browser.run("years.hoverOverPinnedLine");
     browser.click("Reply");
+    browser.wait_visible("#thread .line");
     browser.run("years.openEachListInATab");
     time.set(76);
     browser.run("years.waitUntilLineHasLeftAllTabs");

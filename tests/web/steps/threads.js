@@ -2,7 +2,7 @@
 
 import { click, context, line, page, say } from "../chromium.js";
 import { at, audit, enter, gone, see } from "./attention.js";
-import { press, waitForNotifications, typeText } from "./common.js";
+import { act, press, waitForNotifications, typeText } from "./common.js";
 
 async function send(box, text) {
   await page.fill(box, text);
@@ -27,7 +27,7 @@ async function useToolOfAgenda(name) {
 
 export async function replyToLunchWithMentions() {
   await line("lunch").hover();
-  await click("Thread");
+  await click("Reply");
   await see("#thread-text:focus");
   await typeText("noon, @he");
   await see("#panel [role=option]", "@here");
@@ -71,8 +71,7 @@ export async function openThreadFromInbox() {
 
 export async function pinLunch() {
   await context.grantPermissions(["clipboard-read", "clipboard-write"]);
-  await line("lunch").hover();
-  await click("Pin");
+  await act(line("lunch"), "Pin");
   await see("#thread", "Pinned");
 }
 
@@ -137,17 +136,19 @@ export async function linkTarget() {
 export async function tryCommandsInReplyAndEdit() {
   await say("agenda");
   await useToolOfAgenda("Reply");
-  await expectRefusal("#text", "/delete", "in a reply");
-  await send("#text", "//pin it");
-  await see("#log .text", /^.pin it$/);
+  await expectRefusal("#thread-text", "/delete", "in a reply");
+  await send("#thread-text", "//pin it");
+  await see("#thread .text", /^.pin it$/);
   await press("ArrowUp");
-  await waitForDraft("#text", "//pin it");
-  await expectRefusal("#text", "/delete", "while you edit");
+  await waitForDraft("#thread-text", "//pin it");
+  await expectRefusal("#thread-text", "/delete", "while you edit");
   await click("Cancel");
+  await page.press("#thread-text", "Escape");
+  await gone("#panel");
 }
 
 export async function tryCommandsInThread() {
-  await useToolOfAgenda("Thread");
+  await useToolOfAgenda("Reply");
   await expectRefusal("#thread-text", "/delete", "in a reply");
   await expectRefusal("#thread-text", "/nonsense", "no command");
   await waitForDraft("#text", "");
@@ -163,7 +164,7 @@ export async function tryCommandsInThread() {
 export async function reloadWithDraftInThread() {
   await page.fill("#thread-text", "kept");
   await page.reload();
-  await useToolOfAgenda("Thread");
+  await useToolOfAgenda("Reply");
   await waitForDraft("#thread-text", "kept");
 }
 
@@ -181,10 +182,10 @@ export async function draftInRoomWithDisappearingMessages() {
   await say("/private brief --keep 7d");
   await see("#room-state", "disappear after 7 days");
   await say("agenda");
-  await useToolOfAgenda("Thread");
+  await useToolOfAgenda("Reply");
   await page.fill("#thread-text", "fleeting");
   await click("Close the panel");
-  await useToolOfAgenda("Thread");
+  await useToolOfAgenda("Reply");
   await waitForDraft("#thread-text", "fleeting");
   if (await page.evaluate(() => JSON.stringify([localStorage, sessionStorage]).includes("fleeting"))) {
     throw new Error("the browser has stored the draft of a disappearing message");
@@ -197,7 +198,7 @@ export async function archiveRoomFromThread() {
   await say("/team room crew/old");
   await see("#room-name", "old");
   await say("agenda");
-  await useToolOfAgenda("Thread");
+  await useToolOfAgenda("Reply");
   await send("#thread-text", "/team archive crew/old");
   await see("#panel .banner", "archived");
   await gone("#thread-text");
@@ -205,7 +206,7 @@ export async function archiveRoomFromThread() {
 
 export async function openThreadOnNarrowScreen() {
   await enter("brief");
-  await useToolOfAgenda("Thread");
+  await useToolOfAgenda("Reply");
   await page.setViewportSize({ width: 390, height: 700 });
   await expectRefusal("#thread-text", "/nothing", "no command");
 }
