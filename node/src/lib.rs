@@ -62,7 +62,8 @@
 //! * **Check names and display texts:** [`check_nick()`], [`NickError`], [`look()`], [`links()`], [`mentioned()`],
 //!   [`addressed()`], [`is_unspaced()`]
 //! * **Keep reading positions and mutes:** [`ProfileState`], [`StateChange`], [`Unread`]
-//! * **Notify the user:** [`Inbox`], [`InboxItem`], [`Concern`], [`Mention`], [`NotifyLevel`]
+//! * **Notify the user:** [`Inbox`], [`InboxItem`], [`Concern`], [`Mention`], [`NotifyLevel`], [`InboxCards`], [`InboxCard`],
+//!   [`ThreadLevel`], [`ThreadStatus`]
 //! * **Search:** [`Query`], [`Found`], [`Hit`], [`Indexing`], [`SearchError`]
 //!
 //! ## Files
@@ -152,7 +153,9 @@ pub use model::event::{
 pub use model::file::{ByteSize, FileDeposit, FileError, FileState, FileStatus, SharedFile};
 pub use model::guest::GuestId;
 pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
+pub use model::inbox::cards::{InboxCard, InboxCards};
 pub use model::inbox::pages::{FoldedPage, ThreadPage};
+pub use model::inbox::thread_marks::{ThreadLevel, ThreadStatus};
 pub use model::inbox::{Concern, InboxItem, Mention, NotifyLevel, Thread};
 pub use model::line::{Body, Change, Delivery, Line, Page, Quote, Reactions};
 pub use model::lookalike::look;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use distchat_crdt::{RoomName, Topic};
+use distchat_crdt::{Key, RoomName, Topic};
 use thiserror::Error;
 
 use super::{effects::Renamed, rooms::Rooms};
@@ -15,15 +15,21 @@ use crate::model::{
         ledger::{Agreed, FieldChanges, Follower, Ledger, Values},
     },
     error::{NickError, RoomError},
-    inbox::NotifyLevel,
+    inbox::{
+        NotifyLevel,
+        thread_marks::{ThreadLevel, ThreadMarks},
+    },
     post::check_nick,
     state::{ProfileState, StateChange, StoredState},
 };
 
-/// The limit of joined rooms, of rooms with a position or a mute, and of the mutes in a room.
+/// The limit of joined rooms, of rooms with a position or a mute, and of the mutes and the marked threads in a room.
 const MAX_ENTRIES: usize = 65_536;
 /// The values of [`Field::Notify`].
 const LEVELS: [(NotifyLevel, Value); 2] = [(NotifyLevel::None, Value::Number(0)), (NotifyLevel::All, Value::Number(1))];
+/// The values of [`Field::ThreadLevel`].
+const THREAD_LEVELS: [(ThreadLevel, Value); 2] =
+    [(ThreadLevel::Muted, Value::Number(0)), (ThreadLevel::Followed, Value::Number(1))];
 
 /// Why the state does not take a change.
 #[derive(Debug, Error)]
@@ -72,6 +78,7 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
         }
         StateChange::Forgotten(room) => {
             stored.read_ms.remove(room);
+            stored.read_unfolded.remove(room);
         }
         _ => {}
     }
@@ -85,6 +92,12 @@ fn has_space_for(state: &ProfileState, change: &StateChange) -> bool {
         StateChange::Joined(_) => state.joined.len() < MAX_ENTRIES,
         StateChange::Forgotten(_) | StateChange::Typing(_) | StateChange::Muted { muted: false, .. } => true,
         StateChange::Muted { room, .. } if is_room_known => state.muted(room).count() < MAX_ENTRIES,
+        StateChange::ThreadUnread { room, from: Some(_), .. }
+        | StateChange::ThreadLevel { room, level: ThreadLevel::Followed | ThreadLevel::Muted, .. }
+            if is_room_known =>
+        {
+            state.marked_threads(room).is_none_or(|threads| threads.iter().count() < MAX_ENTRIES)
+        }
         _ => is_room_known || state.rooms.len() < MAX_ENTRIES,
     }
 }
@@ -142,6 +155,15 @@ fn has_joined_closed_room(field: &Field, ledger: &Ledger) -> bool {
     ledger.get(&Field::Joined(room.clone())).is_some()
 }
 
+fn thread_values(room: &RoomKey, root: Key, marks: ThreadMarks) -> Values {
+    let mut values = Vec::new();
+    values.extend(marks.read.map(|read| (Field::ThreadRead(room.clone(), root), Value::Key(read))));
+    values.extend(marks.unread_from.map(|from| (Field::ThreadUnread(room.clone(), root), Value::Key(from))));
+    let level = THREAD_LEVELS.into_iter().find(|(level, _)| *level == marks.level);
+    values.extend(level.map(|(_, value)| (Field::ThreadLevel(room.clone(), root), value)));
+    values
+}
+
 /// The state as a [`Follower`]: it takes over what the user has decided on their other devices.
 pub(crate) struct Following<'a> {
     pub(crate) stored: &'a mut StoredState,
@@ -197,6 +219,19 @@ impl Following<'_> {
                 let room = self.local_name(room).filter(|room| !self.stored.state.joined.contains(room))?;
                 StateChange::Left { room, messages: *messages }
             }
+            (Field::ThreadRead(room, root), Some(Value::Key(key))) => {
+                StateChange::ThreadRead { room: self.local_name(room)?, root: *root, up_to: *key }
+            }
+            (Field::ThreadUnread(room, root), Some(Value::Key(key))) => {
+                StateChange::ThreadUnread { room: self.local_name(room)?, root: *root, from: Some(*key) }
+            }
+            (Field::ThreadUnread(room, root), None) => {
+                StateChange::ThreadUnread { room: self.local_name(room)?, root: *root, from: None }
+            }
+            (Field::ThreadLevel(room, root), value) => {
+                let level = THREAD_LEVELS.iter().find(|(_, known)| Some(known) == value).map(|(level, _)| *level);
+                StateChange::ThreadLevel { room: self.local_name(room)?, root: *root, level: level.unwrap_or_default() }
+            }
             _ => return None,
         })
     }
@@ -229,6 +264,9 @@ impl Follower for Following<'_> {
             values.extend(marks.unread_from.map(|from| (Field::Unread(room.clone()), Value::Key(from))));
             let level = LEVELS.into_iter().find(|(level, _)| *level == marks.notify);
             values.extend(level.map(|(_, value)| (Field::Notify(room.clone()), value)));
+            for (root, thread) in marks.threads.iter() {
+                values.extend(thread_values(&room, root, thread));
+            }
             if marks.closed {
                 values.push((Field::OffList(room.clone()), Value::Set));
             }

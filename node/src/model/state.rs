@@ -6,8 +6,16 @@ use distchat_crdt::{AuthorId, Key, RoomName, Topic, private::Lifetime};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    devices::ledger::Agreed, event::RoomInfo, inbox::NotifyLevel, line::Line, private::gap::Coverage,
-    serial::is_default, team::is_direct,
+    devices::ledger::Agreed,
+    event::RoomInfo,
+    inbox::{
+        NotifyLevel,
+        thread_marks::{MarkedThreads, ThreadLevel, ThreadMarks},
+    },
+    line::Line,
+    private::gap::Coverage,
+    serial::is_default,
+    team::is_direct,
 };
 
 /// The user's name, joined rooms, reading positions and mutes. Only the name is for others; the user's devices share the rest.
@@ -54,6 +62,8 @@ pub(crate) struct RoomMarks {
     /// See [`ProfileState::is_closed`].
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) closed: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) threads: MarkedThreads,
 }
 
 impl RoomMarks {
@@ -161,6 +171,33 @@ pub enum StateChange {
         /// `false` takes the mark back, without joining the room.
         closed: bool,
     },
+    /// The user has [read a thread](crate::Inbox::read_thread). This only moves forwards.
+    ThreadRead {
+        /// The room.
+        room: RoomName,
+        /// The thread's first line.
+        root: Key,
+        /// The last key that is read.
+        up_to: Key,
+    },
+    /// The user has [marked a reply as unread](crate::Inbox::mark_reply_unread).
+    ThreadUnread {
+        /// The room.
+        room: RoomName,
+        /// The thread's first line.
+        root: Key,
+        /// The first unread reply. `None` takes the mark back.
+        from: Option<Key>,
+    },
+    /// The user has [followed or muted a thread](crate::Inbox::set_thread_level).
+    ThreadLevel {
+        /// The room.
+        room: RoomName,
+        /// The thread's first line.
+        root: Key,
+        /// Which replies concern the user.
+        level: ThreadLevel,
+    },
 }
 
 impl StateChange {
@@ -172,6 +209,9 @@ impl StateChange {
             Self::Joined(room) | Self::Forgotten(room) | Self::Lifetime { room, .. } => Some(room),
             Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
             Self::Closed { room, .. } => Some(room),
+            Self::ThreadRead { room, .. } | Self::ThreadUnread { room, .. } | Self::ThreadLevel { room, .. } => {
+                Some(room)
+            }
         }
     }
 }
@@ -228,6 +268,27 @@ impl ProfileState {
     /// Which lines of a room notify the user.
     pub fn notify_level(&self, room: &RoomName) -> NotifyLevel {
         self.rooms.get(room).map(|marks| marks.notify).unwrap_or_default()
+    }
+
+    /// Whether the user has chosen to follow or mute the thread that begins with `root`.
+    pub fn thread_level(&self, room: &RoomName, root: Key) -> ThreadLevel {
+        self.thread_marks(room, root).level
+    }
+
+    pub(crate) fn thread_marks(&self, room: &RoomName, root: Key) -> ThreadMarks {
+        self.marked_threads(room).map(|threads| threads.get(root)).unwrap_or_default()
+    }
+
+    pub(crate) fn marked_threads(&self, room: &RoomName) -> Option<&MarkedThreads> {
+        self.rooms.get(room).map(|marks| &marks.threads)
+    }
+
+    /// Whether a line after the reading position counts as unread in a front end that folds threads.
+    pub(crate) fn counts_when_folding(&self, room: &RoomName, line: &Line) -> bool {
+        let Some(root) = line.thread else { return true };
+        let marks = self.thread_marks(room, root);
+        let is_kept_in_thread = line.folded || (marks.level == ThreadLevel::Muted && !is_direct(room));
+        !is_kept_in_thread || (line.concern.is_some() && !marks.has_read(line.key))
     }
 
     /// The authors who are muted in a room.
@@ -332,6 +393,15 @@ impl ProfileState {
                     marks.muted.remove(author);
                 }
             }),
+            StateChange::ThreadRead { room, root, up_to } => {
+                self.edit_marks(room, |marks| marks.threads.read_up_to(*root, *up_to))
+            }
+            StateChange::ThreadUnread { room, root, from } => {
+                self.edit_marks(room, |marks| marks.threads.edit(*root, |thread| thread.unread_from = *from))
+            }
+            StateChange::ThreadLevel { room, root, level } => {
+                self.edit_marks(room, |marks| marks.threads.edit(*root, |thread| thread.level = *level))
+            }
             StateChange::Lifetime { room, lifetime } => self.edit_marks(room, |marks| marks.lifetime = *lifetime),
             StateChange::Forgotten(room) => {
                 let was_joined = self.unjoin(room);
@@ -388,6 +458,21 @@ pub(crate) struct StoredState {
     /// How much of their mail the rooms with a relay have got on this device.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) coverage: BTreeMap<Topic, Coverage>,
+    /// Where each room's position was when this device first moved it under a release that folds threads. The replies up to
+    /// there were read as ordinary lines.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) read_unfolded: BTreeMap<RoomName, Key>,
+}
+
+impl StoredState {
+    /// The key up to which a room's folded replies are read, whatever the positions of their threads.
+    pub(crate) fn folded_position(&self, room: &RoomName) -> Option<Key> {
+        let plain = self.state.inbox_position(room);
+        let Some(read_unfolded) = self.read_unfolded.get(room) else { return plain };
+        let Some(marks) = self.state.rooms.get(room) else { return plain };
+        let settled = Some(*read_unfolded).max(marks.inbox_read).max(marks.threads.dropped_through());
+        plain.min(settled)
+    }
 }
 
 /// What the chat of release 0.4 and of the 0.5 preview keeps of a room in `chat.cbor`, apart from the draft.
@@ -406,6 +491,19 @@ pub(crate) struct ReleasedRoom {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn replies_that_an_earlier_release_has_read_stay_read() {
+        let room = RoomName::parse_local("dev").unwrap();
+        let before_upgrade = Key::MIN.next();
+        let mut stored = StoredState::default();
+        stored.state.apply(&StateChange::Read { room: room.clone(), up_to: before_upgrade });
+        assert_eq!(stored.folded_position(&room), Some(before_upgrade));
+
+        stored.read_unfolded.insert(room.clone(), before_upgrade);
+        stored.state.apply(&StateChange::Read { room: room.clone(), up_to: before_upgrade.next() });
+        assert_eq!(stored.folded_position(&room), Some(before_upgrade));
+    }
 
     #[test]
     fn only_a_teams_room_is_closed_and_only_until_it_is_joined() {

@@ -92,6 +92,8 @@ pub(super) enum NodeError {
     TooManyForgetting { max: usize },
     #[error("this message is not in the inbox")]
     NotInInbox,
+    #[error("the room has no such message or thread")]
+    NoThread,
     /// The copies of a room's shared files cannot be removed.
     #[error(transparent)]
     FilesRemain(FileError),

@@ -7,6 +7,7 @@ export interface Operations {
   "answer-link": { takes: { allow: boolean }; returns: null };
   "begin-hosting": { takes: { room: string }; returns: null };
   "cancel-fetch": { takes: { room: string; key: string }; returns: null };
+  "card-mark": { takes: { room: string; key: string; thread?: string | null; unread: boolean }; returns: null };
   "commands": { takes: { room?: string | null }; returns: CommandHelp[] };
   "crash": { takes: { room: string }; returns: null };
   "delete-guest-line": { takes: { room: string; key: string }; returns: null };
@@ -24,6 +25,7 @@ export interface Operations {
   "hooks": { takes: {}; returns: Hook[] };
   "hosting": { takes: {}; returns: HostingStatus };
   "inbox": { takes: {}; returns: Waiting[] };
+  "inbox-cards": { takes: { wanted: number; mentions?: boolean }; returns: InboxCards };
   "inbox-items": { takes: { skip?: number }; returns: InboxPage };
   "inbox-mark": { takes: { room: string; key: string; unread: boolean }; returns: null };
   "inbox-read": { takes: {}; returns: null };
@@ -56,6 +58,7 @@ export interface Operations {
   "refresh": { takes: { room: string; keys: string[] }; returns: Line[] };
   "remove-guest": { takes: { author: string }; returns: null };
   "renew-code": { takes: {}; returns: null };
+  "reply-unread": { takes: { room: string; key: string }; returns: null };
   "restart": { takes: { room: string }; returns: null };
   "search": { takes: { words: string; current?: string | null; before?: string | null }; returns: Found };
   "search-room": { takes: { room: string; words: string }; returns: Hit[] };
@@ -70,6 +73,10 @@ export interface Operations {
   "team-export-progress": { takes: {}; returns: [number, number, number] };
   "team-list": { takes: {}; returns: Team[] };
   "thread": { takes: { room: string; key: string; before?: string | null; after?: string | null; around?: string | null }; returns: Thread };
+  "thread-level": { takes: { room: string; key: string; level: ThreadLevel }; returns: null };
+  "thread-read": { takes: { room: string; key: string; up_to?: string | null }; returns: null };
+  "thread-status": { takes: { room: string; key: string }; returns: ThreadStatus | null };
+  "threads-read": { takes: { room: string }; returns: null };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
   "undelivered-rooms": { takes: {}; returns: string[] };
 }
@@ -100,6 +107,8 @@ export type Hit = { room: string; line: Excerpt; matches: [number, number][] };
 export type Hook = { room: string; name: string; url: string; problem: string | null };
 export type HostingChoice = { room: string; guests: number };
 export type HostingStatus = { room: string | null; at_start: string | null; choices: HostingChoice[]; is_encrypted: boolean; notices: string[] };
+export type InboxCard = { room: string; line: Line; thread: string | null; root: Line | null; unread: number; has_mention: boolean };
+export type InboxCards = { cards: InboxCard[]; more: boolean; unread: number };
 export type InboxItem = { room: string; line: Line; unread: boolean };
 export type InboxPage = { items: InboxItem[]; more: boolean };
 export type Input = { line: string } | { post: Post };
@@ -141,4 +150,6 @@ export type TeamEvent = { time_ms: number; text: string };
 export type TeamInvitation = { id: string; by: string; to: string | null; expires_ms: number };
 export type TeamMember = { author: string; nick: string; role: string; online: boolean; unaware: boolean };
 export type Thread = { key: string; root: Line | null; replies: Line[]; earlier: number; later: number; truncated: boolean };
+export type ThreadLevel = "normal" | "followed" | "muted";
+export type ThreadStatus = { following: boolean; muted: boolean; unread: number; first_unread: string | null };
 export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null; relay: string | null; team?: boolean; obstacle?: string | null };

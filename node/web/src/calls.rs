@@ -33,6 +33,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     super::teams::OPERATIONS,
     super::teams::EXPORT,
     super::lists::OPERATIONS,
+    super::lists::CARDS,
     super::desktop::OPERATIONS,
     super::desktop::BACKUP,
     super::desktop::LINKING,

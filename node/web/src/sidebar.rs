@@ -3,6 +3,7 @@
 use distchat_client::markup::{self, SpanStyle};
 use distchat_client::profile;
 use distchat_client::rpc::{Client, Problem, operations};
+use distchat_client::view::inbox::count_unread;
 use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
 use serde::Serialize;
 
@@ -87,7 +88,7 @@ operations! {
         if let Some(up_to) = up_to {
             node.change_state(StateChange::Read { room: room.clone(), up_to }).await?;
         }
-        let unread = node.unread(room.clone()).await?;
+        let unread = count_unread(node, room.clone()).await?;
         let state = node.profile_state().await?;
         self.tell_screen(screen::ScreenRequest::Count(room.clone())).await;
         let read = state.read(&room).map(HexKey);

@@ -108,6 +108,24 @@ fn devices_share_the_level_and_what_is_unread() {
     wait_item(&desk, true, true);
     ask(desk.launch(), "inbox-read", json!({}));
     wait_item(&laptop, false, true);
+
+    let wait_thread = |chat: &Chat, field: &str, value: Value| {
+        eventually(&format!("the thread's {field} is {value}"), || {
+            ask(chat.launch(), "thread-status", json!({"room": "general", "key": key}))["status"][field] == value
+        });
+    };
+    ask(desk.launch(), "thread-level", json!({"room": "general", "key": key, "level": "followed"}));
+    wait_thread(&laptop, "following", json!(true));
+    let reply = || ask(bob.launch(), "reply", json!({"room": "general", "to": key, "text": "a reply"}));
+    reply();
+    let last = reply()["message"]["key"].clone();
+    for chat in [&desk, &laptop] {
+        wait_thread(chat, "unread", json!(2));
+    }
+    ask(desk.launch(), "thread-read", json!({"room": "general", "key": key}));
+    wait_thread(&laptop, "unread", json!(0));
+    ask(laptop.launch(), "reply-unread", json!({"room": "general", "key": last}));
+    wait_thread(&desk, "first_unread", last);
 }
 
 #[test]

@@ -5,41 +5,41 @@ use distchat_node::{
 };
 use distchat_tests::PATIENCE;
 
-struct User {
-    node: Node,
-    room: Room,
+pub(super) struct User {
+    pub(super) node: Node,
+    pub(super) room: Room,
 }
 
 impl User {
-    async fn new(nick: &str) -> Self {
+    pub(super) async fn new(nick: &str) -> Self {
         Self::with(Node::builder().memory(true).nick(nick)).await
     }
 
-    async fn with(builder: Builder) -> Self {
+    pub(super) async fn with(builder: Builder) -> Self {
         let node = builder.offline(true).start().await.unwrap();
         node.inbox().start_notifications();
         Self { room: node.open_room(&"general".parse().unwrap()).await.unwrap(), node }
     }
 
-    async fn say(&self, text: &str) -> Key {
+    pub(super) async fn say(&self, text: &str) -> Key {
         self.room.post(&Post::text(text)).await.unwrap().key
     }
 
-    async fn reply(&self, to: Key, text: &str) -> Key {
+    pub(super) async fn reply(&self, to: Key, text: &str) -> Key {
         self.room.post(&Post::Reply { to, text: text.into() }).await.unwrap().key
     }
 
-    async fn hear(&self, other: &Self) {
+    pub(super) async fn hear(&self, other: &Self) {
         let exported = other.room.export(None, 1 << 20).await.unwrap();
         self.room.import(exported.messages).await.unwrap();
     }
 
-    fn read(&self, up_to: Key) {
+    pub(super) fn read(&self, up_to: Key) {
         self.node.change_state(StateChange::Read { room: self.room.name().clone(), up_to }).unwrap();
     }
 
     /// The sorted texts, the unread ones with a star.
-    async fn inbox(&self) -> Vec<String> {
+    pub(super) async fn inbox(&self) -> Vec<String> {
         let items = self.node.inbox().list(50).await.unwrap();
         let mut texts = Vec::new();
         for item in items.iter() {

@@ -1,6 +1,7 @@
 //! What the library promises to programs that embed it, where the command line would not show it.
 
 mod api;
+mod cards;
 mod folds;
 mod inbox;
 mod lines;

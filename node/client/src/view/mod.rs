@@ -4,6 +4,7 @@
 //! A front end passes the node's updates to [`View::follow`], and gets what has changed from [`View::changed`].
 
 mod counts;
+pub mod inbox;
 mod teams;
 mod watched;
 

@@ -91,6 +91,12 @@ pub(crate) enum Field {
     InboxRead(RoomKey),
     /// Whether the user has closed this room of a team, which is still received.
     OffList(RoomKey),
+    /// The key up to which the thread with this root is read.
+    ThreadRead(RoomKey, Key),
+    /// Its first reply that is marked as unread.
+    ThreadUnread(RoomKey, Key),
+    /// 1 if the user follows it, and 0 if they have muted it.
+    ThreadLevel(RoomKey, Key),
 }
 
 /// The file of the profile that holds a field.
@@ -109,13 +115,14 @@ impl Field {
             Self::Read(_) | Self::InboxRead(_) | Self::LeftAt(_) | Self::Notify(_) | Self::Unread(_) => {
                 ProfilePart::State
             }
+            Self::ThreadRead(..) | Self::ThreadUnread(..) | Self::ThreadLevel(..) => ProfilePart::State,
             _ => ProfilePart::Account,
         }
     }
 
     /// Whether it changes with every line that the user reads.
     pub(crate) fn is_position(&self) -> bool {
-        matches!(self, Self::Read(_))
+        matches!(self, Self::Read(_) | Self::ThreadRead(..))
     }
 
     /// Whether its value never goes back, so that the greater one is the newer one.
@@ -129,6 +136,7 @@ impl Field {
                 | Self::Dismissed(..)
                 | Self::Read(_)
                 | Self::InboxRead(_)
+                | Self::ThreadRead(..)
                 | Self::LeftAt(_)
                 | Self::MovedAt(_)
                 | Self::Continues(..)

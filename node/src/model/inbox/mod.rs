@@ -1,7 +1,9 @@
 //! What concerns the user, and what notifies them.
 
+pub(crate) mod cards;
 pub(crate) mod names;
 pub(crate) mod pages;
+pub(crate) mod thread_marks;
 
 use distchat_crdt::{AuthorId, Key, RoomName, clock::FUTURE_LIMIT_MS};
 use serde::{Deserialize, Serialize};
@@ -19,7 +21,7 @@ pub enum Concern {
     Mention,
     /// It answers a line of the user.
     Reply,
-    /// The user has written in its thread before it.
+    /// The user has written in its thread before it, or follows the thread.
     Thread,
     /// It says `@all`.
     All,
@@ -137,8 +139,8 @@ pub(crate) fn restore_concern(line: &mut Line) {
 
 impl Recipient<'_> {
     /// Decides whether a finished line concerns the user, and whether it notifies them.
-    pub(crate) fn judge(&self, line: &mut Line, has_written_in_thread: bool) {
-        line.concern = self.concern(line, has_written_in_thread);
+    pub(crate) fn judge(&self, line: &mut Line, follows_thread: bool) {
+        line.concern = self.concern(line, follows_thread);
         let is_wanted = match self.level {
             NotifyLevel::All => can_concern(line),
             NotifyLevel::Mentions => line.concern.is_some(),
@@ -147,7 +149,7 @@ impl Recipient<'_> {
         line.notifies = is_wanted && !line.non_member;
     }
 
-    fn concern(&self, line: &Line, has_written_in_thread: bool) -> Option<Concern> {
+    fn concern(&self, line: &Line, follows_thread: bool) -> Option<Concern> {
         if !can_concern(line) {
             None
         } else if self.is_direct {
@@ -156,7 +158,7 @@ impl Recipient<'_> {
             Some(Concern::Mention)
         } else if line.answers_user() {
             Some(Concern::Reply)
-        } else if has_written_in_thread {
+        } else if follows_thread {
             Some(Concern::Thread)
         } else {
             // If a line has both, `@all` counts, which sorts before `@here`.

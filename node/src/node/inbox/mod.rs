@@ -3,8 +3,11 @@
 //! A [`scan`] follows each room's arrival log, and stores the keys of such lines. They are judged again whenever they are read, so
 //! a line that was deleted, or whose author was muted, is gone from the inbox. The [`notifier`] scans as lines arrive.
 
+mod cards;
+mod groups;
 mod notifier;
 mod scan;
+mod threads;
 
 use std::{
     cmp::Reverse,
@@ -15,12 +18,12 @@ use std::{
 use distchat_crdt::{Key, RoomName};
 use tokio::sync::Mutex;
 
-use self::{notifier::Notifier, scan::Scanner};
+use self::{groups::Group, notifier::Notifier, scan::Scanner};
 use super::{error::NodeError, registry::OpenRooms, services::Services, state::UserState, wiring::Wiring};
 use crate::{
     model::{
         error::RoomError,
-        inbox::{InboxItem, restore_concern},
+        inbox::{InboxItem, restore_concern, thread_marks::ThreadLevel},
         line::Line,
         state::StateChange,
         update::{EventHub, Update},
@@ -32,7 +35,7 @@ use crate::{
 /// How many lines are read at once for a list, at least. Some of them may no longer concern the user.
 const MIN_BATCH: usize = 32;
 
-/// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`](crate::Node::inbox). Each room keeps its newest 1,000.
+/// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`](crate::Node::inbox). Each room keeps at least its newest 1,000.
 ///
 /// An item is read once the room's [position](crate::StateChange::Read) passes it, on any device. One that arrives
 /// after the position has passed its place stays unread until it is marked. The mark of a single item holds on this
@@ -92,7 +95,7 @@ impl Inbox {
         let mut items = Vec::new();
         let mut listed = BTreeSet::new();
         for ranks in ranked.chunks(at_most.max(MIN_BATCH)) {
-            let mut lines = read_lines(&rooms, ranks).await?;
+            let mut lines = self.read_lines(&rooms, ranks).await?;
             for rank in ranks {
                 let Some((room, line)) = lines.remove(&(rank.room, rank.key)) else { continue };
                 if line.concern.is_none() || line.future {
@@ -160,10 +163,10 @@ impl Inbox {
         let is_seen =
             |entry: &InboxEntry, is_unread| is_unread && entry.mark != Mark::Unread && keys.contains(&entry.key);
         self.mark_entries(&room, Mark::Read, is_seen).await?;
-        Ok(())
+        Box::pin(self.pass_seen_replies(&room, keys)).await
     }
 
-    /// Marks all items as read, on all devices. The rooms' positions stay.
+    /// Marks all items and cards as read, on all devices. The rooms' positions stay.
     ///
     /// # Errors
     /// If the history cannot be written.
@@ -173,6 +176,8 @@ impl Inbox {
             if let Some(up_to) = empty_if_gone(marked)? {
                 self.state.change_for_user(StateChange::InboxRead { room: room.name().clone(), up_to })?;
             }
+            let read = Box::pin(self.read_groups(&room)).await;
+            empty_if_gone(read)?;
         }
         Ok(())
     }
@@ -237,6 +242,46 @@ impl Inbox {
         Ok(entries)
     }
 
+    /// Brings a room's inbox up to date, and returns its entries by thread.
+    async fn groups(&self, room: &Room) -> Result<Vec<Group>, RoomError> {
+        let parts = self.scan_entries(room).await?;
+        Box::pin(groups::by_thread(room, parts, &self.state)).await
+    }
+
+    /// Returns the lines of some entries with their rooms' names, by the room's index and the key.
+    async fn read_lines(
+        &self,
+        rooms: &[Room],
+        ranks: &[Rank],
+    ) -> Result<BTreeMap<(usize, Key), (RoomName, Line)>, RoomError> {
+        let mut lines = BTreeMap::new();
+        for (index, room) in rooms.iter().enumerate() {
+            let keys = ranks.iter().filter(|rank| rank.room == index).map(|rank| rank.key).collect();
+            for (key, line) in self.entry_lines(room, keys).await? {
+                lines.insert((index, key), (room.name().clone(), line));
+            }
+        }
+        Ok(lines)
+    }
+
+    async fn entry_lines(&self, room: &Room, keys: BTreeSet<Key>) -> Result<BTreeMap<Key, Line>, RoomError> {
+        let found = room.lines_at(keys.into_iter().collect()).await;
+        let mut lines = BTreeMap::new();
+        for mut line in empty_if_gone(found)? {
+            // A line stays in the inbox even if, say, the name that it mentions has changed since.
+            restore_concern(&mut line);
+            if let Some(root) = line.thread {
+                self.thread_level(room, root).silence(&mut line);
+            }
+            lines.insert(line.key, line);
+        }
+        Ok(lines)
+    }
+
+    fn thread_level(&self, room: &Room, root: Key) -> ThreadLevel {
+        self.state.read().state.thread_level(room.name(), root)
+    }
+
     fn position(&self, room: &Room) -> Option<Key> {
         self.state.read().state.inbox_position(room.name())
     }
@@ -246,21 +291,6 @@ impl Inbox {
 fn rooms_with_inbox(rooms: &OpenRooms) -> Vec<Room> {
     let slots = rooms.slots().into_iter().filter(|slot| slot.access.has_inbox());
     slots.map(|slot| rooms.handle(slot)).collect()
-}
-
-/// Returns the lines of some entries with their rooms' names, by the room's index and the key.
-async fn read_lines(rooms: &[Room], ranks: &[Rank]) -> Result<BTreeMap<(usize, Key), (RoomName, Line)>, RoomError> {
-    let mut lines = BTreeMap::new();
-    for (index, room) in rooms.iter().enumerate() {
-        let keys = ranks.iter().filter(|rank| rank.room == index).map(|rank| rank.key).collect();
-        let found = room.lines_at(keys).await;
-        for mut line in empty_if_gone(found)? {
-            // A line stays in the inbox even if, say, the name that it mentions has changed since.
-            restore_concern(&mut line);
-            lines.insert((index, line.key), (room.name().clone(), line));
-        }
-    }
-    Ok(lines)
 }
 
 /// Treats a room that was left or has failed as an empty one.

@@ -400,6 +400,7 @@ impl Scan<'_> {
         let stored = state.read();
         let position = stored.state.inbox_position(room);
         let read_ms = stored.read_ms.get(room).copied();
+        let thread_position = line.thread.and_then(|root| stored.state.thread_marks(room, root).read);
         drop(stored);
         if position.is_none() && !is_history && line.concern.is_some() {
             // A room without a reading position gets one at its end when it is first shown. This line must stay unread.
@@ -409,7 +410,7 @@ impl Scan<'_> {
         let is_recent = arrived_ms >= self.scanner.started_ms || read_ms.is_none_or(|read_ms| arrived_ms > read_ms);
         let is_out_of_order = line.delay.is_some() || is_edited;
         let is_late = !is_history && ((is_recent && is_out_of_order) || state.was_passed(room, key, arrived_ms));
-        let is_after_position = position.is_none_or(|position| key > position);
+        let is_after_position = position.max(thread_position).is_none_or(|position| key > position);
         // The reading position has passed the line's place before the line was there.
         let is_missed = is_late && !is_after_position;
         let at_ms = if is_late { arrived_ms } else { arrived_ms.min(key.time.millis()) };

@@ -60,8 +60,16 @@ pub(super) fn apply_and_report(
     let has_changed = marks::apply(stored, &change, now_ms())?;
     if has_changed {
         events.emit(Update::State(change.clone()));
-        if let StateChange::Muted { room, .. } = change {
-            events.emit(Update::Line { room, change: Change::Reload });
+        match change {
+            StateChange::Muted { room, .. } => {
+                events.emit(Update::Line { room, change: Change::Reload });
+            }
+            StateChange::ThreadRead { room, .. }
+            | StateChange::ThreadUnread { room, .. }
+            | StateChange::ThreadLevel { room, .. } => {
+                events.emit(Update::Inbox { room });
+            }
+            _ => {}
         }
     }
     Ok(has_changed)
@@ -75,6 +83,13 @@ pub(super) struct UserState {
     advances: Mutex<VecDeque<PositionAdvance>>,
     events: Arc<EventHub>,
     stop: CancellationToken,
+}
+
+/// How the front end for which lines are counted shows replies.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Replies {
+    AsLines,
+    Folded,
 }
 
 struct PositionAdvance {
@@ -94,7 +109,8 @@ impl UserState {
     }
 
     pub(super) fn change(&self, change: StateChange) -> Result<(), StateError> {
-        let delay = if matches!(change, StateChange::Read { .. }) { READ_DELAY } else { Duration::ZERO };
+        let is_position = matches!(change, StateChange::Read { .. } | StateChange::ThreadRead { .. });
+        let delay = if is_position { READ_DELAY } else { Duration::ZERO };
         let mut result = Ok(false);
         self.saved.edit_within(delay, |stored| {
             if let StateChange::Read { room, up_to } = &change
@@ -103,7 +119,16 @@ impl UserState {
             {
                 self.note_advance(room, from.next()..=*up_to);
             }
+            let moved_from = match &change {
+                StateChange::Read { room, up_to } => Some((room.clone(), stored.state.read(room).unwrap_or(*up_to))),
+                _ => None,
+            };
             result = apply_and_report(stored, change, &self.events);
+            if result.is_ok()
+                && let Some((room, from)) = moved_from
+            {
+                stored.read_unfolded.entry(room).or_insert(from);
+            }
             matches!(result, Ok(true))
         });
         result.map(drop)
@@ -150,7 +175,7 @@ impl UserState {
         self.advances.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn count_unread(&self, room: &Room) -> Result<Unread, RoomError> {
+    async fn count_unread(&self, room: &Room, replies: Replies) -> Result<Unread, RoomError> {
         let position = self.read().state.read(room.name());
         let mut lines = Vec::new();
         for count in UNREAD_SEARCH_DEPTHS {
@@ -173,6 +198,10 @@ impl UserState {
             let is_after_position = position.is_none_or(|position| line.key > position);
             is_after_position || read_ms.is_some_and(|read_ms| came_late_after(line, read_ms))
         });
+        if replies == Replies::Folded {
+            let stored = self.read();
+            lines.retain(|line| stored.state.counts_when_folding(room.name(), line));
+        }
         // Only unread lines are left, so all count: `Key::MIN`. In a room that the user has never seen, none does: `None`.
         let count_after = if position.is_some() { Some(Key::MIN) } else { None };
         let mut unread = Unread::among(&lines, count_after, &room.info());
@@ -221,6 +250,16 @@ impl Node {
     /// If the room is not open or has failed, or the history cannot be read.
     pub async fn unread(&self, room: &RoomName) -> Result<Unread, RoomError> {
         let room = self.inner.rooms.require(room)?;
-        self.inner.state.count_unread(&room).await
+        self.inner.state.count_unread(&room, Replies::AsLines).await
+    }
+
+    /// Like [`Self::unread`], but a [folded](Line::folded) reply counts only if it concerns the user, and only until
+    /// [its thread is read](crate::Inbox::read_thread).
+    ///
+    /// # Errors
+    /// As for [`Self::unread`].
+    pub async fn folded_unread(&self, room: &RoomName) -> Result<Unread, RoomError> {
+        let room = self.inner.rooms.require(room)?;
+        self.inner.state.count_unread(&room, Replies::Folded).await
     }
 }

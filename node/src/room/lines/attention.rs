@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     model::{
-        inbox::{Recipient, names::Names},
+        inbox::{Recipient, names::Names, thread_marks::ThreadLevel},
         line::Line,
         private::Standing,
         team::is_direct,
@@ -65,8 +65,13 @@ pub(super) async fn fold(
         line.folded = folded.is_some_and(|replies| replies.contains(&line.key));
         let first_own_in_thread = line.thread.and_then(|root| first_own_lines.get(&root));
         let follows_own_line = first_own_in_thread.is_some_and(|own| *own < line.key);
+        let thread_level = match line.thread {
+            Some(root) => shared.state.read().state.thread_level(&slot.name, root),
+            None => ThreadLevel::Normal,
+        };
         // Sets whether the line concerns the user.
-        user.judge(line, follows_own_line);
+        user.judge(line, follows_own_line || thread_level == ThreadLevel::Followed);
+        thread_level.silence(line);
         // A group message cannot be left, so it must not be a way around a block.
         if is_group && account.rooms.standing_of(line.author) == Some(Standing::Blocked) {
             line.concern = None;

@@ -1,6 +1,6 @@
 //! Threads: the replies that lead to one line, in all parts of a room.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use distchat_crdt::{AuthorId, Key, Timestamp};
 
@@ -41,6 +41,16 @@ pub(super) async fn walk(
     slot: &Slot,
     shared: &RoomContext,
     horizon: Timestamp,
+    forest: Forest,
+) -> Result<Forest, StoreError> {
+    walk_in(&[Direction::ToRoots, Direction::ToReplies], slot, shared, horizon, forest).await
+}
+
+async fn walk_in(
+    directions: &[Direction],
+    slot: &Slot,
+    shared: &RoomContext,
+    horizon: Timestamp,
     mut forest: Forest,
 ) -> Result<Forest, StoreError> {
     if forest.is_empty() {
@@ -48,7 +58,7 @@ pub(super) async fn walk(
     }
     let parts = slot.parts(shared).await?;
     let pair = slot.access.partner().map(|partner| [partner, shared.signer.author()]);
-    for direction in [Direction::ToRoots, Direction::ToReplies] {
+    for &direction in directions {
         // A thread may run through all parts. Each round follows it into at least one more part, or is the last.
         for _round in 0..parts.len() {
             let before = forest.clone();
@@ -123,5 +133,19 @@ impl Room {
         let mut lines = self.lines_at(wanted_keys).await?;
         let root = lines.extract_if(.., |line| line.key == root_key).next();
         Ok(Thread { key: root_key, root, replies: lines, earlier, later, truncated })
+    }
+
+    /// Returns the root of each reply. `edges` has the replies, each with the line that it answers.
+    pub(crate) async fn thread_roots(&self, edges: Vec<(Key, Key)>) -> Result<BTreeMap<Key, Key>, StoreError> {
+        let forest = Forest::new(edges.iter().copied(), MAX_COUNTED);
+        let forest = walk_in(&[Direction::ToRoots], &self.slot, &self.shared, self.info().horizon, forest).await?;
+        Ok(edges.into_iter().map(|(reply, _)| (reply, forest.root(reply))).collect())
+    }
+
+    /// Whether the user has written one of a thread's replies.
+    pub(crate) async fn has_replied_in(&self, root: Key) -> Result<bool, StoreError> {
+        let forest = Forest::new([(root, root)], MAX_COUNTED);
+        let forest = walk(&self.slot, &self.shared, self.info().horizon, forest).await?;
+        Ok(forest.first_lines(self.shared.signer.author()).contains_key(&root))
     }
 }

@@ -2,17 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use distchat_crdt::Key;
+use distchat_crdt::{KEY_LEN, Key, kind::REPLY};
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
 
 use super::Position;
 use crate::store::{
     RoomNo, Store, StoreError,
+    layout::TARGET,
     rows::{at, collect, read_key},
 };
 
-/// How many entries a room keeps: the newest.
+/// How many entries a room keeps in any case: the newest.
 pub(crate) const MAX_ENTRIES: usize = 1000;
+/// How many it keeps while they are recent and not marked as read, so that a long thread does not push out a mention.
+const MAX_RECENT_ENTRIES: i64 = 5000;
+/// An entry is recent if it is at most this much older than the room's newest.
+const RECENT_MS: i64 = 30 * 24 * 60 * 60 * 1000;
 /// How many [pending](Mark::Pending) entries a room keeps in addition.
 pub(crate) const MAX_PENDING: usize = 128;
 
@@ -65,6 +70,23 @@ impl Store {
         .await
     }
 
+    /// Returns the entries that are replies, each with the key of the line that it answers.
+    pub(crate) async fn inbox_replies(&self, room: RoomNo) -> Result<Vec<(Key, Key)>, StoreError> {
+        self.on_reader(move |conn| {
+            // CROSS JOIN makes SQLite begin with the inbox, which is small.
+            let query = format!(
+                "SELECT time, id, {TARGET} FROM inbox CROSS JOIN message USING (room, time, id)
+                WHERE room = ? AND kind = {REPLY}"
+            );
+            let rows: Vec<_> = collect(conn, &query, [room.0], |row| {
+                let answered = row.get::<_, [u8; KEY_LEN]>(2).ok().map(|bytes| Key::from_bytes(&bytes));
+                Ok(read_key(row).ok().zip(answered))
+            })?;
+            Ok(rows.into_iter().flatten().collect())
+        })
+        .await
+    }
+
     pub(crate) async fn inbox_position(&self, room: RoomNo) -> Result<Option<Position>, StoreError> {
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached("SELECT no, stamp FROM inbox_scan WHERE room = ?")?;
@@ -96,10 +118,13 @@ impl Store {
                     new.insert(*key);
                 }
             }
-            // Keeps the newest `MAX_ENTRIES`, and all that are pending. To SQLite, a limit of -1 means none.
+            // Keeps the newest `?2` entries, and all that are pending. To SQLite, a limit of -1 means none.
             let prune = "DELETE FROM inbox WHERE room = ?1 AND (time, id) IN
                 (SELECT time, id FROM inbox WHERE room = ?1 AND mark <> ?3 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";
-            tx.execute(prune, [room.0, MAX_ENTRIES as i64, pending])?;
+            let is_dispensable = "mark = ?4 OR at < (SELECT max(at) FROM inbox WHERE room = ?1) - ?5";
+            let prune_dispensable = format!("{prune} AND ({is_dispensable})");
+            tx.execute(&prune_dispensable, [room.0, MAX_ENTRIES as i64, pending, Mark::Read as i64, RECENT_MS])?;
+            tx.execute(prune, [room.0, MAX_RECENT_ENTRIES, pending])?;
             tx.execute("INSERT OR REPLACE INTO inbox_scan VALUES (?, ?, ?)", [room.0, end.number, end.stamp])?;
             tx.commit()?;
             Ok(new)

@@ -1,11 +1,15 @@
 //! What the page lists beside the transcript: the inbox, a thread, pins and files.
 
-use distchat_client::rpc::{Problem, operations};
+mod cards;
+
+use distchat_client::rpc::{Operation, Problem, operations};
 use distchat_node::{Key, Page, RoomName, ThreadPage};
 use serde::Serialize;
 
 use super::calls::Caller;
 use super::lines::{HexKey, LOAD_SIZE, Line, Lines};
+
+pub(super) const CARDS: &[Operation<Caller>] = cards::OPERATIONS;
 
 #[derive(Serialize)]
 pub(super) struct InboxPage {

@@ -22,6 +22,8 @@ pub struct Capabilities {
     pub gaps: bool,
     /// The node answers the requests to join that wait at a relay.
     pub joining_by_mail: bool,
+    /// The node knows which threads are read, followed or muted, and lists the inbox by thread.
+    pub thread_marks: bool,
 }
 
 impl Capabilities {
@@ -43,6 +45,7 @@ impl Capabilities {
             private_team_rooms: since_0_7,
             gaps: since_0_7,
             joining_by_mail: since_0_7,
+            thread_marks: since_0_7,
         }
     }
 }

@@ -142,6 +142,9 @@ impl Watcher {
                 Update::State(StateChange::Left { room, messages: 0 })
             }
             Update::State(StateChange::Closed { .. }) if !self.closed => return None,
+            Update::State(
+                StateChange::ThreadRead { .. } | StateChange::ThreadUnread { .. } | StateChange::ThreadLevel { .. },
+            ) if self.is_before_0_7() => return None,
             Update::Gaps { .. } if self.is_before_0_7() => return None,
             // Release 0.6 cannot decode this event.
             Update::Team { event: Some(event), .. }
@@ -256,6 +259,15 @@ mod tests {
             assert_eq!(adapted["post"], json!({"do": "react", "to": to, "emoji": body}));
             assert!(request_for(LEVEL_0_7, &request).is_none());
         }
+    }
+
+    #[test]
+    fn released_clients_get_no_marks_of_threads() {
+        let room = RoomName::parse_local("dev").unwrap();
+        let update = Update::State(StateChange::ThreadRead { room, root: Key::MIN, up_to: Key::MIN });
+        let released = Watcher { updates: true, alerts: true, inbox: true, ..Watcher::default() };
+        assert!(released.adapt(update.clone()).is_none());
+        assert!(Watcher { closed: true, ..released }.adapt(update).is_some());
     }
 
     #[test]

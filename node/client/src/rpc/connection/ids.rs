@@ -19,7 +19,7 @@ enum KeyRole {
 }
 
 /// Where requests have a key, or a list of keys.
-const KEY_FIELDS: [(&[&str], KeyRole); 18] = [
+const KEY_FIELDS: [(&[&str], KeyRole); 19] = [
     (&["key"], KeyRole::Message),
     (&["to"], KeyRole::Message),
     (&["post", "to"], KeyRole::Message),
@@ -29,6 +29,7 @@ const KEY_FIELDS: [(&[&str], KeyRole); 18] = [
     (&["page", "these"], KeyRole::Listed),
     (&["first"], KeyRole::Place),
     (&["last"], KeyRole::Place),
+    (&["up_to"], KeyRole::Place),
     (&["before"], KeyRole::Place),
     (&["which", "before"], KeyRole::Place),
     (&["which", "after"], KeyRole::Place),

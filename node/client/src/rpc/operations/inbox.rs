@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
-use distchat_node::{InboxItem, Key, RoomName, Thread};
+use distchat_node::{InboxCards, InboxItem, Key, RoomName, Thread, ThreadLevel, ThreadStatus, Unread};
 
 use super::ClientSession;
 use crate::rpc::wire::PAGE;
@@ -28,6 +28,43 @@ operations! {
         self.node.inbox().start_notifications();
         let items = self.node.inbox().list(skip.saturating_add(at_most.min(PAGE))).await?;
         Ok(items.into_iter().skip(skip).collect())
+    }
+
+    /// This starts notifications, too. Front ends call [`crate::view::inbox::cards`], which also works with an older node.
+    #[operation("inbox-cards", Idempotent, answer = "inbox")]
+    fn inbox_cards(&self, at_most: usize, #[serde(default)] mentions: bool) -> InboxCards {
+        self.node.inbox().start_notifications();
+        Ok(self.node.inbox().cards(at_most, mentions).await?)
+    }
+
+    #[operation("folded-unread", Idempotent, answer = "unread")]
+    fn folded_unread(&self, room: RoomName) -> Unread {
+        Ok(self.node.folded_unread(&room).await?)
+    }
+
+    #[operation("thread-status", Idempotent, answer = "status")]
+    fn thread_status(&self, room: RoomName, key: Key) -> ThreadStatus {
+        Ok(self.node.inbox().thread_status(&room, key).await?)
+    }
+
+    #[operation("thread-read", Idempotent)]
+    fn read_thread(&self, room: RoomName, key: Key, up_to: Option<Key>) {
+        Ok(self.node.inbox().read_thread(&room, key, up_to).await?)
+    }
+
+    #[operation("threads-read", Once)]
+    fn read_threads(&self, room: RoomName) {
+        Ok(self.node.inbox().read_threads(&room).await?)
+    }
+
+    #[operation("reply-unread", Idempotent, page = Owner)]
+    fn mark_reply_unread(&self, room: RoomName, key: Key) {
+        Ok(self.node.inbox().mark_reply_unread(&room, key).await?)
+    }
+
+    #[operation("thread-level", Idempotent, page = Owner)]
+    fn set_thread_level(&self, room: RoomName, key: Key, level: ThreadLevel) {
+        Ok(self.node.inbox().set_thread_level(&room, key, level).await?)
     }
 
     #[operation("inbox-mark", Idempotent, page = Owner)]
