@@ -18,6 +18,7 @@ mod homes;
 mod hook;
 mod import;
 mod line;
+mod linking;
 mod private;
 mod progress;
 mod relay;

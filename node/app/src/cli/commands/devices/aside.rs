@@ -8,21 +8,9 @@ use distchat_client::question::{self, Question};
 use distchat_client::service::Service;
 use tokio::task::block_in_place;
 
-use crate::cli::args::MAX_PROFILE_NAME;
 use crate::cli::commands::export::sync_name;
+use crate::cli::commands::linking::free_path;
 use crate::cli::commands::service::{NodelessContext, call_service, handle, report};
-
-/// Returns the first unused path among `PROFILE-SUFFIX`, `PROFILE-SUFFIX-2` and so on. Blocks.
-pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
-    let name = profile.file_name().unwrap_or_default().to_string_lossy();
-    let endings = std::iter::once(format!("-{suffix}")).chain((2..u32::MAX).map(|n| format!("-{suffix}-{n}")));
-    // A long name is cut, so that `--name` accepts the result.
-    let names = endings.map(|ending| {
-        let kept_length = MAX_PROFILE_NAME - ending.len();
-        format!("{name:.kept_length$}{ending}")
-    });
-    names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
-}
 
 /// The user's consent to stop the background program, and to put another profile in the place of this one.
 pub(in crate::cli) struct SetAsideConsent<'a> {

@@ -14,11 +14,9 @@ use distchat_client::units::seconds;
 use distchat_node::{Builder, Config, DeviceError, LinkCode, LinkState, Linked};
 use tokio::time::sleep;
 
-use super::{
-    aside::{Aside, SetAsideConsent},
-    copying,
-};
+use super::aside::{Aside, SetAsideConsent};
 use crate::cli::commands::context::Context;
+use crate::cli::commands::linking::copying;
 use crate::cli::commands::service::NodelessContext;
 use crate::cli::terminal::paste::{self, Expected};
 

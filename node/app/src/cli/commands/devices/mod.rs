@@ -1,12 +1,9 @@
 //! The commands for one person's devices.
 
 pub(super) mod aside;
-mod copying;
-pub(super) mod from_page;
 mod link;
 mod retire;
 mod retiring;
-mod staging;
 mod teams;
 
 use clap::Args;

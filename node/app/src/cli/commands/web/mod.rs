@@ -20,7 +20,7 @@ use distchat_node::{RoomName, StateChange};
 use distchat_web::{self, CODE_MINUTES, LinkProgress, PublicUrl, Server, WebOptions};
 
 use super::context::IfNewRoom;
-use super::devices::from_page::{CopiedProfile, PageLinker};
+use super::linking::from_page::{CopiedProfile, PageLinker};
 use super::{Context, Verb};
 use crate::cli::{self, kept};
 

@@ -1,0 +1,120 @@
+//! Gives a new device what only the old one may have, since the user may wipe the old one next.
+
+use std::time::Duration;
+
+use distchat_client::catch_up;
+use distchat_client::exit::Failure;
+use distchat_client::rpc::{Client, Problem};
+use distchat_node::{FileState, RoomName, SharedFile, Standing, SyncState};
+use futures::future::join_all;
+use tokio::time::{Instant, sleep};
+
+const POLL: Duration = Duration::from_millis(50);
+/// How long a file may be without a connected peer that has it.
+const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
+/// The old device is known to be connected, so it gets this long to enter a room even if `--linger` is shorter.
+const ENTER_TIMEOUT: Duration = Duration::from_secs(3);
+const PAGE: usize = 200;
+
+/// Copies decisions, teams, rooms and files. `joined` and `left` are the public rooms. Describes what is still missing.
+pub(in crate::cli::commands) async fn copy_all(
+    node: &Client,
+    joined: &[RoomName],
+    left: &[RoomName],
+    timeout: Duration,
+    linger: Duration,
+) -> Result<Vec<String>, Failure> {
+    // Contacts come first, from the user's own room. Otherwise, their envelopes in public rooms would appear as requests
+    // from strangers.
+    let own_room = node.contact("me".to_owned()).await?.room;
+    let until = Instant::now() + timeout;
+    while node.room_info(&own_room).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
+        sleep(POLL).await;
+    }
+    // This applies the decisions that have arrived in the own room.
+    node.agree_now().await?;
+    for room in joined {
+        node.visit_room(room).await?;
+    }
+    if let Err(why) = catch_up::wait(node, &own_room, until.saturating_duration_since(Instant::now())).await {
+        return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
+    }
+    // More decisions may have come meanwhile.
+    node.agree_now().await?;
+    for team in node.teams().await? {
+        distchat_client::team::sync::wait(node, &team.name, until.saturating_duration_since(Instant::now())).await?;
+    }
+    let rooms = [joined.to_vec(), left.to_vec(), node.aliases().await?].concat();
+    Ok(copy(node, &rooms, linger).await?)
+}
+
+/// Catches up with these rooms, and fetches the user's own files in them. Describes what is still missing.
+async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec<String>, Problem> {
+    let peer_timeout = linger.max(ENTER_TIMEOUT);
+    for room in rooms {
+        node.visit_room(room).await?;
+    }
+    let contacts = node.contacts().await?;
+    let is_blocked =
+        |room: &RoomName| contacts.iter().any(|contact| contact.room == *room && contact.standing == Standing::Blocked);
+    let try_catch_up = async |room| {
+        if is_blocked(room) {
+            return false;
+        }
+        catch_up::wait(node, room, peer_timeout).await.is_ok()
+    };
+    let caught_up = join_all(rooms.iter().map(try_catch_up)).await;
+
+    let mut missing = Vec::new();
+    let mut files = Vec::new();
+    for (room, has_caught_up) in rooms.iter().zip(caught_up) {
+        if !has_caught_up {
+            missing.push(format!("any messages of {room}"));
+        }
+        for file in own_missing_files(node, room).await? {
+            files.push((room, file));
+        }
+    }
+    for (room, file) in files {
+        let has_come = fetch(node, room, &file).await.unwrap_or(false);
+        if !has_come {
+            missing.push(format!("your file {} in {room}", file.name));
+        }
+    }
+    Ok(missing)
+}
+
+/// Returns the files that the user has shared in a room, and that this device lacks.
+async fn own_missing_files(node: &Client, room: &RoomName) -> Result<Vec<SharedFile>, Problem> {
+    let mut files = Vec::new();
+    let mut before = None;
+    loop {
+        let page = node.file_page(room.clone(), before, PAGE).await?;
+        let Some(last) = page.last() else { return Ok(files) };
+        before = Some(last.file.key);
+        for status in page {
+            let is_own = status.file.author == node.author();
+            let is_of_earlier_room = status.earlier.is_some();
+            if is_own && !is_of_earlier_room && status.state != FileState::Held {
+                files.push(status.file);
+            }
+        }
+    }
+}
+
+/// Returns whether the file has come. If not, the node fetches it later, once a peer has it.
+async fn fetch(node: &Client, room: &RoomName, file: &SharedFile) -> Result<bool, Problem> {
+    node.fetch_file(room.clone(), file.key).await?;
+    let mut last_active = Instant::now();
+    while last_active.elapsed() < NO_HOLDER_TIMEOUT {
+        match node.files_among(room.clone(), vec![file.key]).await?.pop().map(|status| status.state) {
+            Some(FileState::Held) => return Ok(true),
+            Some(FileState::Fetching { .. } | FileState::Queued) => last_active = Instant::now(),
+            // No connected peer has the file, so the timeout keeps running.
+            Some(FileState::Waiting { .. }) => {}
+            _ => break,
+        }
+        sleep(POLL).await;
+    }
+    Ok(false)
+}
