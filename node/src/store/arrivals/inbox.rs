@@ -72,7 +72,7 @@ impl Store {
 
     /// Returns the entries that are replies, each with the key of the line that it answers.
     pub(crate) async fn inbox_replies(&self, room: RoomNo) -> Result<Vec<(Key, Key)>, StoreError> {
-        self.on_reader(move |conn| {
+        self.cached(move |conn| {
             // CROSS JOIN makes SQLite begin with the inbox, which is small.
             let query = format!(
                 "SELECT time, id, {TARGET} FROM inbox CROSS JOIN message USING (room, time, id)
