@@ -31,6 +31,8 @@ const openCalls = new Map();
 /** @type {WebSocket | null} Set once a connection has brought its first message. */
 let socket = null;
 let lastId = 0;
+/** @type {string | undefined} Whose page this is. */
+let author;
 
 /**
  * @template {keyof Operations} Verb
@@ -73,7 +75,7 @@ export async function stayConnected(onPush, onStatus) {
     await sleep(pause);
     pause = Math.min(2 * pause, MAX_PAUSE_MS);
 
-    const session = await askForSession();
+    const session = await tryFetch("session");
     if (session?.status === 401)
       return "You are no longer signed in here. Open DistributedChat again, or as a guest, ask the host for a new link.";
     // Without this answer, the page would not know which program it connects to. A proxy answers with 502 meanwhile.
@@ -82,13 +84,16 @@ export async function stayConnected(onPush, onStatus) {
   }
 }
 
-/** @returns {Promise<Response | null>} */
-async function askForSession() {
+/**
+ * Returns null if a request fails, or gets no answer in time.
+ * @type {(url: string, method?: string) => Promise<Response | null>}
+ */
+export async function tryFetch(url, method = "GET") {
   const patience = new AbortController();
   const timer = setTimeout(() => patience.abort(), SILENCE_MS);
-  const session = await fetch("session", { signal: patience.signal }).catch(() => null);
+  const response = await fetch(url, { method, signal: patience.signal }).catch(() => null);
   clearTimeout(timer);
-  return session;
+  return response;
 }
 
 /**
@@ -114,6 +119,14 @@ function connect(onPush, onStatus) {
       clearTimeout(watchdog);
       watchdog = setTimeout(end, SILENCE_MS);
       const message = JSON.parse(data);
+      if (message.push === "state") {
+        author ??= message.me;
+        // This computer has been linked. What the page still holds must not be sent under the new name.
+        if (message.me !== author) {
+          own.onmessage = null;
+          return location.reload();
+        }
+      }
       const isFirst = socket !== own;
       socket = own;
       if (message.push) onPush(message);

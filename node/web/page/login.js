@@ -1,17 +1,19 @@
 // Turns the token or code in the URL into a cookie.
 
-import { byId, h, messageOf } from "./dom.js";
+import { tryFetch } from "./connection.js";
+import { byId, h, messageOf, sleep } from "./dom.js";
 import { capitalized } from "./words.js";
 
 /** @import { Child } from "./dom.js" */
 
-const ADVICE =
-  "To sign in, click the DistributedChat icon, or run “distchat open”. Guests scan the host's QR code. Cookies must be allowed.";
+const RETRY_MS = 1000;
+const ADVICE = "To sign in, click the DistributedChat icon. Guests scan the host's QR code. Cookies must be allowed.";
 
 /** @type {(title: Child[], ...children: Child[]) => void} */
 function show(title, ...children) {
   /** @type {HTMLDialogElement} */ (byId("dialog")).close();
   byId("app").hidden = true;
+  byId("connecting").hidden = true;
   byId("login").hidden = false;
   byId("login").replaceChildren(h("div", { class: "stack" }, h("h1", {}, ...title), ...children));
 }
@@ -27,8 +29,19 @@ export function showRefusal(why) {
     );
 }
 
-/** @type {(route: string, parameters: Record<string, string>) => Promise<Response>} */
-const post = (route, parameters) => fetch(`${route}?${new URLSearchParams(parameters)}`, { method: "POST" });
+/**
+ * Repeats a request until the program answers it. A proxy answers with 502 meanwhile.
+ * @type {(url: string, method?: string) => Promise<Response>}
+ */
+async function fetchPatiently(url, method) {
+  while (true) {
+    const response = await tryFetch(url, method);
+    const isAnswered = response !== null && response.status < 500;
+    byId("connecting").hidden = isAnswered;
+    if (isAnswered) return response;
+    await sleep(RETRY_MS);
+  }
+}
 
 /** @type {(code: string, place: {room: string, host: string | null}) => Promise<void>} */
 function join(code, { room, host }) {
@@ -41,7 +54,7 @@ function join(code, { room, host }) {
       event.preventDefault();
       send.disabled = true;
       try {
-        const response = await post("join", { code, name: name.value });
+        const response = await fetch(`join?${new URLSearchParams({ code, name: name.value })}`, { method: "POST" });
         if (response.ok) resolve();
         else error.textContent = await response.text();
       } catch (failure) {
@@ -72,16 +85,16 @@ export async function logIn() {
   const given = new URLSearchParams(location.search);
   const token = given.get("token");
   const code = given.get("code");
-  const login = token ? await post("login", { token }) : null;
-  let session = await fetch("session");
+  const login = token ? await fetchPatiently(`login?${new URLSearchParams({ token })}`, "POST") : null;
+  let session = await fetchPatiently("session");
   if (session.status === 401 && code) {
-    const place = await fetch(`join?${new URLSearchParams({ code })}`);
+    const place = await fetchPatiently(`join?${new URLSearchParams({ code })}`);
     if (!place.ok) {
       showRefusal(place.status === 404 ? ADVICE : await place.text());
       return false;
     }
     await join(code, await place.json());
-    session = await fetch("session");
+    session = await fetchPatiently("session");
   }
   if (!session.ok) {
     const notIn = location.protocol === "https:" ? "This device is not signed in." : ADVICE;

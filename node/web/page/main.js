@@ -5,7 +5,7 @@
 
 import { Chat } from "./chat.js";
 import { acceptDocuments } from "./composer/paste.js";
-import { stayConnected } from "./connection.js";
+import { stayConnected, tryLater } from "./connection.js";
 import { byId, messageOf } from "./dom.js";
 import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
@@ -14,6 +14,7 @@ import { wireControls } from "./controls.js";
 import { followLinks } from "./links.js";
 import { makeDrawer } from "./panels/drawers.js";
 import { showOnline } from "./panels/header.js";
+import { resumeLink } from "./panels/link.js";
 import { applyTheme } from "./theme.js";
 
 /** @import { State } from "./types.js" */
@@ -38,6 +39,8 @@ function begin(state) {
 }
 
 async function main() {
+  // `retry.js` is about to reload. A link signs in only once, so it is kept for then.
+  if (document.documentElement.dataset.incomplete) return;
   applyTheme();
   if (!(await logIn())) return;
   /** @type {Chat | undefined} */
@@ -51,10 +54,12 @@ async function main() {
     (status) => {
       const isUp = status === "up";
       byId("offline").hidden = isUp;
+      byId("connecting").hidden = isUp || chat !== undefined;
       document.body.classList.toggle("is-offline", !isUp);
       if (isUp) {
         // The page acts as if it had got the pushes that it may have missed.
         chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
+        if (chat && !chat.state.guest) void resumeLink(chat).catch(tryLater);
         wasUp = true;
       } else {
         showOnline(null);

@@ -2,7 +2,7 @@
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::extract::{ConnectInfo, FromRequestParts, Request, State};
 use axum::http::request::Parts;
@@ -13,21 +13,27 @@ use distchat_client::http::listener::Local;
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::system::open_files;
 use distchat_node::{AuthorId, GuestId, RoomName};
+use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
 use super::Web;
-use super::assets::ASSETS;
+use super::assets::{ASSETS, inline_script};
 use super::guests::Guest;
 use super::public_url::{PublicUrl, split_port};
 use super::saved::Credential;
 
-/// Set on every response that has none of its own.
-const HEADERS: [(&str, &str); 5] = [
-    (
-        "content-security-policy",
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; media-src 'self' blob:; \
-         connect-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-    ),
+/// The content security policy. It names the page's one inline script by its hash.
+static POLICY: LazyLock<String> = LazyLock::new(|| {
+    let hash = data_encoding::BASE64.encode(&Sha256::digest(inline_script()));
+    format!(
+        "default-src 'none'; script-src 'self' 'sha256-{hash}'; style-src 'self'; img-src 'self' blob:; \
+         media-src 'self' blob:; connect-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; \
+         frame-ancestors 'none'"
+    )
+});
+
+/// Set on every response that has none of its own, like the [`POLICY`].
+const HEADERS: [(&str, &str); 4] = [
     ("x-content-type-options", "nosniff"),
     ("referrer-policy", "same-origin"),
     ("cross-origin-resource-policy", "same-origin"),
@@ -250,6 +256,7 @@ fn has_no_other_origin(headers: &HeaderMap, own: &str) -> bool {
 }
 
 fn with_headers(mut response: Response) -> Response {
+    response.headers_mut().entry(header::CONTENT_SECURITY_POLICY).or_insert(HeaderValue::from_static(POLICY.as_str()));
     for (name, value) in HEADERS {
         response.headers_mut().entry(HeaderName::from_static(name)).or_insert(HeaderValue::from_static(value));
     }

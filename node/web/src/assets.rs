@@ -96,6 +96,7 @@ pub(super) const SOURCES: Sources = sources![
     "panels/hint.js",
     "panels/hooks.js",
     "panels/join.js",
+    "panels/link.js",
     "panels/moderation.js",
     "panels/no-room.js",
     "panels/own-name.js",
@@ -195,10 +196,15 @@ fn bundle(sources: Sources, index: &str, entry: &'static str) -> Assets {
     let mut hasher = DefaultHasher::new();
     contents.hash(&mut hasher);
     let version = format!("{:016x}", hasher.finish());
-    let index = index.replace("{assets}", &format!("assets/{version}"));
+    let index = index.replace("{assets}", &format!("assets/{version}")).replace("{retry}", &inline_script());
     contents.insert("index.html", index.into());
     let asset = |plain: Vec<u8>| Asset { gzip: compress(&plain).map(Bytes::from), plain: plain.into() };
     Assets { version, by_name: contents.into_iter().map(|(name, plain)| (name, asset(plain))).collect() }
+}
+
+/// Returns the one script within `index.html`, with the line ends that a browser reads.
+pub(super) fn inline_script() -> String {
+    include_str!("../page/retry.js").replace('\r', "")
 }
 
 fn text_of(sources: Sources, name: &str) -> &'static str {

@@ -2,9 +2,12 @@
 
 import { call } from "../connection.js";
 import { confirm, openDialog, whileOpen } from "../dialogs.js";
-import { button, h, update } from "../dom.js";
+import { button, h, toast, update } from "../dom.js";
+import { keepResult } from "../teams/banners.js";
+import { showLink } from "./link.js";
 
 /** @import { DeviceRow, Devices, LinkCode } from "../types.js" */
+/** @import { Chat } from "../chat.js" */
 /** @import { Command } from "../buttons.js" */
 
 /** @type {(device: DeviceRow, command: Command) => HTMLElement} */
@@ -17,52 +20,68 @@ function row({ text, id, clone }, command) {
   return h("li", {}, h("bdi", {}, text), " ", clone && button("Review", review));
 }
 
-/** @type {(command: Command) => Promise<void>} */
-export async function showDevices(command) {
+/** @type {(code: string) => Node[]} */
+function shownCode(code) {
+  const how =
+    "On the new computer, open Settings › Devices, choose “Enter a code”, and type this one. It works once, for ten minutes: show it to nobody.";
+  return [h("pre", {}, code), h("p", {}, how)];
+}
+
+/** @param {Chat} chat */
+export async function showDevices(chat) {
   const list = h("ul", {});
   const link = h("div", { class: "stack", role: "status" });
   /** @type {LinkCode | null} */
   let offered = null;
-  /** @type {(decision: {allow: boolean}) => Promise<void>} */
-  const answer = async (decision) => {
-    await call("answer-link", decision);
-    return refresh();
+  let isCopying = false;
+  const offer = async () => {
+    offered = await call("link-code");
+    await refresh();
+  };
+  const refuse = async () => {
+    await call("answer-link", { allow: false });
+    await refresh();
+  };
+  const allow = async () => {
+    if (isCopying) return;
+    isCopying = true;
+    const omitsLeft = await call("link-allow").finally(() => (isCopying = false));
+    if (omitsLeft) keepResult("You have too many public rooms, so those that you have left were not copied.");
+    toast("Go on at the new computer.");
   };
   /** @type {(devices: Devices) => Node[]} */
   const linking = ({ is_open, asking }) => {
+    if (isCopying) return [h("p", {}, "The new computer is copying your messages… Keep both computers on.")];
     if (asking !== null) {
-      const refuse = button("Refuse", () => answer({ allow: false }), { class: "primary" });
-      const allow = button("Link this device", () => answer({ allow: true }));
-      return [h("p", {}, h("bdi", {}, asking)), h("div", { class: "buttons" }, refuse, allow)];
+      const answers = [button("Refuse", refuse, { class: "primary" }), button("Link this device", allow)];
+      return [h("p", {}, h("bdi", {}, asking)), h("div", { class: "buttons" }, ...answers)];
     }
-    if (is_open && offered) return [h("pre", {}, offered.code), h("p", {}, offered.how)];
+    if (is_open && offered) return shownCode(offered.code);
     return [
-      button("Link another device", async () => {
-        offered = await call("link-code");
-        return refresh();
-      }),
+      h("p", { class: "between" }, "Bring your messages to a new computer", button("Link another device", offer)),
+      h(
+        "p",
+        { class: "between" },
+        "Is this the new computer?",
+        button("Enter a code", () => showLink(chat)),
+      ),
     ];
   };
   /** @type {() => Promise<void>} */
   const refresh = async () => {
     const devices = await call("device-list");
-    update(list, devices.rows, () => devices.rows.map((device) => row(device, command)));
-    update(link, [devices.is_open, devices.asking, offered], () => linking(devices));
+    update(list, devices.rows, () => devices.rows.map((device) => row(device, chat.command)));
+    update(link, [devices.is_open, devices.asking, offered, isCopying], () => linking(devices));
   };
   const lost = h(
-    "small",
+    "details",
     {},
-    "Whoever has one of these devices can read and write as you. If one is lost, replace your key: stop DistributedChat, and run “distchat retire” in a terminal.",
-  );
-  const withCode = h(
-    "section",
-    {},
-    h("h3", {}, "Is this the new computer?"),
+    h("summary", {}, "If a computer is lost or stolen"),
     h(
-      "p",
+      "small",
       {},
-      "Get a code on the computer that you already use. Then run “distchat link CODE” in a terminal here, answer its questions, and open DistributedChat again.",
+      "Whoever has it can read and write as you. Replace your key: quit DistributedChat, and run “distchat retire” in a terminal.",
     ),
   );
-  await whileOpen(openDialog("Devices", list, link, lost, withCode).closed, refresh);
+  await whileOpen(openDialog("Devices", list, link, lost).closed, refresh);
 }

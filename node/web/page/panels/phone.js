@@ -3,20 +3,33 @@
 import { call } from "../connection.js";
 import { confirm, openDialog, qrCode, whileOpen } from "../dialogs.js";
 import { button, h, toast, update } from "../dom.js";
+import { showGuests } from "./guests.js";
 
 /** @import { PhoneCode } from "../types.js" */
 
-const setUp = () => [
+/** @type {(room: string) => Node[]} */
+const setUp = (room) => [
   h(
     "p",
     {},
-    "So far, this page opens only on this computer. Your phone needs an https address for it. Ask whoever looks after your network to set up a TLS proxy, and to start DistributedChat like this:",
+    "To sign in on your phone, this page needs a secure address. Whoever looks after your network can set one up.",
   ),
-  h("pre", {}, "distchat web --public-url https://NAME"),
   h(
-    "small",
+    "details",
     {},
-    "The steps are in docs/reference/phone.md. To join just one public room from a phone, use Settings › Guests.",
+    h("summary", {}, "What they need to know"),
+    h(
+      "p",
+      {},
+      `Run a TLS proxy on this computer, with a certificate that the phone trusts. It must forward to http://${location.host}, pass on WebSockets, and send its own name as Host. Then start DistributedChat with that name:`,
+    ),
+    h("pre", {}, "distchat service install --public-url https://NAME"),
+  ),
+  h(
+    "p",
+    { class: "between" },
+    "Until then, a phone can join one public room as a guest.",
+    button("Guests", () => showGuests(room)),
   ),
 ];
 
@@ -44,7 +57,8 @@ function askToSignOut() {
   confirm("Sign out all phones?", explanation, "Sign out", () => call("sign-out-phones"));
 }
 
-export function showPhone() {
+/** @param {string} room */
+export function showPhone(room) {
   const content = h("div", { class: "stack" });
   const { closed } = openDialog("Your phone", content);
   /** @type {PhoneCode | null} */
@@ -54,7 +68,7 @@ export function showPhone() {
     const { url, is_valid: isValid } = await call("phone", { code: asked?.code ?? null });
     if (asked !== code) return;
     update(content, [url, isValid, code?.code], () => {
-      if (!url) return setUp();
+      if (!url) return setUp(room);
       const renew = button(code ? "Show a new code" : "Show a code", makeCode, { class: !isValid && "primary" });
       const warning = "Whoever uses the code first is signed in as you, so show it to nobody else.";
       return [

@@ -26,27 +26,27 @@ const section = (title, ...rows) => h("section", {}, h("h3", {}, title), ...rows
 const row = (text, control) => h("p", { class: "between" }, h("bdi", {}, text), control);
 
 /** @type {(chat: Chat, blocked: Partner[]) => HTMLElement[]} */
-const ownerSections = ({ room, rooms, command }, blocked) => [
+const ownerSections = (chat, blocked) => [
   section(
     "Other devices and guests",
     row(
       "Your other computers",
-      button("Devices", async () => (await import("./devices.js")).showDevices(command)),
+      button("Devices", async () => (await import("./devices.js")).showDevices(chat)),
     ),
     row(
       "This page on your phone",
-      button("Phone", async () => (await import("./phone.js")).showPhone()),
+      button("Phone", async () => (await import("./phone.js")).showPhone(chat.room)),
     ),
     row(
       "People with only a browser",
-      button("Guests", async () => (await import("./guests.js")).showGuests(room)),
+      button("Guests", async () => (await import("./guests.js")).showGuests(chat.room)),
     ),
   ),
   section(
     "Bots",
     row(
       "Alerts and builds from other tools",
-      button("Webhooks", async () => (await import("./hooks.js")).showHooks(rooms, room)),
+      button("Webhooks", async () => (await import("./hooks.js")).showHooks(chat.rooms, chat.room)),
     ),
   ),
   section(
@@ -55,7 +55,7 @@ const ownerSections = ({ room, rooms, command }, blocked) => [
     ...blocked.map(({ room, author }) => {
       const name = roomTitle(room);
       const unblock = async () => {
-        await command({ do: "block", author, blocked: false });
+        await chat.command({ do: "block", author, blocked: false });
         // This lists the conversation again, without going there.
         await call("press", { button: { do: "join", room } });
       };
@@ -67,7 +67,7 @@ const ownerSections = ({ room, rooms, command }, blocked) => [
     "Diagnostics",
     row(
       "Connected computers, and whether they are up to date",
-      button("Network", async () => (await import("./network.js")).showNetwork(room), { disabled: !room }),
+      button("Network", async () => (await import("./network.js")).showNetwork(chat.room), { disabled: !chat.room }),
     ),
   ),
 ];

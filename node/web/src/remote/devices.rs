@@ -43,7 +43,12 @@ impl DeviceRow {
             _ => None,
         };
         let id = device.id.map(|id| id.to_string());
-        Self { text: escaped(&row(device, &Clock::local())), id, clone }
+        // Only a copy needs its digits, since it may have the name of the original.
+        let mut shown = device.clone();
+        if clone.is_none() {
+            shown.id = None;
+        }
+        Self { text: escaped(&row(&shown, &Clock::local())), id, clone }
     }
 }
 

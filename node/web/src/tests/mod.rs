@@ -45,7 +45,7 @@ fn every_file_of_the_page_is_served() {
     for path in glob::glob(&format!("{}/**/*.*", glob::Pattern::escape(page.to_str().unwrap()))).unwrap() {
         let path = path.unwrap();
         let is_listed = assets::SOURCES.iter().chain(assets::LAB_SOURCES).any(|(name, _)| page.join(name) == path);
-        let needs_no_listing = path.ends_with("types.d.ts") || path.ends_with("loader.js");
+        let needs_no_listing = ["types.d.ts", "loader.js", "retry.js"].iter().any(|name| path.ends_with(name));
         assert!(is_listed || needs_no_listing, "assets.rs lacks {}", path.display());
     }
 }
