@@ -126,7 +126,12 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     assert!(lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_err()), "guests bypass the proxy");
 
     calls::connect(&mut phone);
-    for request in [json!({"do": "start-at-login", "on": false}), json!({"do": "quit"}), json!({"do": "make-backup"})] {
+    for request in [
+        json!({"do": "start-at-login", "on": false}),
+        json!({"do": "quit"}),
+        json!({"do": "make-backup"}),
+        json!({"do": "link-start", "code": ""}),
+    ] {
         assert_eq!(calls::call(&mut phone, request)["problem"]["code"], "forbidden");
     }
     // So a phone is not reminded of a backup.

@@ -1,6 +1,7 @@
 //! The page on a busy day.
 
 mod fold;
+mod link;
 mod panel;
 mod react;
 mod words;

@@ -84,7 +84,8 @@ fn upgrade_and_quit_are_explained_and_unsent_text_outlives_its_tab() {
     ann.press("Escape");
     ann.click("Settings");
     ann.click("Devices");
-    ann.wait_text("distchat link CODE");
+    ann.click("Enter a code");
+    ann.wait_button("Replace and link");
     ann.click("Close");
     ann.expect_with("common.textOf", json!(["#alerts"]), "");
     fs::rename(file(&launch, "newer", b""), &link).unwrap();

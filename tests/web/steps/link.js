@@ -1,0 +1,22 @@
+// Steps of `tests/tests/web/busy/link.rs`.
+
+import { page } from "../chromium.js";
+
+/** Opens the page while the network fails once for each thing that it needs. Returns the failures that were not met. */
+export async function openOnBadNetwork(url) {
+  // In this order, the script and the style sheet each fail while the other one comes.
+  const failures = ["GET main.js", "HEAD ", "GET style.css", "POST login", "GET session", "socket"];
+  const failsNow = (request) => {
+    if (failures[0] !== request) return false;
+    failures.shift();
+    return true;
+  };
+  await page.route("**/*", (route) => {
+    const name = new URL(route.request().url()).pathname.split("/").at(-1);
+    return failsNow(`${route.request().method()} ${name}`) ? route.abort("internetdisconnected") : route.continue();
+  });
+  await page.routeWebSocket(/socket/, (socket) => (failsNow("socket") ? socket.close() : socket.connectToServer()));
+  await page.goto(url, { waitUntil: "commit" });
+  await page.locator("#text").waitFor();
+  return failures;
+}
