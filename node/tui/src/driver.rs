@@ -395,16 +395,6 @@ impl Chat {
     fn perform(&mut self) -> std::io::Result<Flow> {
         for effect in std::mem::take(&mut self.app.effects) {
             match effect {
-                Effect::Request(request @ IoRequest::MarkInInbox { .. }) => {
-                    // A future does nothing until it is polled. Polling it now queues the mark at the node,
-                    // so that a later "mark all as read" cannot overtake it.
-                    let mut marking = self.answer(request);
-                    let early_result = tokio::task::unconstrained(&mut marking).now_or_never();
-                    match early_result {
-                        Some(done) => self.pending.push(std::future::ready(done).boxed()),
-                        None => self.pending.push(marking),
-                    }
-                }
                 Effect::Request(request) => self.pending.push(self.answer(request)),
                 Effect::Count(room) => self.view.count(room),
                 Effect::Post { room, post } if self.outbox.is_full() => {

@@ -1,11 +1,11 @@
 //! Carries out the requests of the chat, with the library.
 
 use distchat_client::devices::old_key;
-use distchat_client::execute::{Outcome, inbox};
+use distchat_client::execute::Outcome;
 use distchat_client::files::paths;
 use distchat_client::rpc::{Client, Problem};
 use distchat_client::{nearby, search, session};
-use distchat_node::{Key, Page, RoomError, RoomName, Thread};
+use distchat_node::{FoldedPage, Key, Page, RoomError, RoomName, Thread, ThreadPage};
 
 use super::app::IoRequest;
 use super::app::done::EffectResult;
@@ -104,10 +104,14 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
         IoRequest::Thread { room, key, number, load } => {
             EffectResult::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
         }
-        IoRequest::Inbox(at_most) => EffectResult::Inbox(inbox::list(&node, at_most).await),
-        IoRequest::MarkInInbox { room, key, unread } => {
-            EffectResult::MarkedInInbox(node.mark_in_inbox(room, key, unread).await)
+        IoRequest::ThreadStatus { room, key } => {
+            let status = node.thread_status(room.clone(), key).await.unwrap_or_default();
+            EffectResult::ThreadStatus { room, key, status }
         }
+        IoRequest::Inbox { wanted, mentions_only } => {
+            EffectResult::Inbox(lists::fetch_inbox(&node, wanted, mentions_only).await)
+        }
+        IoRequest::MarkInInbox(mark) => EffectResult::MarkedInInbox(mark.store(&node).await),
         IoRequest::Seen { room, keys } => {
             if let Err(problem) = node.mark_seen(room, keys).await {
                 tracing::debug!(%problem, "messages stay unread in the inbox");
@@ -127,13 +131,14 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
 async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Result<Loaded, Problem> {
     let room = node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?;
     let before = async |key: Key, count: usize| {
-        let lines = room.lines(Page::Before(key, count)).await?;
-        Ok::<_, Problem>(Loaded { from_start: lines.len() < count, to_end: false, lines })
+        let FoldedPage { lines, roots, more, .. } = room.folded_lines(Page::Before(key, count)).await?;
+        Ok::<_, Problem>(Loaded { from_start: !more, to_end: false, lines, roots })
     };
     let after = async |key: Key, count: usize| {
-        let mut lines = room.lines(Page::After(key, count)).await?;
+        let FoldedPage { mut lines, roots, more, .. } = room.folded_lines(Page::After(key, count)).await?;
+        let reaches_future = lines.last().is_some_and(|line| line.key >= horizon);
         lines.retain(|line| line.key < horizon);
-        Ok::<_, Problem>(Loaded { from_start: false, to_end: lines.len() < count, lines })
+        Ok::<_, Problem>(Loaded { from_start: false, to_end: !more || reaches_future, lines, roots })
     };
     match load {
         Load::Newest(count) => Ok(Loaded { to_end: true, ..before(horizon, count).await? }),
@@ -143,18 +148,25 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
             let mut above = before(key.next(), count).await?;
             let below = after(key, count).await?;
             above.lines.extend(below.lines);
+            above.roots.extend(below.roots);
             Ok(Loaded { to_end: below.to_end, ..above })
         }
     }
 }
 
-/// A thread can only be read backwards, so a load from its middle gets all up to the end.
+/// Loads a part of the thread of the line `key`.
 async fn thread(node: &Client, name: &RoomName, key: Key, load: Load) -> Result<Thread, Problem> {
     let room = node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?;
     match load {
-        Load::Newest(count) => room.thread(key, None, count).await,
-        Load::Before(edge, count) => room.thread(key, Some(edge), count).await,
-        Load::After(place, _) | Load::Around(place, _) => inbox::thread_back_to(&room, key, place).await,
+        Load::Newest(count) => room.thread_page(key, ThreadPage::Newest, count).await,
+        Load::Before(edge, count) => room.thread_page(key, ThreadPage::Before(edge), count).await,
+        Load::After(edge, count) => room.thread_page(key, ThreadPage::After(edge), count).await,
+        Load::Around(place, count) => {
+            let around = room.thread_page(key, ThreadPage::Around(place), count).await?;
+            // For a place that is no reply, the node gives the newest replies.
+            let lacks_start = place <= around.key && around.earlier > 0;
+            if lacks_start { room.thread_page(key, ThreadPage::After(Key::MIN), count).await } else { Ok(around) }
+        }
     }
 }
 

@@ -16,6 +16,7 @@ mod effects;
 mod input;
 mod lists;
 mod log;
+mod marks;
 mod notices;
 mod parting;
 mod remembered;
@@ -26,6 +27,7 @@ pub mod terminal;
 #[cfg(test)]
 mod tests;
 pub mod theme;
+mod thread_view;
 mod transcript;
 mod wrap;
 

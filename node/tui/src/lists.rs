@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use distchat_client::execute::inbox;
 use distchat_client::files;
 use distchat_client::files::report::FileReport;
 use distchat_client::files::transfers::LISTED;
@@ -9,7 +10,10 @@ use distchat_client::question::addressee;
 use distchat_client::rpc::{Client, MEMBERS, Problem};
 use distchat_client::search::{self, Results};
 use distchat_client::team::report;
-use distchat_node::{AuthorId, Line, Page, PrivateTeamRoom, RoomError, RoomName, Standing, Team};
+use distchat_client::view::inbox::cards;
+use distchat_node::{
+    AuthorId, Contact, InboxCards, Invitation, Line, Page, PrivateTeamRoom, RoomError, RoomName, Standing, Team,
+};
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ListSource {
@@ -102,6 +106,21 @@ fn colleagues_outside(team: &Team, room: &PrivateTeamRoom) -> BTreeMap<AuthorId,
     let people = team.members.iter().map(|member| &member.person);
     let outside = people.filter(|person| room.members.iter().all(|member| member.author != person.author));
     outside.map(|person| (person.author, report::name(person))).collect()
+}
+
+/// What concerns the user, in all rooms.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct InboxContent {
+    pub(crate) messages: InboxCards,
+    pub(crate) invitations: Vec<Invitation>,
+    pub(crate) requests: Vec<Contact>,
+}
+
+pub(super) async fn fetch_inbox(node: &Client, wanted: usize, mentions_only: bool) -> Result<InboxContent, Problem> {
+    let messages = cards(node, wanted, mentions_only).await?;
+    let no_items = 0;
+    let unanswered = inbox::list(node, no_items).await?;
+    Ok(InboxContent { messages, invitations: unanswered.invitations, requests: unanswered.requests })
 }
 
 /// How many loads of one thing begin between two ticks. Without a limit, an arriving history would cause load after load.

@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use distchat_node::{
-    Change, Key, Line, Member, MessageId, NotifyLevel, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic,
-    StateChange, Timestamp, Unread,
+    Key, Line, Member, MessageId, NotifyLevel, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic, StateChange,
+    Timestamp, Unread,
 };
 
 use super::app::{Effect, IoRequest};
+use super::thread_view::ThreadView;
 use super::transcript::names::MemberNames;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
@@ -29,28 +30,6 @@ pub(super) enum Fetched {
     /// Lines that were read again, since no update reports their delivery or the state of their files.
     Unsettled(Vec<Line>),
     TopicAndFuture(Option<RoomTopic>, Vec<Line>),
-}
-
-/// A thread that is shown in place of its room.
-#[derive(Debug)]
-pub(super) struct ThreadView {
-    /// The key of the thread's first line.
-    pub(super) key: Key,
-    pub(super) transcript: Transcript,
-    /// Whether that line is missing or muted.
-    pub(super) lacks_root: bool,
-}
-
-impl ThreadView {
-    pub(super) fn note_change(&mut self, change: &Change) {
-        let may_affect_thread = match change {
-            Change::Added(line) | Change::Changed(line) => line.key == self.key || line.thread == Some(self.key),
-            _ => true,
-        };
-        if may_affect_thread {
-            self.transcript.mark_stale();
-        }
-    }
 }
 
 /// Why the reading position stays, although later lines are on the screen. The pause ends when the user posts, or comes
@@ -175,6 +154,7 @@ impl RoomView {
         self.transcript.mark_stale();
         if let Some(thread) = &mut self.thread {
             thread.transcript.mark_stale();
+            thread.mark_status_stale();
         }
     }
 
@@ -407,10 +387,11 @@ impl RoomView {
         }
 
         let is_mention = line.is_for(&self.name, self.own_nick());
+        let counts_as_unread = !line.folded || line.concern.is_some();
         // `read` must not move before the first load, after which `first_look` places the unread divider by it.
         if is_looking && self.transcript.is_up_to_date() {
             self.read = Some(line.key);
-        } else {
+        } else if counts_as_unread {
             self.count_new(is_mention);
         }
         is_mention

@@ -39,6 +39,8 @@ fn reply_quotes_its_target() {
     let (_, row) = screen.find("↪").expect("it is on the screen");
     assert!(screen.row(row + 1).ends_with("│ me"), "{screen}");
     bob.send("/reply good");
+    ann.wait_text("↳ 2 replies");
+    ann.key(Key::Alt('t'));
     ann.wait_text("↪ ann: me");
 }
 
@@ -54,7 +56,10 @@ fn reactions_and_topics_are_seen_on_both_sides() {
     ann.wait_text("👍 1*");
     bob.wait_text("👍 1");
     enter(&ann, "/react 🎉");
-    bob.wait("the other instead", |screen| screen.contains("🎉 1") && !screen.contains("👍"));
+    ann.wait_text("👍 1*  🎉 1*");
+    bob.wait_text("👍 1  🎉 1");
+    enter(&ann, "/react 👍");
+    bob.wait("only the second", |screen| screen.contains("🎉 1") && !screen.contains("👍"));
     enter(&ann, "/react");
     wait_gone(&bob, "🎉");
 

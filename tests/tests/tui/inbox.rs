@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Key, Machine, PATIENCE, Terminal, is_message};
 
-use super::{SIZE, bar, click, enter, sit, wait_company, wait_gone, wait_rings, wait_room, wait_typed};
+use super::{SIZE, bar, click, enter, sit, wait_company, wait_gone, wait_rings, wait_room, wait_texts, wait_typed};
 
 /// Ann looks at `general`, and Bob is in her other room, `rust`, where she has read his greeting.
 fn pair(machine: &Machine) -> (Terminal, Chat) {
@@ -71,6 +71,89 @@ fn inbox_leads_to_a_mention_and_keeps_the_unread_position() {
     go_to(&ann, "general");
     bob.say("anything");
     wait_rings(&ann, 2);
+}
+
+/// Ann asks in `rust`, and looks away. Bob mentions her once, and then answers so often.
+fn busy_thread(machine: &Machine, replies: usize) -> (Terminal, Chat) {
+    let (ann, bob) = pair(machine);
+    go_to(&ann, "rust");
+    enter(&ann, "lunch?");
+    bob.wait_text("lunch?");
+    go_to(&ann, "general");
+    bob.say("@ann look");
+    for number in 1..=replies {
+        bob.send(&format!("/reply dish{number:03}"));
+    }
+    ann.key(Key::Alt('i'));
+    wait_texts(&ann, &["inbox 2", "@ann look", &format!("({replies} new)"), "lunch? ↳ dish001"]);
+    (ann, bob)
+}
+
+fn wait_inbox_read(ann: &Terminal) {
+    ann.wait("nothing unread", |screen| !bar(screen).contains("inbox"));
+}
+
+fn close_thread(ann: &Terminal) {
+    click(ann, "← thread");
+    wait_gone(ann, "← thread");
+}
+
+#[test]
+#[ignore = "slow"]
+fn busy_thread_is_one_row_and_one_card_and_can_be_muted() {
+    let machine = Machine::loopback();
+    let (ann, bob) = busy_thread(&machine, 40);
+    ann.type_text("@");
+    ann.wait("only the mention", |screen| screen.contains("@ shows all") && !screen.contains("dish"));
+    click(&ann, "● mention");
+    let screen = wait_texts(&ann, &["↳ 40 replies (40 new)", "dish040", "hello", "inbox 1"]);
+    assert!(!screen.contains("dish039"), "{screen}");
+
+    click(&ann, "↳ 40 replies (");
+    wait_texts(&ann, &["─ new ─", "dish001", "Alt-M mutes"]);
+    enter(&ann, "enough");
+    bob.wait_text("enough");
+    wait_inbox_read(&ann);
+    ann.key(Key::Alt('m'));
+    ann.wait_text("Alt-M follows");
+    close_thread(&ann);
+    bob.send("/reply dessert");
+    bob.send("/reply @ann coffee?");
+    wait_texts(&ann, &["↳ 43 replies (1 new)", "inbox 1"]);
+
+    // Her latest message is folded away, and the question is on the screen.
+    enter(&ann, "/edit plenty");
+    ann.key(Key::Alt('t'));
+    ann.wait("the reply, edited", |screen| screen.contains("↪ ann: plenty") && screen.contains("← thread"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn reply_is_found_edited_and_marked_unread_in_its_thread() {
+    let machine = Machine::loopback();
+    let (ann, bob) = busy_thread(&machine, 150);
+    click(&ann, "mark all as read");
+    wait_inbox_read(&ann);
+    enter(&ann, "/search dish021");
+    ann.wait_text("found: dish021");
+    ann.key(Key::Enter);
+    let at_the_reply = ["← thread", "dish020", "dish021", "dish022"];
+    wait_texts(&ann, &at_the_reply);
+
+    ann.key(Key::Alt('u'));
+    wait_texts(&ann, &["← thread", "─ new ─", "inbox 1"]);
+    close_thread(&ann);
+    click(&ann, "inbox 1");
+    click(&ann, "lunch? ↳ dish021");
+    wait_texts(&ann, &at_the_reply);
+
+    enter(&ann, "that one");
+    let reply = bob.wait_for("the reply", PATIENCE, |event| is_message(event, "that one"));
+    assert!(reply["reply_to"].is_string(), "{reply}");
+    ann.wait_text("│ that one");
+    enter(&ann, "/edit this one");
+    wait_texts(&ann, &["← thread", "this one (edited)"]);
+    wait_inbox_read(&ann);
 }
 
 #[test]

@@ -112,7 +112,7 @@ fn rooms_are_opened_and_left() {
     wait_room(&ann, "lobby");
     wait_gone(&ann, "2 projects");
     enter(&ann, "/leave");
-    ann.wait_text("no room is open; /join ROOM opens one");
+    wait_texts(&ann, &["no room is open; /join ROOM opens one", "Ctrl-K lists"]);
     enter(&ann, "/join projects");
     ann.wait_text("│ in the new one");
 }

@@ -6,19 +6,19 @@ use distchat_client::escape::visible;
 use distchat_client::execute::Outcome;
 use distchat_client::files::report::FileReport;
 use distchat_client::private::report::PrivateReport;
-use distchat_client::report::{InboxReport, OutputLine, Report};
+use distchat_client::report::{OutputLine, Report};
 use distchat_client::rpc::Problem;
 use distchat_client::search::Results;
 use distchat_client::slash;
 use distchat_client::team::TeamReport;
 use distchat_client::text::Wording;
 use distchat_client::view::ViewChange;
-use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread};
+use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread, ThreadStatus};
 
 use super::items::indexing_note;
 use super::popup::Popup;
 use super::{App, COMMAND_PREFIX, Effect, IoRequest};
-use crate::lists::{ListContent, ListSource};
+use crate::lists::{InboxContent, ListContent, ListSource};
 use crate::notices::Severity;
 use crate::room::Fetched;
 use crate::transcript::{Load, Loaded};
@@ -62,8 +62,10 @@ pub(crate) enum EffectResult {
     Listed { source: ListSource, result: Result<ListContent, Problem> },
     /// The result of [`IoRequest::Thread`].
     Thread { room: RoomName, key: Key, number: u64, load: Load, result: Box<Result<Thread, Problem>> },
+    /// The result of [`IoRequest::ThreadStatus`].
+    ThreadStatus { room: RoomName, key: Key, status: ThreadStatus },
     /// The result of [`IoRequest::Inbox`].
-    Inbox(Result<InboxReport, Problem>),
+    Inbox(Result<InboxContent, Problem>),
     /// The result of [`IoRequest::MarkInInbox`].
     MarkedInInbox(Result<(), Problem>),
 }
@@ -147,9 +149,10 @@ impl App {
             EffectResult::Thread { room, key, number, load, result } => {
                 self.thread_loaded(&room, key, number, load, *result)
             }
+            EffectResult::ThreadStatus { room, key, status } => self.thread_status_loaded(&room, key, status),
             EffectResult::Inbox(result) => self.inbox.loaded(result),
             EffectResult::MarkedInInbox(result) => {
-                self.inbox.mark_answered();
+                self.mark_answered();
                 if let Err(problem) = result {
                     self.error_notice(&problem.message);
                 }

@@ -47,6 +47,12 @@ const MIN_HEIGHT_FOR_TOPIC: u16 = 8;
 /// What the status bar says until the user has sent something.
 const HELP: &str = "F1 help ";
 const PROMPT: &str = "› ";
+/// The ways on for a user who has left their last room.
+const WITHOUT_ROOM: [&str; 3] = [
+    "no room is open; /join ROOM opens one",
+    "Ctrl-K lists your teams' rooms and your contacts",
+    "Alt-I shows your invitations",
+];
 
 /// Something that can be clicked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,7 +66,7 @@ pub(super) enum ClickTarget {
     LateMessages,
     Newest,
     Inbox,
-    /// The number of replies below that message.
+    /// The number of replies in that message's thread.
     Thread(Key),
     CloseThread,
     /// An item of a list, by its index.
@@ -88,11 +94,16 @@ impl MouseMap {
 
 /// Calls `f` with the current room's transcript or open thread, and with how its messages look.
 pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Transcript, &Look<'_>) -> T) -> Option<T> {
-    let App { rooms, clock, theme, own, .. } = app;
+    let App { rooms, clock, theme, own, inbox, .. } = app;
     let room = rooms.current_mut()?;
     let own_nick = room.own_nick().to_owned();
     let thread = room.thread.as_ref().map(|thread| thread.key);
     let no_notes = Notes::default();
+    let unread_replies = inbox.unread_replies();
+    let unread_divider = match &room.thread {
+        Some(thread) if thread.has_marks => thread.unread_divider(),
+        _ => room.unread_divider,
+    };
     let look = Look {
         thread,
         width,
@@ -102,7 +113,8 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         notes: if thread.is_some() { &no_notes } else { &room.notes },
         own: *own,
         own_nick: &own_nick,
-        unread_divider: room.unread_divider,
+        unread_divider,
+        unread_replies: &unread_replies,
         selected: room.selected,
     };
     let transcript = match &mut room.thread {
@@ -198,8 +210,9 @@ fn divide_screen(screen: Rect, input_rows: usize, app: &App) -> Panes {
 
 fn rooms_width(app: &App, rows: usize, screen_width: u16) -> u16 {
     let name_width = |room: &RoomView| {
-        let mark = if room.is_silenced { SILENCED_MARK_WIDTH } else { 0 };
-        columns(&visible(app.node.teams.shown(&room.name))) + columns(room_labels::lock(app, &room.name)) + mark
+        let silenced = if room.is_silenced { SILENCED_MARK_WIDTH } else { 0 };
+        let marks = silenced + columns(status::draft_mark(room));
+        columns(&visible(app.node.teams.shown(&room.name))) + columns(room_labels::lock(app, &room.name)) + marks
     };
     let shown = app.rooms.iter().skip(first_room(app, rows)).take(rows);
     let widest = shown.map(name_width).max().unwrap_or(0);
@@ -286,7 +299,12 @@ fn draw_thread_head(buffer: &mut Buffer, remaining: &mut Rect, app: &App, target
             targets.push((row, ClickTarget::CloseThread));
         }
     };
-    draw_row("← thread: type to reply, Esc returns", app.theme.strong);
+    let level_key = match thread.status {
+        Some(status) if status.following => ", Alt-M mutes",
+        Some(_) => ", Alt-M follows",
+        None => "",
+    };
+    draw_row(&format!("← thread: type to reply, Esc returns{level_key}"), app.theme.strong);
     if thread.lacks_root {
         draw_row(NO_ROOT, app.theme.dim);
     }
@@ -299,8 +317,9 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         return;
     }
     let Some(page) = with_look(app, width, |transcript, look| page::lay_out(transcript, look, height)) else {
-        let text = fit("no room is open; /join ROOM opens one", width);
-        buffer.set_string(area.x, area.y, text, app.theme.dim);
+        for (text, y) in WITHOUT_ROOM.into_iter().zip(area.top()..area.bottom()) {
+            buffer.set_string(area.x, y, fit(text, width), app.theme.dim);
+        }
         return;
     };
     let blank_rows = height.saturating_sub(page.len());

@@ -17,6 +17,11 @@ use crate::transcript::notes::{Note, Notes};
 impl App {
     pub(crate) fn update(&mut self, update: Update) {
         self.inbox.note_update(&update);
+        if let Update::Inbox { room } = &update
+            && let Some(thread) = self.rooms.named_mut(room).and_then(|room| room.thread.as_mut())
+        {
+            thread.mark_status_stale();
+        }
         // Somebody may have been added to a private room.
         if matches!(update, Update::Team { .. }) {
             self.rooms.mark_names_stale();

@@ -12,7 +12,7 @@ use distchat_node::{Indexing, Key, Line, Page, RoomName, Standing};
 use ratatui::style::Style;
 
 use super::App;
-use super::list::{Choice, Item, ListPopup};
+use super::list::{Choice, Destination, Item, ListPopup};
 use super::status::{self, thousands};
 use crate::lists::{ListContent, ListSource};
 use crate::transcript::names::with_digits;
@@ -68,14 +68,14 @@ impl App {
                 format!("invite to {}", room.team().unwrap_or(room.as_str())),
                 super::people::invitees(room, content, filter),
             ),
-            (ListSource::Inbox, _) => ("inbox: Enter opens, Tab marks read or unread".to_owned(), self.inbox_items()),
+            (ListSource::Inbox, _) => (self.inbox.title().to_owned(), self.inbox_items()),
             (ListSource::Rooms, _) => ("go to a room".to_owned(), self.room_items(content, filter)),
             (ListSource::People, _) => ("people".to_owned(), self.people_items(filter)),
             (ListSource::Person(author), _) => (self.person_name(*author), self.person_items(*author)),
             // This cannot happen: these lists are always opened with their own kind of content.
             (ListSource::Search { .. } | ListSource::Lines(..) | ListSource::Files(_), _) => Default::default(),
         };
-        items.retain(|item| !matches!(&item.choice, Choice::Jump(room, key) if self.has_expired(room, *key)));
+        items.retain(|item| !matches!(&item.choice, Choice::Jump(to) if self.has_expired(&to.room, to.key)));
         let title_suffix = if !source.has_filter() {
             String::new()
         } else if filter.is_empty() {
@@ -111,7 +111,7 @@ impl App {
         let whole = line.display_text().replace(['\n', '\t'], " ");
         let text = excerpt(&whole, words);
         let text = highlighted(&text, search::matches(words, &text), Style::new(), &self.theme);
-        Item { head, text, choice: Choice::Jump(room.clone(), line.key) }
+        Item { head, text, choice: Choice::Jump(Destination::of(room, line)) }
     }
 
     fn line_items(&self, room: &RoomName, page: &Page, lines: &[Line]) -> (String, Vec<Item>) {
@@ -119,8 +119,9 @@ impl App {
         let place = self.node.teams.shown(room);
         // `/history` shows whole messages, and other lists only the start of each.
         if let Page::Newest(_) = page {
-            let items: Vec<_> =
-                shown.map(|line| Item::plain(self.text.dated(line), Choice::Jump(room.clone(), line.key))).collect();
+            let items: Vec<_> = shown
+                .map(|line| Item::plain(self.text.dated(line), Choice::Jump(Destination::of(room, line))))
+                .collect();
             return (format!("{place}: the newest {}", items.len()), items);
         }
         (format!("{place}: Enter goes to the message"), shown.map(|line| self.line_item(room, line)).collect())
@@ -130,7 +131,8 @@ impl App {
         let FileReport::List { room, files, .. } = report else { return Vec::new() };
         let (rows, _) = report.text(&self.clock);
         let rows = rows.into_iter().zip(files);
-        rows.map(|(row, status)| Item::plain(row, Choice::Jump(room.clone(), status.file.key))).collect()
+        let destination = |key| Destination { room: room.clone(), key, is_reply: false };
+        rows.map(|(row, status)| Item::plain(row, Choice::Jump(destination(status.file.key)))).collect()
     }
 
     /// The best match comes first, then what is unread, and last the teams' rooms and conversations that are not listed.

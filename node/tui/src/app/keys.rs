@@ -84,6 +84,7 @@ impl App {
             }
             (KeyCode::Char('i'), Alt) => self.open_inbox(),
             (KeyCode::Char('t'), Alt) => self.open_selected_thread(),
+            (KeyCode::Char('m'), Alt) => self.follow_or_mute_thread(),
             (KeyCode::Char('u'), Alt) => self.command(Command::Unread(None)),
             (KeyCode::Char('p'), Alt) => {
                 self.open_person(self.room().and_then(RoomView::selected_line).map(|line| line.author))

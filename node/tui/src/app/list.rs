@@ -11,6 +11,7 @@ use super::popup::Popup;
 use super::{App, IoRequest};
 use crate::input::modifiers::Modifiers;
 use crate::lists::{ListContent, ListSource};
+use crate::marks::Mark;
 use crate::wrap::Piece;
 
 #[derive(Debug)]
@@ -40,10 +41,28 @@ impl Item {
     }
 }
 
+/// A message to go to.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Destination {
+    pub(super) room: RoomName,
+    pub(super) key: Key,
+    pub(super) is_reply: bool,
+}
+
+impl Destination {
+    pub(super) fn of(room: &RoomName, line: &Line) -> Self {
+        Self { room: room.clone(), key: line.key, is_reply: line.quote.is_some() }
+    }
+}
+
 /// What Enter does.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Choice {
-    Jump(RoomName, Key),
+    Jump(Destination),
+    /// Goes to the reply that the inbox shows for the thread with this first line.
+    ThreadCard(RoomName, Key),
+    /// Marks the whole inbox as read.
+    ReadAll,
     Switch(RoomName),
     Open(ListSource),
     Run(Command),
@@ -115,7 +134,7 @@ impl App {
     pub(super) fn note_change_for_list(&mut self, room: &RoomName, change: &Change) {
         let Some(Popup::List(list)) = &self.popup else { return };
         let is_listed =
-            |line: &Line| list.items.iter().any(|item| matches!(item.choice, Choice::Jump(_, key) if key == line.key));
+            |line: &Line| list.items.iter().any(|item| matches!(&item.choice, Choice::Jump(to) if to.key == line.key));
         self.list_reload.is_stale |= match (&list.source, change) {
             (ListSource::Lines(listed_room, _) | ListSource::Files(listed_room), _) => listed_room == room,
             (_, Change::Added(_)) => false,
@@ -134,13 +153,18 @@ impl App {
         let Some(list) = self.list_mut() else { return false };
         let is_text = matches!(Modifiers::of(key), Modifiers::Plain | Modifiers::CtrlAlt);
         match key.code {
+            KeyCode::Char('@') if list.source == ListSource::Inbox => {
+                self.inbox.toggle_filter();
+                self.refresh_list();
+                true
+            }
             KeyCode::Char(c) if is_text => self.edit_filter(|filter| filter.push(c)),
             KeyCode::Backspace => self.edit_filter(|filter| {
                 filter.pop();
             }),
             KeyCode::Tab if list.source == ListSource::Inbox => {
-                if let Some(&Item { choice: Choice::Jump(_, key), .. }) = list.items.get(list.at) {
-                    self.toggle_in_inbox(key);
+                if let Some(choice) = list.items.get(list.at).map(|item| item.choice.clone()) {
+                    self.toggle_in_inbox(&choice);
                 }
                 true
             }
@@ -165,12 +189,21 @@ impl App {
         // A second click before the next frame must not choose something in the next popup.
         self.mouse_map.targets.clear();
         match list.items.get(at).map(|item| item.choice.clone()) {
-            Some(Choice::Jump(room, key)) => {
-                if self.inbox.is_unread(key) == Some(true) {
-                    self.toggle_in_inbox(key);
+            Some(Choice::Jump(to)) => {
+                self.jump(&to);
+                let choice = Choice::Jump(to);
+                if self.inbox.card(&choice).is_some_and(|card| card.unread > 0) {
+                    self.toggle_in_inbox(&choice);
                 }
-                self.jump(&room, key);
             }
+            // The card stays unread until its replies have been on the screen.
+            Some(choice @ Choice::ThreadCard(..)) => {
+                if let Some(card) = self.inbox.card(&choice) {
+                    let to = Destination::of(&card.room, &card.line);
+                    self.jump(&to);
+                }
+            }
+            Some(Choice::ReadAll) => self.mark(Mark::AllRead),
             Some(Choice::Switch(room)) => self.switch(&room),
             Some(Choice::Open(source)) => self.open_list(source, ListContent::Unfetched),
             Some(Choice::Run(command)) => self.command(command),

@@ -39,6 +39,7 @@ use self::question::OpenQuestion;
 use self::typing::Typing;
 use super::input::Input;
 use super::lists::{ListSource, Reload};
+use super::marks::Mark;
 use super::notices::{Notices, Severity, StartHints};
 use super::remembered::Remembered;
 use super::room::RoomView;
@@ -92,10 +93,12 @@ pub(super) enum IoRequest {
     List(ListSource),
     /// Load a part of a thread.
     Thread { room: RoomName, key: Key, number: u64, load: Load },
-    /// Fetch this many items of the inbox.
-    Inbox(usize),
-    /// Mark an item of the inbox.
-    MarkInInbox { room: RoomName, key: Key, unread: bool },
+    /// Find out whether the user follows the thread of a line, and where its unread replies begin.
+    ThreadStatus { room: RoomName, key: Key },
+    /// Fetch this many cards of the inbox.
+    Inbox { wanted: usize, mentions_only: bool },
+    /// Change what the inbox has as unread.
+    MarkInInbox(Mark),
     /// Say that these lines have been on the screen.
     Seen { room: RoomName, keys: Vec<Key> },
     /// Say that no other program needs to notify of a line.
@@ -341,7 +344,7 @@ impl App {
         self.end_typing();
         self.request_list();
         self.request_thread();
-        self.effects.extend(self.inbox.begin_load().map(Effect::Request));
+        self.request_inbox();
         self.request_transcripts_and_positions();
     }
 
@@ -354,6 +357,7 @@ impl App {
         let current = self.rooms.current_name().cloned();
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
             self.effects.extend(room.report_position(&self.node.state));
+            room.transcript.note_selection(room.selected);
 
             let is_current = Some(&room.name) == current.as_ref();
             let is_first_load = !room.transcript.is_loaded();
@@ -381,6 +385,9 @@ impl App {
         self.inbox.tick();
         self.list_reload.tick();
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
+        if let Some(thread) = &mut room.thread {
+            thread.status_reload.tick();
+        }
         let name = room.name.clone();
         let names_stale = std::mem::take(&mut room.names_stale);
         let keys = room.active_transcript().unsettled();

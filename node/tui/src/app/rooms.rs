@@ -5,6 +5,7 @@ use distchat_client::memory::Memory;
 use distchat_client::session::SessionOptions;
 use distchat_node::{Key, RoomName, StateChange};
 
+use super::list::Destination;
 use super::{App, Effect, IoRequest, popup::Popup};
 use crate::input::history::InputHistory;
 use crate::lists::ListSource;
@@ -168,32 +169,41 @@ impl App {
         }
     }
 
-    /// Goes to a line and selects it. Unread lines before it stay unread.
-    pub(super) fn jump(&mut self, name: &RoomName, key: Key) {
-        if !self.rooms.contains(name) {
-            self.effects.push(Effect::Command(Command::Join(name.clone())));
+    /// Goes to a line and selects it. A reply is shown in its thread. The room's unread lines stay unread.
+    pub(super) fn jump(&mut self, to: &Destination) {
+        if !self.rooms.contains(&to.room) {
+            self.effects.push(Effect::Command(Command::Join(to.room.clone())));
         }
-        self.switch(name);
+        self.switch(&to.room);
+        if to.is_reply && self.reads_by_thread(&to.room) {
+            self.open_thread(to.key);
+        } else if let Some(room) = self.room_mut() {
+            room.close_thread();
+        }
         if let Some(room) = self.room_mut() {
-            room.selected = Some(key);
-            // Not `close_thread`, which would clear the selection.
-            room.thread = None;
+            room.selected = Some(to.key);
             room.reading_pause.get_or_insert(ReadingPause::Jumped);
             room.move_unread_divider();
-            room.transcript.jump(key);
+            room.active_transcript_mut().jump(to.key);
         }
     }
 
-    /// Marks the room as unread from the selected line, or else from the last one by others.
+    /// Marks the room or the thread as unread from the selected line, or else from the last one by others.
     pub(super) fn mark_as_unread(&mut self) {
         let position = self.room().and_then(|room| room.unsaved_position(&self.node.state));
         let Some(room) = self.room_mut() else { return };
-        let from = match room.selected.take() {
-            Some(selected) => Some(selected),
-            None => room.active_transcript().entries().values().rfind(|line| !line.is_by_user()).map(|line| line.key),
-        };
-        if from.is_none() {
+        let selected = room.selected.take();
+        let entries = room.active_transcript().entries();
+        let from = selected.or_else(|| entries.values().rfind(|line| !line.is_by_user()).map(|line| line.key));
+        let Some(key) = from else {
             return self.error_notice("no message is selected: select one with Ctrl-Up");
+        };
+        let is_read_in_thread = match &room.thread {
+            Some(thread) => thread.has_marks && key != thread.key,
+            None => entries.get(&key).is_some_and(|line| line.folded),
+        };
+        if is_read_in_thread {
+            return self.mark_reply_unread(key);
         }
         // A reading position that reached the node after the mark would undo the mark. So the position stops moving,
         // and one request carries both, in order.

@@ -208,7 +208,13 @@ pub(super) fn news(room: &RoomView) -> String {
 /// Returns what follows a room's name in a list.
 pub(super) fn marks(room: &RoomView) -> String {
     let silenced = if room.is_silenced { " ⊘" } else { "" };
-    if room.unread > 0 { format!("{silenced} {}", news(room)) } else { silenced.to_owned() }
+    let unread = if room.unread > 0 { format!(" {}", news(room)) } else { String::new() };
+    format!("{silenced}{unread}{}", draft_mark(room))
+}
+
+/// The room on the screen has no mark, since its draft is in the input.
+pub(super) fn draft_mark(room: &RoomView) -> &'static str {
+    if room.draft.trim().is_empty() { "" } else { " ✎" }
 }
 
 /// Formats a number in few characters.

@@ -2,24 +2,25 @@
 
 use distchat_client::rpc::Problem;
 use distchat_client::text::inbox::TRUNCATED;
-use distchat_node::{Key, RoomName, Thread};
+use distchat_node::{Key, Line, RoomName, Thread, ThreadLevel, ThreadStatus};
 
 use super::{App, IoRequest};
-use crate::room::ThreadView;
-use crate::transcript::{Load, Loaded, Transcript};
+use crate::marks::Mark;
+use crate::thread_view::ThreadView;
+use crate::transcript::{Load, Loaded};
 
 /// Returns the lines of a thread that a load has asked for.
 fn requested_lines(thread: Thread, load: Load) -> Loaded {
-    let has_first_reply = thread.earlier == 0;
-    let root = if has_first_reply { thread.root } else { None };
-    let after = if let Load::After(edge, _) = load { Some(edge) } else { None };
+    let from_start = thread.earlier == 0 && !matches!(load, Load::After(..));
+    let to_end = thread.later == 0 && !matches!(load, Load::Before(..));
+    let root = if from_start { thread.root } else { None };
     // As in the room, lines of others that are dated in the future stay hidden.
     let due = root.into_iter().chain(thread.replies).filter(|line| line.own || !line.future);
-    Loaded {
-        lines: due.filter(|line| after.is_none_or(|edge| line.key > edge)).collect(),
-        from_start: has_first_reply && after.is_none(),
-        to_end: !matches!(load, Load::Before(..)),
+    let mut lines: Vec<Line> = due.collect();
+    for line in &mut lines {
+        line.folded = false;
     }
+    Loaded { lines, roots: Vec::new(), from_start, to_end }
 }
 
 impl App {
@@ -36,21 +37,85 @@ impl App {
         }
     }
 
+    /// Whether a room's replies are read in their threads. Direct messages are read in one piece.
+    pub(super) fn reads_by_thread(&self, room: &RoomName) -> bool {
+        let is_direct = room.is_conversation() || self.node.teams.is_group(room);
+        self.node.capabilities.inbox && !is_direct
+    }
+
+    /// Opens the thread of any of its lines: at the first unread reply, or else at the end.
     pub(super) fn open_thread(&mut self, key: Key) {
+        let is_read_by_thread = self.rooms.current_name().is_some_and(|room| self.reads_by_thread(room));
+        let has_marks = is_read_by_thread && self.node.capabilities.thread_marks;
         if let Some(room) = self.room_mut() {
-            room.thread = Some(ThreadView { key, transcript: Transcript::new(), lacks_root: false });
+            room.thread = Some(ThreadView::new(key, has_marks));
             room.selected = None;
         }
     }
 
     pub(super) fn request_thread(&mut self) {
-        if let Some(room) = self.room_mut().filter(|room| room.is_open())
-            && let Some(thread) = &mut room.thread
+        let Some(room) = self.rooms.current_mut().filter(|room| room.is_open()) else { return };
+        let Some(thread) = &mut room.thread else { return };
+        let mut requests = Vec::new();
+        let needs_status = thread.status_reload.begin();
+        if needs_status {
+            requests.push(IoRequest::ThreadStatus { room: room.name.clone(), key: thread.opened_with });
+        }
+        if !thread.awaits_status()
             && let Some((number, load)) = thread.transcript.begin_load()
         {
-            let request = IoRequest::Thread { room: room.name.clone(), key: thread.key, number, load };
+            requests.push(IoRequest::Thread { room: room.name.clone(), key: thread.key, number, load });
+        }
+        for request in requests {
             self.request(request);
         }
+    }
+
+    pub(super) fn thread_status_loaded(&mut self, name: &RoomName, key: Key, status: ThreadStatus) {
+        let thread = self.rooms.named_mut(name).and_then(|room| room.thread.as_mut());
+        if let Some(thread) = thread.filter(|thread| thread.opened_with == key) {
+            thread.status_loaded(status);
+        }
+    }
+
+    /// Tells the node how far the open thread has been on the screen.
+    pub(super) fn report_thread_read(&mut self) {
+        let Some(room) = self.room_mut() else { return };
+        let Some(thread) = &mut room.thread else { return };
+        let Some(up_to) = thread.read_shown() else { return };
+        let mark = Mark::ThreadRead { room: room.name.clone(), root: thread.key, up_to };
+        self.mark(mark);
+    }
+
+    /// Marks a thread as unread from one of its replies. The room stays read.
+    pub(super) fn mark_reply_unread(&mut self, key: Key) {
+        let Some(room) = self.room_mut() else { return };
+        if let Some(thread) = &mut room.thread {
+            thread.mark_unread_from(key);
+        }
+        let mark = Mark::ReplyUnread { room: room.name.clone(), key };
+        self.notice("the thread is marked as unread");
+        self.mark(mark);
+    }
+
+    /// Mutes the open thread if the user follows it, and else follows it.
+    pub(super) fn follow_or_mute_thread(&mut self) {
+        let Some(room) = self.room_mut() else { return };
+        let Some(thread) = &mut room.thread else {
+            return self.error_notice("no thread is open: Alt-T opens one");
+        };
+        let Some(status) = &mut thread.status else {
+            return self.error_notice("this thread cannot be followed or muted");
+        };
+        status.following = !status.following;
+        let (level, notice) = if status.following {
+            (ThreadLevel::Followed, "you follow this thread: new replies go to your inbox")
+        } else {
+            (ThreadLevel::Muted, "this thread is muted: only mentions reach you")
+        };
+        let mark = Mark::Level { room: room.name.clone(), root: thread.key, level };
+        self.notice(notice);
+        self.mark(mark);
     }
 
     pub(super) fn thread_loaded(

@@ -15,10 +15,22 @@ use distchat_node::{Key, Page, Post, RoomName};
 use super::{App, Effect, IoRequest};
 use crate::lists::{ListContent, ListSource};
 use crate::room::RoomView;
+use crate::transcript::Transcript;
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
 const MAX_HISTORY: usize = 1_000;
+
+/// Whether a post changes the user's latest message, and a folded thread may hide that. An older one must not be hit instead.
+fn may_revise_folded_reply(post: &Post, transcript: &Transcript) -> bool {
+    let only_fills_input = matches!(post, Post::Edit { text, .. } if text.is_empty());
+    if !post.is_revision() || only_fills_input {
+        return false;
+    }
+    let fits = DefaultTarget::of(post).fits;
+    let mut after_latest = transcript.entries().values().rev().take_while(|line| !fits(line));
+    after_latest.any(|line| line.folded)
+}
 
 impl App {
     /// Sends the typed message, or carries out the typed command.
@@ -100,10 +112,13 @@ impl App {
         self.rooms.names().chain(&self.node.state.joined).chain(suggested).cloned().collect()
     }
 
-    /// Folds or unfolds the selected message.
+    /// Folds or unfolds the selected message. If it stands for a folded thread, opens that.
     pub(super) fn fold_or_unfold_selected(&mut self) {
         let Some(room) = self.room_mut() else { return };
         let Some(selected) = room.selected else { return };
+        if room.selected_line().is_some_and(|line| line.folded) {
+            return self.open_selected_thread();
+        }
         let expanded = &mut room.active_transcript_mut().expanded;
         let was_expanded = expanded.remove(&selected);
         if !was_expanded {
@@ -126,6 +141,11 @@ impl App {
                     return self.error_notice(&why);
                 }
             }
+        }
+        if let Post::Reaction { to, emoji } = &post
+            && !emoji.is_empty()
+        {
+            post = self.toggled_reaction(*to, emoji);
         }
         // `/edit` without a text puts the old text into the input.
         if let Post::Edit { to, text } = &post
@@ -150,8 +170,10 @@ impl App {
         if let (Some(thread), Post::Text { text }) = (&room.thread, &mut post) {
             post = Post::Reply { to: thread.key, text: std::mem::take(text) };
         }
-        if room.thread.is_some() && matches!(post, Post::Reply { .. }) {
-            room.active_transcript_mut().follow_newest();
+        if let Some(thread) = &mut room.thread
+            && matches!(post, Post::Reply { .. })
+        {
+            thread.user_replies();
         } else if post.is_line() {
             room.unread_divider = None;
             room.reading_pause = None;
@@ -160,6 +182,14 @@ impl App {
         }
         self.save_as_joined(&name);
         self.effects.push(Effect::Post { room: name, post });
+    }
+
+    /// Returns the post that adds a reaction to the user's others, or takes it back if they have given it.
+    fn toggled_reaction(&self, to: Key, emoji: &str) -> Post {
+        match self.room().and_then(|room| room.active_transcript().entries().get(&to)) {
+            Some(line) => line.toggle_reaction(self.own, emoji),
+            None => Post::Emoji { to, emoji: emoji.to_owned(), given: true },
+        }
     }
 
     /// The user is told at every deletion, but at an edit only if they do not know yet.
@@ -272,7 +302,7 @@ impl App {
         // first: the result names it, and a pin can be undone.
         let is_pin = matches!(post, Post::Pin { .. });
         let is_at_newest = room.thread.is_none() && room.transcript.is_up_to_date();
-        is_pin && is_at_newest
+        is_at_newest && (is_pin || may_revise_folded_reply(post, &room.transcript))
     }
 
     /// Returns the selected message, or else the post's [`DefaultTarget`]. The user must see what they answer, so if the selected

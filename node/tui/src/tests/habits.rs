@@ -3,14 +3,15 @@
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
-use distchat_client::report::{InboxReport, Report};
+use distchat_client::report::Report;
 use distchat_client::rpc::Problem;
-use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
+use distchat_node::{Concern, Event, Form, InboxItem, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
 use distchat_samples::room_name;
 
 use super::scene::{OWN, Scene, member, message, who};
 use crate::app::done::EffectResult;
 use crate::app::{Effect, IoRequest};
+use crate::lists::InboxContent;
 
 fn enter(scene: &mut Scene, line: &str) {
     scene.types(line);
@@ -283,14 +284,18 @@ fn own_bot_is_news_and_is_deleted_only_on_purpose() {
 #[test]
 fn slow_load_of_the_inbox_does_not_undo_a_mark() {
     let mention = message(0, 2, "@me look");
-    let item = serde_json::json!({"room": "general", "line": Line::from(mention.clone()), "unread": true});
-    let unread = InboxReport { items: vec![serde_json::from_value(item).unwrap()], ..InboxReport::default() };
+    let mut line = Line::from(mention.clone());
+    line.concern = Some(Concern::Mention);
+    let item = serde_json::json!({"room": "general", "line": line, "unread": true});
+    let item: InboxItem = serde_json::from_value(item).unwrap();
+    let mut unread = InboxContent::default();
+    unread.messages.cards.push(item.into());
     let mut scene = Scene::new(80, 24).with_history([mention]);
     let begins_load = |scene: &mut Scene| {
         scene.app.request_what_is_due();
         std::mem::take(&mut scene.app.effects)
             .iter()
-            .any(|effect| matches!(effect, Effect::Request(IoRequest::Inbox(_))))
+            .any(|effect| matches!(effect, Effect::Request(IoRequest::Inbox { .. })))
     };
     let shows = |scene: &mut Scene, text: &str| {
         scene.draw();

@@ -128,7 +128,7 @@ impl Scene {
             counted: BTreeSet::new(),
             now: NOON + 3_600_000,
         };
-        scene.perform(Effect::Request(IoRequest::Inbox(0)));
+        scene.perform(Effect::Request(IoRequest::Inbox { wanted: 0, mentions_only: false }));
         scene.open("general");
         scene.app.switch(&room_name("general"));
         scene
@@ -335,7 +335,7 @@ impl Scene {
                 self.counted.insert(room.clone());
                 self.count(room);
             }
-            Effect::Request(IoRequest::Inbox(_)) => {
+            Effect::Request(IoRequest::Inbox { .. }) => {
                 self.app.done(EffectResult::Inbox(Err(Problem::new("node-too-old", "no inbox"))))
             }
             Effect::Request(IoRequest::LoadState) => self.app.done(EffectResult::State(self.state.clone())),

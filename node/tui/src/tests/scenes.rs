@@ -183,7 +183,7 @@ fn replies_and_reactions_target_the_selected_line() {
     let [one, two] = [message(1, 2, "").key, message(2, 3, "").key];
     assert_eq!(
         scene.posted(),
-        [Post::Reaction { to: two, emoji: "👍".to_owned() }, Post::Reply { to: one, text: "yes".to_owned() }]
+        [Post::Emoji { to: two, emoji: "👍".to_owned(), given: true }, Post::Reply { to: one, text: "yes".to_owned() }]
     );
 }
 
@@ -204,6 +204,7 @@ fn other_rooms_show_unread_counts_and_keep_drafts() {
     scene.shows("── new ──");
     scene.shows_not("half a");
     scene.shows_not("rust 3");
+    scene.shows("1 general ✎");
     scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
     scene.shows("› half a");
     scene.shows_not("── new ──");

@@ -173,7 +173,7 @@ fn reacting_to_an_old_message_keeps_the_position() {
     scene.types("/react 👍");
     scene.press(KeyCode::Enter);
     let to = message(0, 2, "").key;
-    assert_eq!(scene.posted(), [Post::Reaction { to, emoji: "👍".to_owned() }]);
+    assert_eq!(scene.posted(), [Post::Emoji { to, emoji: "👍".to_owned(), given: true }]);
     for by in [OWN, 3] {
         scene.reacts(by, to, "👍");
     }

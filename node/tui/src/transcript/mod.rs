@@ -1,7 +1,7 @@
 //! The part of a room's transcript that is in memory.
 //!
 //! It is a window over the history: `entries` holds all messages in the covered range, in the transcript's order,
-//! except for those of muted authors and those dated in the future. When the reader comes near an end of the window,
+//! except for those of muted authors, those dated in the future, and folded replies. When the reader comes near an end of the window,
 //! more is loaded, and what is far away is dropped. So the window stays small however long the history is.
 //!
 //! A message may arrive anywhere in the transcript. While the user reads older messages, nothing is inserted between
@@ -11,6 +11,7 @@
 //! *late* message was delayed on its way, and so may land above the screen. A line's *delivery* says which peers have it.
 
 pub(super) mod files;
+mod folds;
 pub(super) mod names;
 pub(super) mod notes;
 pub(super) mod page;
@@ -23,6 +24,7 @@ use std::time::Duration;
 
 use distchat_node::{AuthorId, Body, Key, Line, MessageId, Timestamp};
 
+use self::folds::Folds;
 use crate::Direction;
 
 /// How many messages the window holds before those that are far away are dropped.
@@ -83,6 +85,8 @@ pub(super) enum Load {
 pub(super) struct Loaded {
     /// In the transcript's order.
     pub(super) lines: Vec<Line>,
+    /// The first lines of the threads that are folded among them.
+    pub(super) roots: Vec<Line>,
     /// Whether the room has nothing before these messages, and nothing after them.
     pub(super) from_start: bool,
     pub(super) to_end: bool,
@@ -92,11 +96,13 @@ pub(super) struct Loaded {
 #[derive(Debug, Default)]
 pub(super) struct Transcript {
     entries: BTreeMap<Key, Arc<Line>>,
+    folds: Folds,
     /// The covered range, with both ends. If it extends to [`END`], new messages belong into it.
     covered: Option<(Key, Key)>,
     position: ScrollPosition,
     visible: Option<VisibleRange>,
-    /// Changes that would move the rows on the screen: new lines between them, and lines with new reactions of others.
+    /// Changes that would move the rows on the screen: new lines between them, replies that take a row away, and lines with
+    /// new reactions of others.
     held: BTreeMap<Key, Arc<Line>>,
     /// Whether `held` has had to drop lines. The window is then loaded again when the reader moves.
     has_held_overflowed: bool,
@@ -128,6 +134,16 @@ impl Transcript {
 
     pub(super) fn entries(&self) -> &BTreeMap<Key, Arc<Line>> {
         &self.entries
+    }
+
+    /// If a line stands for its folded thread, returns the first line of that thread.
+    fn root_of_row(&self, line: &Line) -> Option<&Line> {
+        if line.folded { self.folds.root(line.thread?) } else { None }
+    }
+
+    /// Keeps the selected line from being folded away.
+    pub(super) fn note_selection(&mut self, selected: Option<Key>) {
+        self.folds.select(selected, &mut self.entries);
     }
 
     pub(super) fn visible_range(&self) -> Option<VisibleRange> {
@@ -289,7 +305,7 @@ impl Transcript {
     }
 
     fn add_loaded(&mut self, load: Load, loaded: Loaded) {
-        let Loaded { lines, from_start, to_end } = loaded;
+        let Loaded { lines, roots, from_start, to_end } = loaded;
         let first = lines.first().map(|line| line.key);
         let last = lines.last().map(|line| line.key);
         let mut known = BTreeMap::new();
@@ -301,6 +317,7 @@ impl Transcript {
             (Load::Newest(_) | Load::Around(..), _) => {
                 known = std::mem::take(&mut self.entries);
                 self.held.clear();
+                self.folds.forget_roots();
                 // Without lines the range is empty, unless it is extended to the start or the end below.
                 (first.unwrap_or(END), last.unwrap_or(Key::MIN))
             }
@@ -312,6 +329,9 @@ impl Transcript {
             // Loaded lines come without their delivery, so the one from before the reload is kept.
             line.delivery = known.get(&line.key).and_then(|known| known.delivery);
             self.insert(Arc::new(line));
+        }
+        for root in roots {
+            self.folds.note_root(&Arc::new(root), &self.entries);
         }
     }
 
@@ -333,14 +353,14 @@ impl Transcript {
     pub(super) fn arrived(&mut self, line: &Arc<Line>) {
         self.keep_meanwhile(line);
         let key = line.key;
-        if lateness(line).is_some() && !line.is_by_user() && !line.muted {
+        if lateness(line).is_some() && !line.is_by_user() && !line.muted && !line.folded {
             // The reader will come to a line below the screen anyway.
             let is_below_screen = self.visible.is_some_and(|visible| key > visible.last);
             if !is_below_screen && self.unseen_late.len() < MAX_LATE {
                 self.unseen_late.insert(key);
             }
         }
-        if !self.is_following() && self.visible.is_some_and(|visible| key > visible.last) {
+        if !line.folded && !self.is_following() && self.visible.is_some_and(|visible| key > visible.last) {
             self.new_below += 1;
         }
         self.insert_or_hold(Arc::clone(line));
@@ -349,6 +369,7 @@ impl Transcript {
 
     /// Inserts a message if its place is in the window, or puts it into `held` if it would move the rows being read.
     fn insert_or_hold(&mut self, line: Arc<Line>) {
+        self.folds.note_root(&line, &self.entries);
         let key = line.key;
         if !self.covers(key) {
             return;
@@ -359,7 +380,8 @@ impl Transcript {
             let takes_divider = visible.row_offset < 0
                 && key < visible.first
                 && self.entries.range(key..visible.first).next().is_none();
-            takes_divider || (visible.first < key && key < visible.last)
+            let takes_row = line.folded && self.on_screen().any(|shown| shown.thread == line.thread);
+            takes_divider || takes_row || (visible.first < key && key < visible.last)
         });
         if would_shift_screen && !self.is_following() && !self.entries.contains_key(&key) {
             if self.held.len() < MAX_PENDING {
@@ -378,14 +400,25 @@ impl Transcript {
             Arc::make_mut(&mut line).delivery = Some(known);
         }
         self.held.remove(&line.key);
-        if !line.muted {
-            self.entries.insert(line.key, line);
+        if line.muted {
+            return;
+        }
+        let thread = line.thread;
+        self.entries.insert(line.key, line);
+        if let Some(root) = thread {
+            self.folds.fold(root, &mut self.entries);
         }
     }
 
     /// Takes a line that has changed. `user` is the author who reads.
     pub(super) fn changed(&mut self, line: Arc<Line>, user: AuthorId) {
         self.keep_meanwhile(&line);
+        match self.entries.get(&line.key).or(self.held.get(&line.key)) {
+            // The first line of its thread has come late, so other replies fold, too.
+            Some(known) if known.thread != line.thread || known.folded != line.folded => self.stale = true,
+            None if line.folded => return,
+            _ => {}
+        }
         let own_reaction = |line: &Line| {
             let reaction = line.reactions.iter().find(|reaction| reaction.authors.contains(&user));
             reaction.map(|reaction| reaction.emoji.clone())
@@ -404,7 +437,7 @@ impl Transcript {
 
     /// Has the window loaded again if it holds this line, which can no longer be read.
     pub(super) fn removed(&mut self, key: Key) {
-        self.stale |= self.entries.contains_key(&key) || self.held.contains_key(&key);
+        self.stale |= self.entries.contains_key(&key) || self.held.contains_key(&key) || self.folds.root(key).is_some();
     }
 
     /// Returns the lines on the screen whose delivery or file may change without an update, up to a limit.

@@ -1,12 +1,13 @@
 //! Formats lines as rows of the transcript.
 
+use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
 use distchat_client::clock::{self, Clock};
 use distchat_client::escape::{visible, visible_start};
 use distchat_client::files::deposit::words;
 use distchat_client::text::{Wording, divider, marks};
-use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Quote, Reactions};
+use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Reactions};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
@@ -22,6 +23,8 @@ use crate::wrap::{Piece, cells, columns, fit, span_columns, wrap};
 const FOLDED_ROWS: usize = 16;
 /// How many rows of a message are shown if the user has unfolded it.
 const UNFOLDED_ROWS: usize = 20_000;
+/// How many rows of a folded thread's newest reply are shown.
+const PREVIEW_ROWS: usize = 2;
 /// From which width on names have a column of their own, and from which it is wider.
 const MIN_WIDTH_FOR_NAME_COLUMN: usize = 56;
 const MIN_WIDTH_FOR_WIDE_NAMES: usize = 96;
@@ -56,6 +59,8 @@ pub(crate) struct Look<'a> {
     pub(crate) selected: Option<Key>,
     /// The first line of the thread that is shown, which its replies need not quote.
     pub(crate) thread: Option<Key>,
+    /// How many replies the inbox has as unread, by the first line of their thread.
+    pub(crate) unread_replies: &'a BTreeMap<Key, usize>,
 }
 
 impl Look<'_> {
@@ -68,20 +73,26 @@ impl Look<'_> {
         let concerns_reader =
             line.concern.is_some_and(|concern| concern != Concern::Direct) || line.concerns(self.own_nick);
         let (mut head, indent) = self.head(line, concerns_reader);
-        if let Some(quote) = &line.quote
-            && Some(quote.key) != self.thread
-        {
-            rows.push(self.quote(&head, quote));
+        if let Some(context) = self.context(&head, transcript, line) {
+            rows.push(context);
             // The time and the name stand beside the quote, and are not repeated.
             head.clone_from(&indent);
         }
-        let max_rows = if transcript.expanded.contains(&line.key) { UNFOLDED_ROWS } else { FOLDED_ROWS };
+        let max_rows = if line.folded {
+            PREVIEW_ROWS
+        } else if transcript.expanded.contains(&line.key) {
+            UNFOLDED_ROWS
+        } else {
+            FOLDED_ROWS
+        };
         rows.extend(self.text_rows(line, head, &indent, max_rows));
 
         rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
         rows.extend(self.file_advice(&indent, line));
         rows.extend(self.reactions(&indent, line));
-        if line.replies > 0 && self.thread.is_none() {
+        let next = transcript.entries().range(line.key.next()..).next();
+        let is_above_its_row = next.is_some_and(|(_, next)| next.folded && next.thread == Some(line.key));
+        if line.replies > 0 && self.thread.is_none() && !is_above_its_row {
             let word = if line.replies == 1 { "reply" } else { "replies" };
             let replies = Span::styled(format!("↳ {} {word}", line.replies), self.theme.thread);
             rows.push(Row::from([indent, vec![replies]].concat()));
@@ -93,7 +104,7 @@ impl Look<'_> {
                 row.style = self.theme.selected;
             }
         }
-        match transcript.entries().range(line.key.next()..).next() {
+        match next {
             Some((next, _)) => rows.extend(self.notes(line.key..*next)),
             None if transcript.is_to_end() => {
                 rows.extend(self.successor_divider(Some(line), None));
@@ -290,13 +301,29 @@ impl Look<'_> {
         names
     }
 
-    /// Returns a row with the start of the message that a reply answers.
-    fn quote(&self, head: &[Span<'static>], quote: &Quote) -> Row {
-        let Some(quoted) = quote.line.as_ref().filter(|quoted| !quoted.muted) else {
-            return self.aside(head, "↪ an earlier message");
-        };
-        let start = visible_start(quoted.display_text().lines().next().unwrap_or_default(), QUOTE_CHARS);
-        self.aside(head, &format!("↪ {}: {start}", self.names.called(quoted)))
+    /// Returns the row above a reply's text: its folded thread, or the message that it answers.
+    fn context(&self, head: &[Span<'static>], transcript: &Transcript, line: &Line) -> Option<Row> {
+        if let Some(root) = transcript.root_of_row(line) {
+            return Some(self.folded_thread(head, root));
+        }
+        let quote = line.quote.as_ref().filter(|quote| Some(quote.key) != self.thread)?;
+        Some(self.aside(head, &format!("↪ {}", self.quoted(quote.line.as_deref()))))
+    }
+
+    fn folded_thread(&self, head: &[Span<'static>], root: &Line) -> Row {
+        let mut start = head.to_vec();
+        start.push(Span::styled(format!("↳ {} replies", root.replies), self.theme.thread));
+        if let Some(unread) = self.unread_replies.get(&root.key) {
+            start.push(Span::styled(format!(" ({unread} new)"), self.theme.unread));
+        }
+        self.aside(&start, &format!(" to {}", self.quoted(Some(root))))
+    }
+
+    /// Returns the author and the start of a message that is answered.
+    fn quoted(&self, line: Option<&Line>) -> String {
+        let Some(line) = line.filter(|line| !line.muted) else { return "an earlier message".to_owned() };
+        let start = visible_start(line.display_text().lines().next().unwrap_or_default(), QUOTE_CHARS);
+        format!("{}: {start}", self.names.called(line))
     }
 
     /// Returns one dim row, cut at the edge.
@@ -323,16 +350,17 @@ impl Look<'_> {
             let own = if reaction.authors.contains(&self.own) { "*" } else { "" };
             format!("{} {}{own}", visible_start(&reaction.emoji, REACTION_CHARS), reaction.authors.len())
         };
-        if line.reactions.is_empty() {
+        let reactions = line.split_reactions();
+        if reactions.is_empty() {
             return Vec::new();
         } else if self.selected != Some(line.key) {
-            return vec![self.aside(indent, &line.reactions.iter().map(counted).collect::<Vec<_>>().join("  "))];
+            return vec![self.aside(indent, &reactions.iter().map(counted).collect::<Vec<_>>().join("  "))];
         }
         let named = |reaction: &Reactions| {
             let names: Vec<_> = reaction.authors.iter().map(|author| self.names.of(*author)).collect();
             (format!("{} {}  ", counted(reaction), names.join(", ")), self.theme.dim)
         };
-        let pieces: Vec<_> = line.reactions.iter().map(named).collect();
+        let pieces: Vec<_> = reactions.iter().map(named).collect();
         let (mut rows, cut) = wrap(indent.to_vec(), indent.to_vec(), &pieces, self.width, FOLDED_ROWS);
         if cut {
             rows.push(self.aside(indent, "…"));

@@ -1,0 +1,123 @@
+//! The chat's state of a thread that is shown in place of its room.
+
+use distchat_node::{Change, Key, ThreadStatus};
+
+use super::lists::Reload;
+use super::transcript::Transcript;
+
+#[derive(Debug)]
+pub(super) struct ThreadView {
+    /// The line by which the thread was opened.
+    pub(super) opened_with: Key,
+    /// The key of the thread's first line, once it is loaded.
+    pub(super) key: Key,
+    pub(super) transcript: Transcript,
+    /// Whether that line is missing or muted.
+    pub(super) lacks_root: bool,
+    /// Whether the node keeps the thread's reading position and level. It does not for direct messages, or if it is older.
+    pub(super) has_marks: bool,
+    pub(super) status: Option<ThreadStatus>,
+    pub(super) status_reload: Reload,
+    /// The reply below the unread divider.
+    first_unread: Option<Key>,
+    /// The newest reply that was reported as read.
+    read: Option<Key>,
+    /// While this is set, looking at the thread does not read it.
+    is_marked_unread: bool,
+}
+
+impl ThreadView {
+    /// `key` is any line of the thread.
+    pub(super) fn new(key: Key, has_marks: bool) -> Self {
+        let mut view = Self {
+            opened_with: key,
+            key,
+            transcript: Transcript::new(),
+            lacks_root: false,
+            has_marks,
+            status: None,
+            status_reload: Reload::default(),
+            first_unread: None,
+            read: None,
+            is_marked_unread: false,
+        };
+        view.mark_status_stale();
+        view
+    }
+
+    pub(super) fn note_change(&mut self, change: &Change) {
+        let may_affect_thread = match change {
+            Change::Added(line) | Change::Changed(line) => line.key == self.key || line.thread == Some(self.key),
+            _ => true,
+        };
+        // Before the first load, `key` may be that of a reply.
+        if may_affect_thread || !self.transcript.is_loaded() {
+            self.transcript.mark_stale();
+        }
+        // Whoever writes in a thread follows it.
+        if matches!(change, Change::Added(line) if line.is_by_user()) {
+            self.mark_status_stale();
+        }
+    }
+
+    pub(super) fn mark_status_stale(&mut self) {
+        self.status_reload.is_stale = self.has_marks;
+    }
+
+    /// The first load waits for the status, which says where to open the thread.
+    pub(super) fn awaits_status(&self) -> bool {
+        self.has_marks && self.status.is_none()
+    }
+
+    /// The first status moves the reader to the first unread reply, unless they have asked for a certain one.
+    pub(super) fn status_loaded(&mut self, status: ThreadStatus) {
+        if self.awaits_status() {
+            self.first_unread = status.first_unread;
+            if let Some(key) = status.first_unread
+                && self.transcript.is_following()
+            {
+                self.transcript.jump(key);
+            }
+        }
+        self.status = Some(status);
+        self.status_reload.end();
+    }
+
+    /// Returns the message after which the unread divider stands.
+    pub(super) fn unread_divider(&self) -> Option<Key> {
+        let first_unread = self.first_unread?;
+        let (before, _) = self.transcript.entries().range(..first_unread).next_back()?;
+        Some(*before)
+    }
+
+    /// Moves the reading position to the newest reply on the screen. Returns the position if it has moved.
+    pub(super) fn read_shown(&mut self) -> Option<Key> {
+        if !self.has_marks || self.is_marked_unread {
+            return None;
+        }
+        let replies = self.transcript.on_screen().filter(|line| line.key != self.key && !line.future);
+        let newest = replies.map(|line| line.key).max();
+        if newest <= self.read {
+            return None;
+        }
+        self.read = newest;
+        newest
+    }
+
+    pub(super) fn is_marked_unread(&self) -> bool {
+        self.is_marked_unread
+    }
+
+    pub(super) fn mark_unread_from(&mut self, key: Key) {
+        self.is_marked_unread = true;
+        self.first_unread = Some(key);
+        self.read = None;
+    }
+
+    /// Goes to where the user's reply will appear. That reads the thread.
+    pub(super) fn user_replies(&mut self) {
+        self.is_marked_unread = false;
+        self.first_unread = None;
+        self.transcript.follow_newest();
+    }
+}
