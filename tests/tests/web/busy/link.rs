@@ -31,6 +31,8 @@ fn pages_link_a_used_computer_despite_a_refusal_and_a_kill() {
     run(&laptop, &["send", "scribbles", "from before", "--linger", "0"]);
     let former_author = author(&laptop);
     let old_server = Server::start(desk.clone(), &[]);
+    // A chat keeps the present profile in use, so linking stops just before its last step.
+    let mut chat = laptop.clone().room("general").start();
     let mut new_server = Server::start(laptop.clone(), &[]);
     let mut old = Browser::open(lan.host(0), &old_server.url, DESKTOP);
     let mut new = Browser::open(lan.host(1), &new_server.url, DESKTOP);
@@ -49,8 +51,6 @@ fn pages_link_a_used_computer_despite_a_refusal_and_a_kill() {
     old.click("Refuse");
     new.wait_text("has refused");
 
-    // A chat keeps the present profile in use, so linking stops just before its last step.
-    let mut chat = laptop.clone().room("general").start();
     enter_code(&mut old, &mut new);
     old.click("Link this device");
     new.wait_text("also runs here");

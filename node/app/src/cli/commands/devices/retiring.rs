@@ -10,8 +10,8 @@ use distchat_client::system::owner_only;
 use distchat_node::{Acquaintance, AuthorId, Person, RoomName, inspect};
 use serde::{Deserialize, Serialize};
 
-use super::aside::free_path;
 use crate::cli::commands::export::sync_name;
+use crate::cli::commands::linking::free_path;
 
 /// The remembered addresses. Without them, members on other networks would not hear of the retirement.
 const ADDRESSES: &str = "addresses.cbor";
