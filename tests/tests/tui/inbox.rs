@@ -93,6 +93,20 @@ fn wait_inbox_read(ann: &Terminal) {
     ann.wait("nothing unread", |screen| !bar(screen).contains("inbox"));
 }
 
+/// No event says that a message is indexed, but the result of a search does.
+fn search(ann: &Terminal, word: &str) {
+    loop {
+        enter(ann, &format!("/search {word}"));
+        let screen =
+            ann.wait("the result", |screen| screen.contains("found: ") || screen.contains("still being indexed"));
+        if screen.contains("found: ") {
+            return;
+        }
+        ann.key(Key::Escape);
+        wait_gone(ann, "found");
+    }
+}
+
 fn close_thread(ann: &Terminal) {
     click(ann, "← thread");
     wait_gone(ann, "← thread");
@@ -134,8 +148,7 @@ fn reply_is_found_edited_and_marked_unread_in_its_thread() {
     let (ann, bob) = busy_thread(&machine, 150);
     click(&ann, "mark all as read");
     wait_inbox_read(&ann);
-    enter(&ann, "/search dish021");
-    ann.wait_text("found: dish021");
+    search(&ann, "dish021");
     ann.key(Key::Enter);
     let at_the_reply = ["← thread", "dish020", "dish021", "dish022"];
     wait_texts(&ann, &at_the_reply);
