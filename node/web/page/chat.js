@@ -9,6 +9,7 @@ import { Drafts } from "./composer/drafts.js";
 import { Outbox, Partners } from "./composer/outbox.js";
 import { call, isConnected, tryLater } from "./connection.js";
 import { viewFor } from "./controls.js";
+import { beforeCover, endGlimpse, isGlimpse } from "./cover.js";
 import { choose, confirm, openDialog } from "./dialogs.js";
 import { Remembered, attempt, byId, errorToast, focusInput, h, isAttended, sleep, toast, update } from "./dom.js";
 import { coversChat, isPanelRead, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
@@ -113,6 +114,7 @@ export class Chat {
     this.#showRoomNames();
     this.open(this.room);
     this.inbox.addEventListener("change", () => this.#transcript?.showUnreadReplies(this.inbox.cards));
+    beforeCover(() => void this.#noteSeen());
     followTeams(() => this.#showTeams());
     document.addEventListener("visibilitychange", () => this.#subscribe());
     this.#loadTeams();
@@ -181,6 +183,7 @@ export class Chat {
     const isJumpWithinRoom = key && room === this.room;
     if (!isJumpWithinRoom) void this.#noteSeen();
     makeWayFor(room);
+    endGlimpse();
     const position = room ? this.positions.update(room) : null;
     if (room !== this.room) {
       void position?.then(() => this.positions.marked.delete(room));
@@ -527,6 +530,7 @@ export class Chat {
   async #noteSeen() {
     const { read, unread } = this.positions.known.get(this.room) ?? {};
     if (this.positions.marked.has(this.room)) return this.#transcript?.rewind(read ?? "");
+    if (isGlimpse()) return;
     void this.inbox.noteSeen(this.room, this.seen).catch(tryLater);
     const seen = this.#transcript?.readVisible(read ?? "");
     if (!seen) return;

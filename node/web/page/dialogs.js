@@ -2,6 +2,7 @@
 
 import { catchBack, closeOnBack } from "./back.js";
 import { tryLater } from "./connection.js";
+import { announceCover } from "./cover.js";
 import { attempt, button, byId, h, sleep, svg } from "./dom.js";
 import { capitalized, withTitles, withoutCommand } from "./words.js";
 
@@ -23,6 +24,7 @@ closeOnBack(() => {
 
 /** @type {(title: string, ...content: Child[]) => {close: () => void, closed: AbortSignal}} */
 export function openDialog(title, ...content) {
+  announceCover();
   current.abort();
   const own = new AbortController();
   current = own;

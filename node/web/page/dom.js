@@ -1,5 +1,7 @@
 // Building elements, and small helpers for all parts of the page. Strings always become text nodes: nothing here parses markup.
 
+import { isCovered } from "./cover.js";
+
 /** @typedef {Node | string | false | null | undefined} Child */
 /** @typedef {Record<string, string | number | boolean | undefined | ((event: Event) => void)>} Attributes */
 
@@ -164,8 +166,8 @@ function isPhoneOrTablet() {
   return hasMobileSystem && matchMedia("(hover: none)").matches;
 }
 
-/** Whether the user can be taken to see the page. A window may be covered by another, unless it is a phone's. */
-export const isAttended = () => !document.hidden && (document.hasFocus() || isPhoneOrTablet());
+/** Whether the user can be taken to see the messages. A window may be covered by another, unless it is a phone's. */
+export const isAttended = () => !document.hidden && (document.hasFocus() || isPhoneOrTablet()) && !isCovered();
 
 /**
  * Formats times in the current time zone. A formatter keeps the zone in which it was made, and is slow to make.

@@ -57,6 +57,7 @@ pub(super) const SOURCES: Sources = sources![
     "composer/vocabulary.js",
     "connection.js",
     "controls.js",
+    "cover.js",
     "dialogs.js",
     "dom.js",
     "files/file.js",
@@ -150,6 +151,7 @@ pub(super) const SOURCES: Sources = sources![
 
 pub(super) const LAB_SOURCES: Sources = sources![
     "base.css",
+    "cover.js",
     "dom.js",
     "icon.svg",
     "theme.js",

@@ -2,6 +2,7 @@
 
 import { catchBack, closeOnBack } from "../back.js";
 import { tryLater } from "../connection.js";
+import { isGlimpse } from "../cover.js";
 import { button, byId, focusInput, h, isAttended, throttled } from "../dom.js";
 import { roomLabel } from "../words.js";
 
@@ -29,7 +30,7 @@ let current;
 export const coversChat = () => !!current && narrow.matches;
 
 /** Whether the lines that it shows become read. */
-export const isPanelRead = () => isAttended() && !current?.view.staysUnread?.();
+export const isPanelRead = () => isAttended() && !isGlimpse() && !current?.view.staysUnread?.();
 
 export const linesInPanel = () => current?.view.visible?.() ?? [];
 

@@ -6,6 +6,7 @@ import { ThreadMarks } from "../attention/thread-marks.js";
 import { Composer } from "../composer/composer.js";
 import { replyForm } from "../composer/reply.js";
 import { call, tryLater } from "../connection.js";
+import { beforeCover } from "../cover.js";
 import { button, focusInput, h, isAttended, throttled } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
 import { isBy } from "../sender.js";
@@ -142,6 +143,7 @@ class ThreadView {
     this.#log.addEventListener("load", resized, { capture: true });
     const sizes = new ResizeObserver(resized);
     sizes.observe(this.#log);
+    beforeCover(() => this.#noteSeen(), signal);
     const timer = setInterval(() => this.#noteSeen(), TICK_MS);
     signal.addEventListener("abort", () => {
       this.#noteSeen();

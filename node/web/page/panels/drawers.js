@@ -1,6 +1,7 @@
 // On a narrow screen, a panel slides over the chat. Escape, Back or any click closes it.
 
 import { catchBack, closeOnBack } from "../back.js";
+import { announceCover } from "../cover.js";
 import { byId } from "../dom.js";
 
 /** @param {string} id */
@@ -22,6 +23,7 @@ export function makeDrawer(id) {
   /** @type {(event: Event) => void} */
   const clicked = (event) => {
     if (event.target === opener && !isOpen()) {
+      announceCover();
       set("open");
       catchBack();
       panel.querySelector("button")?.focus();
