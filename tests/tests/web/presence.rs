@@ -50,8 +50,8 @@ fn page_guest_and_terminal_see_each_other_type() {
 
     // The host's switch is not the guests'.
     ann.click("Settings");
-    ann.click("Turn off typing indicators");
-    ann.wait_text("Turn on typing indicators");
+    ann.click("Typing indicators");
+    ann.wait_visible("[aria-label='Typing indicators'][aria-pressed=false]");
     wait_indicator(&mut ann, "");
     bob.wait_text("(guest) is typing");
     cem.run("presence.stopTyping");
@@ -61,15 +61,15 @@ fn page_guest_and_terminal_see_each_other_type() {
     cem.wait_line("hello");
     wait_indicator(&mut cem, "");
     assert_eq!(machine.chat("ann").room("general").run(b"/typing on\n").code, Some(0));
-    ann.wait_text("Turn off typing indicators");
+    ann.wait_visible("[aria-label='Typing indicators'][aria-pressed=true]");
 
     cem.tap("#show-sidebar");
     cem.click("Settings");
-    cem.click("Turn off typing indicators");
+    cem.click("Typing indicators");
     cem.reload();
     cem.tap("#show-sidebar");
     cem.click("Settings");
-    cem.wait_text("Turn on typing indicators");
+    cem.wait_visible("[aria-label='Typing indicators'][aria-pressed=false]");
     drop(cem);
     bob.wait_text("○ <i>Cem");
 }

@@ -116,7 +116,7 @@ fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
     bob.say("about something else");
     wait_title(&mut cem, "(2) general");
     cem.click("Settings");
-    cem.click("Turn the sound off");
+    cem.click("Sound");
     cem.click("Close");
     bob.say("Cem, are you there?");
     wait_title(&mut cem, "(3) general");
@@ -132,7 +132,7 @@ fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
     wait_stored(&machine, "new 61");
     cem.goto(&server.guest_url);
     cem.click("Settings");
-    cem.wait_text("Turn the sound on");
+    cem.wait_visible("[aria-label=Sound][aria-pressed=false]");
     cem.click("Close");
     wait_first_unread(&mut cem, "new 1");
     assert!(wait_unseen_counted(&mut cem) >= 20);

@@ -8,7 +8,7 @@ const waitForRoom = (tab, room) => tab.locator("#room-name").getByText(room).wai
 export async function waitForMentionInKitchen() {
   await kitchen
     .locator(".count.mention")
-    .getByText(/^[23] unread/)
+    .getByText(/^1 for you, [23] unread/)
     .waitFor();
 }
 

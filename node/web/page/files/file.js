@@ -11,7 +11,7 @@ import { kindOf, renderPicture, renderPlayer, whenSeen } from "./media.js";
 /** @import { Reader } from "../transcript/line.js" */
 
 /** A larger image is only offered for download. This is also the limit for a guest's fetch. */
-const MAX_INLINE = 25_000_000;
+export const MAX_INLINE = 25_000_000;
 /** @type {Set<string>} The photos that were fetched unasked. Each is tried once, or those on a screen could push each other out of the quota for ever. */
 const tried = new Set();
 

@@ -18,6 +18,12 @@ export function kindOf(name, type) {
   return /\.(mp4|m4v|mov|webm|mkv)$/i.test(name) ? "video" : undefined;
 }
 
+/**
+ * Returns what stands for a file that has no thumbnail.
+ * @type {(name: string) => string}
+ */
+export const extensionOf = (name) => /\.(\w{1,4})$/.exec(name)?.[1]?.toUpperCase() ?? "FILE";
+
 /** @type {WeakMap<Element, {action: () => void, timer: number}>} */
 const watched = new WeakMap();
 const observer = new IntersectionObserver((entries) => {

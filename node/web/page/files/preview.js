@@ -3,7 +3,7 @@
 import { openDialog } from "../dialogs.js";
 import { attempt, button, byteSize, errorToast, h } from "../dom.js";
 import { roomLabel } from "../words.js";
-import { kindOf } from "./media.js";
+import { extensionOf, kindOf } from "./media.js";
 import { UncheckedPosition, audienceWarning, destination, upload } from "./send.js";
 
 /** @import { Reader } from "../transcript/line.js" */
@@ -16,7 +16,7 @@ let current;
 
 /** @type {(file: File, closed: AbortSignal) => HTMLElement} */
 function renderThumbnail(file, closed) {
-  const extension = h("span", {}, /\.(\w{1,4})$/.exec(file.name)?.[1]?.toUpperCase() ?? "FILE");
+  const extension = h("span", {}, extensionOf(file.name));
   const thumbnail = h("div", { class: "thumbnail", "aria-hidden": "true" }, extension);
   const kind = kindOf(file.name, file.type);
   if (kind !== "image" && kind !== "video") return thumbnail;

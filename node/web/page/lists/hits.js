@@ -1,8 +1,9 @@
 // Lists of lines that the user can go to. They are read again when a line changes, so none outlives its deletion.
 
 import { button, h, timeFormat, update } from "../dom.js";
+import { renderListedFile } from "../files/listed.js";
 import { textOf } from "../sender.js";
-import { coloured, nameOf } from "../transcript/line.js";
+import { nameOf } from "../transcript/line.js";
 import { markup } from "../transcript/markup.js";
 import { roomLabel } from "../words.js";
 import { openPanel } from "./panel.js";
@@ -41,8 +42,9 @@ export function renderHit(entry, go, place) {
   const { line } = entry;
   const format = new Date(line.time).getFullYear() === new Date().getFullYear() ? when : date;
   const head = h("span", { class: "head" }, ...nameOf(line), h("small", {}, format(line.time)));
-  const hit = h("span", {}, place && h("small", { class: "place" }, place), head, h("bdi", {}, ...excerpt(entry)));
-  return coloured(button(hit, go, { class: "hit", "data-id": line.key }), line.author);
+  const content = line.file ? renderListedFile(line.file, entry.room, line.key) : h("bdi", {}, ...excerpt(entry));
+  const hit = h("span", {}, place && h("small", { class: "place" }, place), head, content);
+  return button(hit, go, { class: "hit", "data-id": line.key });
 }
 
 /** @type {(title: string, advice: string) => HTMLElement} */

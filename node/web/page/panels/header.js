@@ -29,8 +29,7 @@ const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 /** @type {(room: Room) => string | false} */
 function progress({ sync, state }) {
-  if (state in TROUBLE) return false;
-  if (typeof sync !== "object") return sync === "in_sync" && "up to date";
+  if (state in TROUBLE || typeof sync !== "object") return false;
   // These numbers include reactions and edits, so they are no count of messages.
   const { held, of } = sync.catching_up;
   // The divisor keeps it below 100%.

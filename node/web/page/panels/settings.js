@@ -10,7 +10,7 @@ import { rename, signOut } from "./account.js";
 import { DesktopSection } from "./desktop.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @import { Child } from "../dom.js" */
+/** @import { Attributes, Child } from "../dom.js" */
 /** @import { Partner } from "../types.js" */
 
 const KEYS = {
@@ -87,12 +87,17 @@ export async function showSettings(chat) {
   /** @type {Partner[]} */
   let blocked = [];
   const desktop = new DesktopSection();
-  /** @type {(label: string, change: () => unknown) => HTMLElement} */
-  const switcher = (label, change) =>
-    button(label, async () => {
+  /** @type {(label: string, change: () => unknown, attributes?: Attributes) => HTMLElement} */
+  const switcher = (label, change, attributes) => {
+    const apply = async () => {
       await change();
       draw();
-    });
+    };
+    return button(label, apply, attributes);
+  };
+  /** @type {(label: string, isOn: boolean, change: () => unknown) => HTMLElement} */
+  const toggle = (label, isOn, change) =>
+    row(label, switcher("", change, { class: "toggle", "aria-label": label, "aria-pressed": String(isOn) }));
   const draw = () =>
     update(content, [reader.nick, blocked, hasSound(), canNotify(), canAskToNotify(), typing.isOff], () => [
       section(
@@ -102,10 +107,7 @@ export async function showSettings(chat) {
           button("Change your name", () => rename(reader, chat.command)),
         ),
         row("Appearance", button("Light or dark", switchTheme)),
-        row(
-          "Who is typing",
-          switcher(`Turn ${typing.isOff ? "on" : "off"} typing indicators`, () => typing.toggle()),
-        ),
+        toggle("Typing indicators", !typing.isOff, () => typing.toggle()),
         reader.isGuest &&
           row(
             "Leave this chat",
@@ -120,7 +122,7 @@ export async function showSettings(chat) {
             ? switcher("Turn on notifications", () => Notification.requestPermission())
             : h("span", { class: "dim" }, notificationStatus()),
         ),
-        row("Sound", switcher(`Turn the sound ${hasSound() ? "off" : "on"}`, switchSound)),
+        toggle("Sound", hasSound(), switchSound),
       ),
       ...(reader.isGuest ? [] : [desktop.element, ...ownerSections(chat, blocked)]),
     ]);

@@ -3,6 +3,7 @@
 import { button, byId, h, update } from "../dom.js";
 import { shownCount } from "../attention/positions.js";
 import { departure } from "../people/former.js";
+import { symbol } from "../symbols.js";
 import { closedRooms, isListed, shownTeamOf, teamNameOf, teams, whyReadOnly } from "../teams/list.js";
 import { lockOf } from "../teams/lock.js";
 import { isGroup, privateRooms, roomLabel, roomTitle } from "../words.js";
@@ -29,15 +30,16 @@ export function listedRooms({ rooms, room: current, positions }) {
   return entries.sort((a, b) => a.section - b.section || a.shown.localeCompare(b.shown));
 }
 
-/** @type {(room: {count: number, mentions: number}) => HTMLElement | false} */
-export const badge = ({ count, mentions }) =>
-  count > 0 &&
-  h(
-    "span",
-    { class: mentions ? "count mention" : "count" },
-    shownCount(count),
-    h("span", { class: "unseen" }, " unread"),
-  );
+/**
+ * Returns how many unread messages concern the user, in red. Without any, it is the number of all unread ones.
+ * @type {(room: {count: number, mentions: number}) => HTMLElement | false}
+ */
+export function badge({ count, mentions }) {
+  if (count === 0) return false;
+  const isMixed = mentions > 0 && mentions < count;
+  const spoken = h("span", { class: "unseen" }, isMixed ? ` for you, ${shownCount(count)} unread` : " unread");
+  return h("span", { class: mentions ? "count mention" : "count" }, shownCount(mentions || count), spoken);
+}
 
 /** @type {(team: import("../types.js").Team) => string} */
 function teamLabel({ role, joining }) {
@@ -48,7 +50,10 @@ function teamLabel({ role, joining }) {
 /** @type {(chat: Chat, partners: {authorOf(room: string): string | null | undefined}) => void} */
 export function showRooms(chat, partners) {
   const { rooms, room: current, positions, openTeam } = chat;
-  const entries = listedRooms(chat);
+  const entries = listedRooms(chat).map((room) => ({
+    ...room,
+    hasDraft: room.name !== current && chat.drafts.get(room.name).trim() !== "",
+  }));
   const archived = teams.flatMap((team) => team.archived);
   const teamsWithMore = closedRooms(rooms).map(teamNameOf);
   const writable = teams.flatMap((team) => team.rooms).filter((name) => !whyReadOnly(name));
@@ -57,11 +62,12 @@ export function showRooms(chat, partners) {
   const labels = new Map(rooms.flatMap(({ name }) => teamNameOf(name) ?? []).map((team) => [team, "Team ›"]));
   for (const team of teams) labels.set(team.name, teamLabel(team));
   const departures = new Map(rooms.map(({ name }) => [name, departure(partners.authorOf(name) ?? "")]));
-  const entry = (/** @type {typeof entries[0]} */ { name, shown, count, mentions, isSilent }) => {
+  const entry = (/** @type {typeof entries[0]} */ { name, shown, kind, count, mentions, isSilent, hasDraft }) => {
     const attributes = {
       class: count ? "entry unread" : "entry",
       "aria-current": name === current && "page",
       "data-id": name,
+      title: hasDraft && "You have a draft here",
       click: () => chat.open(name),
     };
 
@@ -71,7 +77,9 @@ export function showRooms(chat, partners) {
     const state = archived.includes(name) ? "archived" : isSilent && "silent";
     const words = [departures.get(name), state].filter(Boolean).join(" · ");
     const mark = words !== "" && h("small", {}, words);
-    return h("li", {}, h("button", attributes, h("bdi", {}, ...label), lockOf(name), mark, badge({ count, mentions })));
+    const sign = lockOf(name) || symbol(kind === "direct" ? "person" : "room");
+    const parts = [h("bdi", {}, ...label), sign, mark, hasDraft && symbol("draft"), badge({ count, mentions })];
+    return h("li", {}, h("button", attributes, ...parts));
   };
   const group = (/** @type {string} */ team) => {
     const heading = button(h("bdi", {}, team), () => openTeam(team), {
@@ -105,5 +113,6 @@ export function showRooms(chat, partners) {
   const hasOthers = entries.some(({ name, count }) => count > 0 && name !== current);
   byId("next-unread").hidden = !hasOthers;
   byId("show-sidebar").classList.toggle("has-unread", hasOthers || chat.inbox.unread > 0);
+  byId("show-sidebar").classList.toggle("has-mention", chat.inbox.unread > 0);
   byId("unread-below").textContent = here ? shownCount(here) : "";
 }

@@ -2,6 +2,7 @@
 
 import { button, h, timeFormat } from "../dom.js";
 import { renderFile, renderRelayNote } from "../files/file.js";
+import { coloured } from "../people/colours.js";
 import { isBy, senderOf, textOf } from "../sender.js";
 import { shortKey } from "../words.js";
 import { addresses } from "./address.js";
@@ -52,12 +53,6 @@ export const nameOf = ({ author, nick, ambiguous, bot }) => [
   ...(bot ? [h("small", {}, " ", h("span", { class: "bot" }, "bot"), " via ", h("bdi", {}, nick))] : []),
   ...(ambiguous ? [h("small", {}, shortKey(author))] : []),
 ];
-
-/** @type {<E extends HTMLElement>(element: E, author: string) => E} */
-export function coloured(element, author) {
-  element.style.setProperty("--hue", String(parseInt(author.slice(0, 4), 16) % 360));
-  return element;
-}
 
 /**
  * Whether a line concerns the reader.
@@ -134,6 +129,8 @@ export function renderLine(line, reader) {
   const textWithHash = text.includes("#") && element.querySelector(".text");
   if (textWithHash) linkRooms(textWithHash, reader);
   if (mayBeLong(text) && !reader.thread) element.querySelector(".text")?.classList.add("long");
+  const namesSomebody = line.concern === "mention" || !!line.mentions?.length;
+  element.classList.toggle("only-answers", !!reply && !namesSomebody);
   element.classList.toggle("has-receipt", !!line.delivery);
   return element;
 }
