@@ -43,13 +43,12 @@ export async function say(text) {
   await page.press("#text", contextOptions.hasTouch ? "Control+Enter" : "Enter");
 }
 
-/** Loads axe-core into the page, and returns the serious faults of accessibility that it finds. */
+/** Loads axe-core into the page, and returns all faults of accessibility that it finds. */
 export async function violations() {
   const axePath = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
   await page.evaluate(readFileSync(axePath, "utf8"));
   const report = await page.evaluate(() => window.axe.run());
-  const serious = report.violations.filter(({ impact }) => ["serious", "critical"].includes(impact));
-  return serious.map(({ id, nodes }) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`);
+  return report.violations.map(({ id, nodes }) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`);
 }
 
 // What `driver.js` needs of a browser.

@@ -28,7 +28,7 @@ export async function linksWithTargets() {
 }
 
 export async function activeOption() {
-  return page.getByRole("combobox").getAttribute("aria-activedescendant");
+  return page.locator("#text").getAttribute("aria-activedescendant");
 }
 
 export async function countTerminalCommands() {

@@ -151,15 +151,9 @@ export class Completion {
     this.#list.replaceChildren(...(offered?.options.map(option) ?? []));
     this.#list.hidden = !offered;
     this.#list.scrollTop = 0;
-    // Without the list, it is a text of several lines, which a combobox cannot be.
-    for (const [name, value] of Object.entries({
-      role: "combobox",
-      "aria-expanded": "true",
-      "aria-controls": this.#list.id,
-    })) {
-      if (offered) this.#input.setAttribute(name, value);
-      else this.#input.removeAttribute(name);
-    }
+    // A text of several lines cannot be a combobox, but it can point to its suggestions.
+    if (offered) this.#input.setAttribute("aria-controls", this.#list.id);
+    else this.#input.removeAttribute("aria-controls");
     this.#highlight(NONE);
   }
 
