@@ -139,6 +139,10 @@ export class Chat {
     return this.#transcript?.visible ?? [];
   }
 
+  get lastInThread() {
+    return this.#transcript?.lastInThread;
+  }
+
   /** The lines that the user is looking at, also in a thread. */
   get seen() {
     return [...(isWatched() ? this.visible : []), ...(isPanelRead() ? linesInPanel() : [])];

@@ -31,7 +31,7 @@ export function viewFor(chat, line) {
   const command = line.toLowerCase();
   const words = /^\/search\s+(.+)$/is.exec(line)?.[1];
   const { visible, me, state } = chat;
-  const answered = visible.findLast((shown) => shown.thread || shown.replies) ?? visible.at(-1);
+  const answered = chat.lastInThread ?? visible.at(-1);
   const received = visible.findLast((shown) => !isBy(shown, me));
   if (words) return () => search(chat, words);
   if (command === "/inbox" && !state.guest) return () => showInbox(chat);

@@ -101,6 +101,11 @@ export class Transcript {
     return this.#viewport.visible.map((row) => row.line).filter((line) => !line.folded);
   }
 
+  /** The last line on the screen that belongs to a thread, also to a folded one. */
+  get lastInThread() {
+    return this.#viewport.visible.findLast(({ line }) => line.thread || line.replies)?.line;
+  }
+
   /** The key of the first row on the screen. */
   get #topKey() {
     return this.#viewport.visible[0]?.line.key;
