@@ -36,14 +36,14 @@ pub(super) fn folded_replies<'a>(room: &RoomName, forest: &'a Forest, root: Key)
 
 /// All folded replies of some threads.
 #[derive(Default)]
-pub(crate) struct Folds {
+struct Folds {
     replies: BTreeSet<Key>,
     /// The root of each thread, by its newest reply.
     roots: BTreeMap<Key, Key>,
 }
 
 impl Folds {
-    pub(crate) fn contains(&self, reply: Key) -> bool {
+    fn contains(&self, reply: Key) -> bool {
         self.replies.contains(&reply)
     }
 
@@ -116,7 +116,7 @@ impl Room {
     }
 
     /// Finds the folded threads in which these lines are replies. The lines may be [bare](Detail::Bare).
-    pub(crate) async fn folds(&self, lines: &[Line]) -> Result<Folds, RoomError> {
+    async fn folds(&self, lines: &[Line]) -> Result<Folds, RoomError> {
         let edges: Vec<(Key, Key)> = lines.iter().filter(|line| line.quote.is_some()).map(threads::edge).collect();
         let forest = Forest::new(edges, threads::MAX_COUNTED);
         let forest = Box::pin(threads::walk(&self.slot, &self.shared, self.info().horizon, forest)).await?;
