@@ -71,7 +71,7 @@ function offer(before, room, takesCommands) {
 
 export class Completion {
   #input;
-  #list = h("ul", { class: "completions", role: "listbox", "aria-label": "Completions", hidden: true });
+  #list = h("ul", { class: "completions", role: "listbox", "aria-label": "Completions", tabindex: 0, hidden: true });
   /** @type {Offer | null} */
   #offer = null;
   /** The text before the caret for which the list is shown or asked for. @type {string | null} */

@@ -2,6 +2,7 @@
 
 mod fold;
 mod link;
+mod look;
 mod panel;
 mod react;
 mod words;
