@@ -46,9 +46,8 @@ export async function hoverOverPizza() {
 
 export async function openMenuOfLunchByKeyboard() {
   await page.mouse.move(0, 0);
-  await page.keyboard.press("Tab");
-  await page.getByRole("button", { name: "👍 1" }).focus();
-  for (const key of ["Tab", "Tab", "Tab", "Tab", "Enter"]) await page.keyboard.press(key);
+  await line("lunch").press("Tab");
+  await line("lunch").getByRole("button", { name: "More actions" }).press("Enter");
 }
 
 export async function reactors() {
