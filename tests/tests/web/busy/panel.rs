@@ -3,14 +3,19 @@
 use std::ops::RangeInclusive;
 
 use distchat_tests::{Browser, Chat, Machine, skip};
+use serde_json::{Value, json};
 
-use crate::web::{DESKTOP, Server, join};
+use crate::{
+    inbox::ask,
+    web::{DESKTOP, Server, join},
+};
 
-/// Answers the newest message of somebody else. Only reply 21 has the word "needle".
-fn post_replies(chat: &Chat, numbers: RangeInclusive<u32>) {
+/// Only reply 21 has the word "needle".
+fn post_replies(chat: &Chat, root: &Value, numbers: RangeInclusive<u32>) {
     for number in numbers {
         let word = if number == 21 { "needle" } else { "point" };
-        chat.send(&format!("/reply {word} {number}"));
+        let text = format!("{word} {number}");
+        ask(chat.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
     }
 }
 
@@ -25,18 +30,20 @@ fn long_thread_has_one_card_and_is_read_found_and_edited_in_the_panel() {
     let bob = machine.chat("bob").room("general").start();
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     ann.wait_containing("#people", "bob");
-    ann.say("<b>agenda</b>");
+    let posted = ask(server.process.launch(), "say", json!({"room": "general", "text": "<b>agenda</b>"}));
+    let root = &posted["message"]["key"];
+    ann.wait_line("agenda");
     bob.wait_text("<b>agenda</b>");
     ann.say("/join other");
     ann.wait_room("other");
 
-    bob.say("@ann look");
-    post_replies(&bob, 1..=40);
+    bob.say_and_wait("@ann look");
+    post_replies(&bob, root, 1..=40);
     ann.run("panel.filterTwoCards");
     ann.run("panel.readThreadOnce");
     ann.run("panel.muteThread");
 
-    post_replies(&bob, 41..=150);
+    post_replies(&bob, root, 41..=150);
     bob.say("@ann done");
     ann.run("panel.findOnlyTheMentionUnread");
     ann.run("panel.openReplyFromSearch");
