@@ -188,7 +188,8 @@ impl View {
         if is_used_by_another {
             return true;
         }
-        let differs_from_bound = self.bound.as_ref().is_some_and(|(bound, look)| bound == author && *look != name.look);
+        let differs_from_bound =
+            self.bound.as_ref().is_some_and(|(bound, alias)| bound == author && !fits_alias(name, alias));
         let is_suspicious = is_like_a_key(&name.look) || differs_from_bound;
         // The digits of the author's own key mislead nobody.
         is_suspicious && name.nick != author.short()
@@ -287,6 +288,16 @@ pub(super) fn shown_nick(body: &[u8], author: &AuthorId) -> String {
     if nick.is_empty() { author.short() } else { nick }
 }
 
+/// Whether a name looks like a conversation's alias, which has hyphens between the words.
+fn fits_alias(name: &Name, alias_look: &str) -> bool {
+    if name.look == alias_look {
+        return true;
+    }
+    let spaced = name.nick.replace('/', " ");
+    let words: Vec<&str> = spaced.split_whitespace().collect();
+    look(&words.join("-")) == alias_look
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -342,6 +353,15 @@ mod tests {
         assert_eq!(view.nick(&B, &key(300)).0, "bbbbbbbb", "its name then is not known any more");
         assert_eq!(view.nick_now(&B).0, "name 999");
         assert_eq!(view.authors_by_look.len(), 2);
+    }
+
+    #[test]
+    fn contact_is_marked_only_under_another_name() {
+        for (name, is_marked) in [("Bob Stone", false), ("bob-stone", false), ("Bob Storm", true)] {
+            let mut view = view(&[(B, 10, name)]);
+            view.bind(B, "bob-stone");
+            assert_eq!(view.nick_now(&B), (name.to_owned(), is_marked));
+        }
     }
 
     #[test]
