@@ -182,14 +182,13 @@ pub(super) struct Assets {
 pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(SOURCES, "index.html", "main.js"));
 pub(super) static LAB_ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(LAB_SOURCES, "lab/index.html", "lab/main.js"));
 
-/// The modules are served as one script, under the name of the `entry` module. A script that `index` names beside it stays apart.
+/// The modules are served as one script, under the name of the `entry` module.
 fn bundle(sources: Sources, index: &str, entry: &'static str) -> Assets {
     let index = text_of(sources, index);
     let mut contents = BTreeMap::<_, Vec<u8>>::new();
     let mut modules = Vec::new();
     for &(name, bytes) in sources {
-        let stays_apart = name != entry && index.contains(&format!("{{assets}}/{name}"));
-        if name.ends_with(".js") && !stays_apart {
+        if name.ends_with(".js") {
             modules.push((name, text_of(sources, name)));
         } else {
             let served_name = if name.ends_with(".css") { "style.css" } else { name };

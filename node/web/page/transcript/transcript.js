@@ -23,12 +23,16 @@ import { Viewport } from "./viewport.js";
 /** It is before all lines. As a reading position, it means that nothing was read yet. */
 const FIRST_KEY = "0".repeat(80);
 const MAX_ROWS = 300;
+/** In pixels. */
+const MIN_ROW_HEIGHT = 24;
 /** A room that was never read opens at its end if it has more lines than this. */
 const LONG_HISTORY = 1000;
 /** How near to an end of the window more is loaded, in pixels. */
 const NEAR = 900;
 /** How long new lines gather, so that typing stays fluid in a busy room. */
 const GATHER_MS = 50;
+/** The same, while they keep coming. */
+const BUSY_GATHER_MS = 150;
 const RETRY_MS = 1000;
 const NEXT_LOAD_MS = 1;
 /** With more pushes waiting, the window is loaded again instead. */
@@ -236,9 +240,12 @@ export class Transcript {
    */
   async #step() {
     await this.#position;
+    const hasNews = this.#isStale || this.#pushes.length > 0;
     if (this.#isStale) await this.#loadAnew();
     this.#applyPushes();
     const { above, below, isFollowing } = this.#viewport;
+    const isScreenFull = above > 0;
+    if (hasNews && this.isAtEnd && isScreenFull) return BUSY_GATHER_MS;
     const first = this.#rows[0]?.line.key;
     const last = this.#rows.at(-1)?.line.key;
     // A full window makes room by dropping its newest rows, which must stay while the reader follows them.
@@ -359,8 +366,7 @@ export class Transcript {
     if (viewport.hasScrolledUp) this.#scrolled();
     const unread = stopsAtUnread && viewport.isFollowing ? this.#firstUnread(lines) : undefined;
     const top = viewport.isFollowing ? unread : this.#topKey;
-    const place = top ? lines.findIndex((line) => line.key >= top) : lines.length;
-    const start = Math.max(0, Math.min(place - MAX_ROWS / 2, lines.length - MAX_ROWS));
+    const start = this.#windowStart(lines, top);
     this.#hasStart &&= start === 0;
     this.#hasEnd &&= start + MAX_ROWS >= lines.length;
     const zone = new Date().getTimezoneOffset();
@@ -372,6 +378,20 @@ export class Transcript {
     const stop = this.#rows.find((row) => row.line.key === unread);
     if (stop) viewport.show(stop.element, this.#hasEnd);
     this.#showWayBack();
+  }
+
+  /**
+   * Returns the index of the first line to draw. `top` is the first key on the screen, unless that shows the end.
+   * @type {(lines: Line[], top: string | undefined) => number}
+   */
+  #windowStart(lines, top) {
+    const lastScreen = lines.length - Math.ceil(innerHeight / MIN_ROW_HEIGHT);
+    const newestDrawn = this.#rows.at(-1)?.line.key ?? "";
+    const isScreenAllNew = (lines[lastScreen]?.key ?? "") > newestDrawn;
+    // Drawing what nobody sees would delay the first screen, and in a burst the keys. It is loaded in a pause.
+    if (!top && this.isAtEnd && isScreenAllNew) return lastScreen;
+    const place = top ? lines.findIndex((line) => line.key >= top) : lines.length;
+    return Math.max(0, Math.min(place - MAX_ROWS / 2, lines.length - MAX_ROWS));
   }
 
   /**
@@ -506,7 +526,8 @@ export class Transcript {
   #scrolled() {
     this.#viewport.scrolled({ hasEnd: this.#hasEnd });
     this.#showWayBack();
-    this.#schedule(0);
+    // The script's own scrolling to the end must not shorten the time in which lines gather.
+    this.#schedule(this.isAtEnd ? BUSY_GATHER_MS : 0);
   }
 
   #showWayBack() {
