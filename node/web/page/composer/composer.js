@@ -244,6 +244,8 @@ export class Composer {
     const text = this.#input.value.trimEnd();
     const target = this.#context?.line.key ?? this.#thread;
     const input = target ? readTyped(this.#context?.kind ?? "reply", target, text) : { line: text };
+    // The list would cover the reason for a refusal.
+    this.#completion?.close();
     if (!text || !input) return;
     this.#set("");
     this.#endContext();
