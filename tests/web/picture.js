@@ -64,7 +64,7 @@ try {
     for (const page of Object.values(pages)) await page.locator("#log", { hasText }).waitFor();
   }
 
-  const page = pages.sjohnson;
+  const page = pages["Razor-X"];
   await page.getByRole("button", { name: "2 replies" }).last().click();
   await page.waitForSelector("#thread .line");
   await page.waitForSelector("#inbox-count", { state: "hidden" });

@@ -91,7 +91,7 @@ export class ThreadRows {
     // The new count is pushed just after the reply.
     const count = root?.replies ?? 0;
     const replies = count > 1 ? `${count} replies` : "Replies";
-    const title = h("span", {}, h("strong", {}, replies), " to ", ...excerptOf(root));
+    const title = h("span", {}, h("strong", {}, replies), h("span", { class: "root" }, " to ", ...excerptOf(root)));
     const news = unread > 0 && h("strong", {}, `${unread} new · `);
     const latest = h("span", { class: "newest" }, news, ...excerptOf(newest));
     row.element.querySelector("button")?.replaceChildren(title, latest);
