@@ -143,7 +143,7 @@ impl App {
     pub(super) fn show_due_notifications(&mut self) {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
-            if self.is_still_unread(&due.room, due.line.key, due.line.delay.is_some()) {
+            if self.is_still_unread(&due.room, &due.line) {
                 self.notify_of_now(&due.room, due.line);
             }
         }
@@ -151,12 +151,12 @@ impl App {
     }
 
     /// The inbox decides if it has the line. Otherwise the room's reading position does, and a closed room counts as unread.
-    fn is_still_unread(&mut self, name: &RoomName, key: Key, is_late: bool) -> bool {
+    fn is_still_unread(&mut self, name: &RoomName, line: &Line) -> bool {
         let is_unread_in_room = self.rooms.named_mut(name).is_some_and(|room| {
-            let is_late_and_unread = is_late && room.unread > 0;
-            room.read.is_none_or(|read| read < key) || is_late_and_unread
+            let is_late_and_unread = line.delay.is_some() && room.unread > 0;
+            room.read.is_none_or(|read| read < line.key) || is_late_and_unread
         });
-        self.inbox.is_unread(key).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
+        self.inbox.is_unread(line).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
     }
 
     fn notify_of_now(&mut self, name: &RoomName, line: Arc<Line>) {

@@ -74,6 +74,15 @@ impl InboxView {
         self.reload.is_stale = true;
     }
 
+    /// `None` if no loaded card stands for the line.
+    pub(super) fn is_unread(&self, line: &Line) -> Option<bool> {
+        let has_line =
+            |card: &&InboxCard| card.line.key == line.key || (line.thread.is_some() && card.thread == line.thread);
+        let card = self.cards().iter().find(has_line)?;
+        // An unread card shows its first unread line.
+        Some(card.unread > 0 && card.line.key <= line.key)
+    }
+
     /// Whether an invitation is known to be answered.
     pub(super) fn is_answered(&self, key: Key) -> bool {
         let is_known = self.problem.is_none() && self.reload.is_up_to_date();

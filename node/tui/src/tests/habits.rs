@@ -91,7 +91,7 @@ fn mentions_beyond_the_limit_are_summarised_after_a_minute() {
 }
 
 /// Lets a minute pass with this inbox. Returns how many notifications come then.
-fn notifications_after_a_minute(scene: &mut Scene, inbox: InboxReport) -> usize {
+fn notifications_after_a_minute(scene: &mut Scene, inbox: InboxContent) -> usize {
     scene.settle();
     scene.effects.clear();
     scene.app.done(EffectResult::Inbox(Ok(inbox)));
@@ -109,7 +109,9 @@ fn summary_comes_although_its_newest_message_is_read() {
         scene.arrives_in("rust", message(second, 2, "me: look"));
     }
     let newest = serde_json::json!({"room": "rust", "line": Line::from(message(14, 2, "me: look")), "unread": false});
-    let inbox = InboxReport { items: vec![serde_json::from_value(newest).unwrap()], ..InboxReport::default() };
+    let newest: InboxItem = serde_json::from_value(newest).unwrap();
+    let mut inbox = InboxContent::default();
+    inbox.messages.cards.push(newest.into());
     assert_eq!(notifications_after_a_minute(&mut scene, inbox), 1);
 }
 
@@ -127,7 +129,7 @@ fn waiting_invitations_notify_only_if_one_is_still_open() {
         for second in 0..5 {
             scene.app.update(Update::Invited(Box::new(invitation(second))));
         }
-        let inbox = InboxReport { invitations, ..InboxReport::default() };
+        let inbox = InboxContent { invitations, ..InboxContent::default() };
         assert_eq!(notifications_after_a_minute(&mut scene, inbox), expected);
     }
 }
