@@ -110,7 +110,7 @@ impl App {
             match self.alerts.throttle.poll(notification.key, self.now) {
                 Turn::Show { title, keys } => {
                     let is_any_news = keys.into_iter().any(|key| match &notification.line {
-                        Some((room, newest)) => self.is_still_unread(room, key, newest.delay.is_some()),
+                        Some((room, newest)) => self.is_still_unread(room, newest),
                         None => !self.inbox.is_answered(key),
                     });
                     if is_any_news {
