@@ -110,7 +110,7 @@ impl App {
             match self.alerts.throttle.poll(notification.key, self.now) {
                 Turn::Show { title, keys } => {
                     let is_any_news = keys.into_iter().any(|key| match &notification.line {
-                        Some((room, newest)) => self.is_still_unread(room, newest),
+                        Some((room, newest)) => self.is_still_unread(room, key, newest),
                         None => !self.inbox.is_answered(key),
                     });
                     if is_any_news {
@@ -143,7 +143,7 @@ impl App {
     pub(super) fn show_due_notifications(&mut self) {
         let now = self.now;
         while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
-            if self.is_still_unread(&due.room, &due.line) {
+            if self.is_still_unread(&due.room, due.line.key, &due.line) {
                 self.notify_of_now(&due.room, due.line);
             }
         }
@@ -151,12 +151,14 @@ impl App {
     }
 
     /// The inbox decides if it has the line. Otherwise the room's reading position does, and a closed room counts as unread.
-    fn is_still_unread(&mut self, name: &RoomName, line: &Line) -> bool {
+    /// Of the lines that share a notification, only the `newest` is kept whole.
+    fn is_still_unread(&mut self, name: &RoomName, key: Key, newest: &Line) -> bool {
         let is_unread_in_room = self.rooms.named_mut(name).is_some_and(|room| {
-            let is_late_and_unread = line.delay.is_some() && room.unread > 0;
-            room.read.is_none_or(|read| read < line.key) || is_late_and_unread
+            let is_late_and_unread = newest.delay.is_some() && room.unread > 0;
+            room.read.is_none_or(|read| read < key) || is_late_and_unread
         });
-        self.inbox.is_unread(line).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
+        let thread = newest.thread.filter(|_| key == newest.key);
+        self.inbox.is_unread(key, thread).unwrap_or(is_unread_in_room || self.node.state.is_closed(name))
     }
 
     fn notify_of_now(&mut self, name: &RoomName, line: Arc<Line>) {

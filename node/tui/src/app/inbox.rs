@@ -75,12 +75,11 @@ impl InboxView {
     }
 
     /// `None` if no loaded card stands for the line.
-    pub(super) fn is_unread(&self, line: &Line) -> Option<bool> {
-        let has_line =
-            |card: &&InboxCard| card.line.key == line.key || (line.thread.is_some() && card.thread == line.thread);
+    pub(super) fn is_unread(&self, key: Key, thread: Option<Key>) -> Option<bool> {
+        let has_line = |card: &&InboxCard| card.line.key == key || (thread.is_some() && card.thread == thread);
         let card = self.cards().iter().find(has_line)?;
         // An unread card shows its first unread line.
-        Some(card.unread > 0 && card.line.key <= line.key)
+        Some(card.unread > 0 && card.line.key <= key)
     }
 
     /// Whether an invitation is known to be answered.
