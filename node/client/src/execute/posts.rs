@@ -122,6 +122,7 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
     let token = run.context.token;
     if let Some(guest) = run.context.guest {
         let is_line = post.is_line();
+        let post = room.supported_post(post, Some(guest)).await?;
         let key = room.post_as(guest, post, token).await?;
         return Ok(is_line.then_some(key));
     }

@@ -57,6 +57,7 @@ impl Room {
         {
             tracing::warn!(%problem, "the old text may stay in the chat's input history");
         }
+        let post = self.supported_post(post, None).await?;
         self.store_post(post, token.or_else(|| self.token())).await
     }
 

@@ -24,6 +24,8 @@ pub struct Capabilities {
     pub joining_by_mail: bool,
     /// The node knows which threads are read, followed or muted, and lists the inbox by thread.
     pub thread_marks: bool,
+    /// The node adds an emoji to a person's other reactions.
+    pub several_reactions: bool,
 }
 
 impl Capabilities {
@@ -46,6 +48,7 @@ impl Capabilities {
             gaps: since_0_7,
             joining_by_mail: since_0_7,
             thread_marks: since_0_7,
+            several_reactions: since_0_7,
         }
     }
 }

@@ -7,6 +7,7 @@ mod candidates;
 pub(super) mod capabilities;
 pub(super) mod hides;
 mod lines;
+mod reactions;
 pub(super) mod state;
 pub(super) mod teams;
 mod threads;
@@ -21,7 +22,7 @@ pub(super) use self::lines::updates_of;
 pub(super) use self::verbs::released_operation;
 use super::operation::verb_of;
 use super::problem::{INVALID_REQUEST, Problem};
-use super::wire::{FromNode, LEVEL_0_4, LEVEL_0_6, LEVEL_0_7, NodeSummary, RpcRequest};
+use super::wire::{FromNode, LEVEL_0_4, LEVEL_0_6, NodeSummary, RpcRequest};
 
 /// The state as every release can decode it. `rooms` and `peers` have only public rooms. `private` repeats both lists with
 /// the private rooms added, and `teams` with the rooms of teams as well. Each is present only if it adds something.
@@ -169,11 +170,7 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
         }
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
         // In 0.4, each kind of post is a verb of its own, so the post's fields, with its `do`, move up into the request.
-        ("post", LEVEL_0_4) => released_post(request)?,
-        ("post" | "post-as", _) if level < LEVEL_0_7 => {
-            let post = released_post(request)?;
-            json!({"post": post})
-        }
+        ("post", LEVEL_0_4) => request.fields().get_mut("post")?.take(),
         ("find", LEVEL_0_4) => {
             let query = Query::deserialize(&request.fields()["query"]).ok()?;
             // The old verb has no filters. Sent unchanged, the request fails with `node-too-old` if the node lacks `find`.
@@ -187,16 +184,6 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
     let mut fields = request.fields();
     fields.as_object_mut()?.extend(changes.as_object()?.clone());
     Some(fields)
-}
-
-/// Returns a request's post for a node before 0.7, where each person has one reaction to a line.
-fn released_post(request: &RpcRequest) -> Option<Value> {
-    let post = request.fields().get_mut("post")?.take();
-    if verb_of(&post) != "set-emoji" {
-        return Some(post);
-    }
-    let emoji = if post["given"] == true { post["emoji"].as_str()? } else { "" };
-    Some(json!({"do": "react", "to": post["to"], "emoji": emoji}))
 }
 
 /// Returns the JSON fields that are appended to each request for a node of this level.
@@ -246,19 +233,6 @@ mod tests {
         assert_eq!(told(released, true), Some(StateChange::Left { room: room.clone(), messages: 0 }));
         assert_eq!(told(released, false), None);
         assert_eq!(told(Watcher { closed: true, ..released }, true), Some(mark(true)));
-    }
-
-    #[test]
-    fn released_node_gets_an_emoji_as_a_reaction() {
-        let to = Key::MIN;
-        for (given, body) in [(true, "👍"), (false, "")] {
-            let post = Post::Emoji { to, emoji: "👍".into(), given };
-            let fields = json!({"do": "post", "room": "general", "post": post});
-            let request = RpcRequest::new(crate::rpc::OperationEffect::Once, &fields);
-            let adapted = request_for(LEVEL_0_6, &request).unwrap();
-            assert_eq!(adapted["post"], json!({"do": "react", "to": to, "emoji": body}));
-            assert!(request_for(LEVEL_0_7, &request).is_none());
-        }
     }
 
     #[test]
