@@ -194,7 +194,8 @@ impl App {
         let Some(room) = self.room_mut() else { return };
         let selected = room.selected.take();
         let entries = room.active_transcript().entries();
-        let from = selected.or_else(|| entries.values().rfind(|line| !line.is_by_user()).map(|line| line.key));
+        let from =
+            selected.or_else(|| entries.values().rfind(|line| !line.is_by_user() && !line.muted).map(|line| line.key));
         let Some(key) = from else {
             return self.error_notice("no message is selected: select one with Ctrl-Up");
         };

@@ -324,7 +324,7 @@ impl App {
                 Err("this is the selected message: Enter goes ahead, Esc deselects it".into())
             }
             None if has_default && room.active_transcript().is_up_to_date() => {
-                let newest = entries.values().rfind(|line| fits(line));
+                let newest = entries.values().rfind(|line| !line.muted && fits(line));
                 newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {wanted}"))
             }
             None => Err("no message is selected: select one with Ctrl-Up".into()),

@@ -4,7 +4,9 @@ use crossterm::event::{KeyCode, KeyModifiers};
 use distchat_node::{Change, Form, Line, Message, Post, Update};
 use distchat_samples::room_name;
 
-use super::scene::{OWN, Scene, message};
+use super::scene::{OWN, Scene, message, who};
+
+const MUTED: u8 = 4;
 
 fn question() -> Message {
     message(0, 2, "lunch?")
@@ -17,6 +19,7 @@ fn reply_arrives(scene: &mut Scene, number: u32, reply: Message) {
     let mut line = Line::from(Message { form: Form::Reply(root.key), ..reply });
     line.thread = Some(root.key);
     line.folded = number > 1;
+    line.muted = line.author == who(MUTED);
     for change in [Change::Added(line.into()), Change::Changed(root.into())] {
         scene.app.update(Update::Line { room: room_name("general"), change });
     }
@@ -57,4 +60,17 @@ fn row_of_a_thread_stays_until_the_reader_moves() {
     scene.shows("salad");
     scene.key(KeyCode::Home, KeyModifiers::CONTROL);
     scene.shows_not("soup");
+}
+
+#[test]
+fn thread_has_a_row_although_its_newest_reply_is_muted() {
+    let mut scene = Scene::new(80, 24).with_history([question()]);
+    reply_arrives(&mut scene, 1, message(1, 3, "soup"));
+    reply_arrives(&mut scene, 2, message(2, MUTED, "spam"));
+    scene.draw();
+    scene.shows("↳ 2 replies to ana");
+    scene.shows_not("spam");
+    scene.types("/reply yes");
+    scene.press(KeyCode::Enter);
+    assert_eq!(scene.posted(), [Post::Reply { to: question().key, text: "yes".to_owned() }]);
 }

@@ -394,14 +394,18 @@ impl Transcript {
         }
     }
 
-    /// Adds or replaces a line, unless it is muted. A known delivery stays: only [`Self::settle`] changes it.
+    /// Adds or replaces a line, unless it is muted and no thread's row. A known delivery stays: only [`Self::settle`] changes it.
     fn insert(&mut self, mut line: Arc<Line>) {
         if let Some(known) = self.entries.get(&line.key).and_then(|known| known.delivery) {
             Arc::make_mut(&mut line).delivery = Some(known);
         }
         self.held.remove(&line.key);
         if line.muted {
-            return;
+            if !line.folded {
+                return;
+            }
+            // It still stands for the replies of others. Without its text, it has no link to open.
+            Arc::make_mut(&mut line).body = Body::Text(String::new());
         }
         let thread = line.thread;
         self.entries.insert(line.key, line);

@@ -73,6 +73,10 @@ impl Look<'_> {
         let concerns_reader =
             line.concern.is_some_and(|concern| concern != Concern::Direct) || line.concerns(self.own_nick);
         let (mut head, indent) = self.head(line, concerns_reader);
+        // A muted line is here only as the row of its thread, without its author and content.
+        if line.muted {
+            head.clone_from(&indent);
+        }
         if let Some(context) = self.context(&head, transcript, line) {
             rows.push(context);
             // The time and the name stand beside the quote, and are not repeated.
@@ -85,11 +89,13 @@ impl Look<'_> {
         } else {
             FOLDED_ROWS
         };
-        rows.extend(self.text_rows(line, head, &indent, max_rows));
+        if !line.muted {
+            rows.extend(self.text_rows(line, head, &indent, max_rows));
+            rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
+            rows.extend(self.file_advice(&indent, line));
+            rows.extend(self.reactions(&indent, line));
+        }
 
-        rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
-        rows.extend(self.file_advice(&indent, line));
-        rows.extend(self.reactions(&indent, line));
         let next = transcript.entries().range(line.key.next()..).next();
         let is_above_its_row = next.is_some_and(|(_, next)| next.folded && next.thread == Some(line.key));
         if line.replies > 0 && self.thread.is_none() && !is_above_its_row {
