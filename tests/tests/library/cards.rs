@@ -88,6 +88,9 @@ async fn followed_thread_concerns_the_user_and_only_a_mention_passes_a_mute() {
     user.hear(&other).await;
     assert_eq!(cards(&user, false).await, ["1 new"]);
     assert_eq!(room_badge(&user).await, 1);
+    other.reply(root, "@all look").await;
+    user.hear(&other).await;
+    assert_eq!(cards(&user, true).await, ["1 @all look"]);
 
     inbox.set_thread_level(name, root, ThreadLevel::Muted).await.unwrap();
     user.node.change_state(StateChange::Notify { room: name.clone(), level: NotifyLevel::All }).unwrap();

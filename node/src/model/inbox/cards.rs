@@ -3,7 +3,7 @@
 use distchat_crdt::{Key, RoomName};
 use serde::{Deserialize, Serialize};
 
-use super::{Concern, InboxItem};
+use super::{Concern, InboxItem, names::room_mention};
 use crate::model::line::Line;
 
 /// A line that concerns the user, or all such replies of one thread.
@@ -44,5 +44,12 @@ pub struct InboxCards {
 }
 
 pub(crate) fn is_mention(line: &Line) -> bool {
-    matches!(line.concern, Some(Concern::Mention | Concern::All | Concern::Here))
+    match line.concern {
+        Some(Concern::Mention | Concern::All | Concern::Here) => true,
+        // A line has only its first reason, and these come before `@all` and `@here`.
+        Some(Concern::Reply | Concern::Thread) => {
+            line.mentions.iter().any(|mention| room_mention(&mention.text).is_some())
+        }
+        Some(Concern::Direct) | None => false,
+    }
 }
