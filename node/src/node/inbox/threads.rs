@@ -70,7 +70,8 @@ impl Inbox {
         // A thread that does not concern the user needs no position.
         let Some(group) = self.group_of(&room, ends.root).await? else { return Ok(()) };
         let end = group.keys().fold(ends.newest, Key::max);
-        self.read_group(&room, &group, up_to.unwrap_or(end).min(end)).await
+        let passed = self.advance_thread(&group, up_to.unwrap_or(end).min(end))?;
+        self.read_entries(&room, &passed).await
     }
 
     /// Marks all threads of a room as read. The room's position stays.
@@ -128,24 +129,30 @@ impl Inbox {
     }
 
     pub(super) async fn read_groups(&self, room: &Room) -> Result<(), RoomError> {
+        let mut passed = BTreeSet::new();
         for group in self.groups(room).await? {
             let Some(up_to) = group.maybe_unread().max() else { continue };
-            self.read_group(room, &group, up_to).await?;
+            passed.extend(self.advance_thread(&group, up_to)?);
         }
-        Ok(())
+        self.read_entries(room, &passed).await
     }
 
-    /// Does nothing for a group that is no thread.
-    async fn read_group(&self, room: &Room, group: &Group, up_to: Key) -> Result<(), RoomError> {
-        let Some(root) = group.thread() else { return Ok(()) };
-        let name = room.name();
+    /// Moves a thread's position, and returns the keys of its entries up to there. Ignores a group that is no thread.
+    fn advance_thread(&self, group: &Group, up_to: Key) -> Result<BTreeSet<Key>, RoomError> {
+        let Some(root) = group.thread() else { return Ok(BTreeSet::new()) };
+        let name = group.room();
         self.state.change_for_user(StateChange::ThreadRead { room: name.clone(), root, up_to })?;
         if group.marked_from().is_some_and(|from| from <= up_to) {
             self.state.change_for_user(StateChange::ThreadUnread { room: name.clone(), root, from: None })?;
         }
-        // No position reads a late entry, and the list of items knows nothing of threads.
-        let keys: BTreeSet<Key> = group.keys().filter(|key| *key <= up_to).collect();
-        self.mark_entries(room, Mark::Read, |entry, is_unread| is_unread && keys.contains(&entry.key)).await?;
+        Ok(group.keys().filter(|key| *key <= up_to).collect())
+    }
+
+    /// Entries need marks of their own: no position reads a late one, and the list of items knows nothing of threads.
+    async fn read_entries(&self, room: &Room, keys: &BTreeSet<Key>) -> Result<(), RoomError> {
+        if !keys.is_empty() {
+            self.mark_entries(room, Mark::Read, |entry, is_unread| is_unread && keys.contains(&entry.key)).await?;
+        }
         Ok(())
     }
 
