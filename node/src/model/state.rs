@@ -271,7 +271,7 @@ impl ProfileState {
     }
 
     /// Whether the user has chosen to follow or mute the thread that begins with `root`.
-    pub fn thread_level(&self, room: &RoomName, root: Key) -> ThreadLevel {
+    pub(crate) fn thread_level(&self, room: &RoomName, root: Key) -> ThreadLevel {
         self.thread_marks(room, root).level
     }
 

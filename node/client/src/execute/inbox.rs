@@ -55,7 +55,7 @@ pub(super) async fn mark_read(run: &mut Run) -> Result<(), Problem> {
 pub(super) async fn thread(run: &mut Run, id: Option<String>) -> Result<(), Problem> {
     let room = run.room()?;
     let key = find(&room, id.as_deref(), "thread", |line| line.quote.is_some()).await?;
-    let mut thread = thread_back_to(&room, key, Key::MIN).await?;
+    let mut thread = whole_thread(&room, key).await?;
     if run.policy().is_person_in_chat() {
         thread.root = thread.root.filter(|line| !line.muted);
         thread.replies.retain(|line| !line.muted);
@@ -64,12 +64,11 @@ pub(super) async fn thread(run: &mut Run, id: Option<String>) -> Result<(), Prob
     Ok(())
 }
 
-/// Returns the thread of the line `key`. Reads older replies until it has all that come after `back_to`.
-pub async fn thread_back_to(room: &Room, key: Key, back_to: Key) -> Result<Thread, Problem> {
+/// Returns the thread of the line `key`, with all its replies.
+async fn whole_thread(room: &Room, key: Key) -> Result<Thread, Problem> {
     let mut thread = room.thread(key, None, LOOK_BACK).await?;
     while thread.earlier > 0
         && let Some(first) = thread.replies.first()
-        && first.key > back_to
     {
         let page = room.thread(key, Some(first.key), LOOK_BACK).await?;
         // An empty page ends the loop, even if the node counts further replies.

@@ -113,16 +113,14 @@ impl UserState {
         let delay = if is_position { READ_DELAY } else { Duration::ZERO };
         let mut result = Ok(false);
         self.saved.edit_within(delay, |stored| {
-            if let StateChange::Read { room, up_to } = &change
-                && let Some(from) = stored.state.read(room)
-                && from < *up_to
-            {
-                self.note_advance(room, from.next()..=*up_to);
+            let mut moved_from = None;
+            if let StateChange::Read { room, up_to } = &change {
+                let from = stored.state.read(room).unwrap_or(*up_to);
+                if from < *up_to {
+                    self.note_advance(room, from.next()..=*up_to);
+                }
+                moved_from = Some((room.clone(), from));
             }
-            let moved_from = match &change {
-                StateChange::Read { room, up_to } => Some((room.clone(), stored.state.read(room).unwrap_or(*up_to))),
-                _ => None,
-            };
             result = apply_and_report(stored, change, &self.events);
             if result.is_ok()
                 && let Some((room, from)) = moved_from
