@@ -28,7 +28,7 @@ const disconnected = () =>
 
 /** @type {Map<number, {resolve: (answer: never) => void, reject: (problem: Problem) => void}>} */
 const openCalls = new Map();
-/** @type {WebSocket | null} Set once a connection has brought its first message. */
+/** @type {WebSocket | null} Set once a connection has brought its first state. */
 let socket = null;
 let lastId = 0;
 /** @type {string | undefined} Whose page this is. */
@@ -128,6 +128,8 @@ function connect(onPush, onStatus) {
         }
       }
       const isFirst = socket !== own;
+      // Only a state says whose connection this is. The page loads all else once the connection is up.
+      if (isFirst && message.push !== "state") return;
       socket = own;
       if (message.push) onPush(message);
       else if (message.problem)

@@ -3,6 +3,8 @@
 {
   const PAUSE_MS = 1000;
   const PATIENCE_MS = 5000;
+  /** What an extension or a virus scanner adds to the page may fail each time. */
+  const OWN_FILES = "script[src^='assets/'], link[rel=stylesheet][href^='assets/']";
   const { dataset } = document.documentElement;
 
   /** A reload without a connection would end on the browser's error page. A proxy answers with 502 meanwhile. */
@@ -23,7 +25,7 @@
 
   /** @type {(event: Event) => void} */
   const noteFailure = ({ target }) => {
-    const isNeeded = target instanceof Element && target.matches("script, link[rel=stylesheet]");
+    const isNeeded = target instanceof Element && target.matches(OWN_FILES);
     if (!isNeeded || dataset.incomplete) return;
     dataset.incomplete = "true";
     setTimeout(retry, PAUSE_MS);

@@ -20,3 +20,13 @@ export async function openOnBadNetwork(url) {
   await page.locator("#text").waitFor();
   return failures;
 }
+
+/** Lets a script fail that is not the page's own. Returns whether the page is going to reload for it. */
+export function reloadsForAddedScript() {
+  return page.evaluate(() => {
+    const added = document.createElement("script");
+    document.head.append(added);
+    added.dispatchEvent(new Event("error"));
+    return "incomplete" in document.documentElement.dataset;
+  });
+}
