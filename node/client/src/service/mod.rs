@@ -121,9 +121,14 @@ impl Service {
         Path::new(&self.data_dir).join(&self.name)
     }
 
-    /// Returns the process that keeps the profile online, unless that may be the background program.
+    /// Returns the process that keeps the profile online.
+    pub fn holder(&self) -> Option<Holder> {
+        Holder::of(&self.profile())
+    }
+
+    /// Like [`Self::holder`], unless that may be the background program.
     pub fn other_holder(&self) -> Option<Holder> {
-        let holder = Holder::of(&self.profile())?;
+        let holder = self.holder()?;
         if !self.is_running() {
             return Some(holder);
         }

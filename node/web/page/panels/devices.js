@@ -29,6 +29,7 @@ function shownCode(code) {
 
 /** @param {Chat} chat */
 export async function showDevices(chat) {
+  const canBeLinked = (await call("link-progress")) !== null;
   const list = h("ul", {});
   const link = h("div", { class: "stack", role: "status" });
   /** @type {LinkCode | null} */
@@ -57,15 +58,11 @@ export async function showDevices(chat) {
       return [h("p", {}, h("bdi", {}, asking)), h("div", { class: "buttons" }, ...answers)];
     }
     if (is_open && offered) return shownCode(offered.code);
-    return [
-      h("p", { class: "between" }, "Bring your messages to a new computer", button("Link another device", offer)),
-      h(
-        "p",
-        { class: "between" },
-        "Is this the new computer?",
-        button("Enter a code", () => showLink(chat)),
-      ),
-    ];
+    const giveCode = button("Link another device", offer);
+    const enterCode = button("Enter a code", () => showLink(chat));
+    const choices = [h("p", { class: "between" }, "Bring your messages to a new computer", giveCode)];
+    if (canBeLinked) choices.push(h("p", { class: "between" }, "Is this the new computer?", enterCode));
+    return choices;
   };
   /** @type {() => Promise<void>} */
   const refresh = async () => {

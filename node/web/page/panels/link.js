@@ -1,6 +1,6 @@
 // Makes this computer one of the user's, with a code from another. The page reloads once it has the user's identity.
 
-import { call } from "../connection.js";
+import { call, tryLater } from "../connection.js";
 import { openDialog, whileOpen } from "../dialogs.js";
 import { attempt, button, byId, h, update } from "../dom.js";
 import { plainWords } from "../notices.js";
@@ -12,6 +12,19 @@ import { capitalized } from "../words.js";
 /** @type {(problem: string) => HTMLElement} */
 const problemCard = (problem) => h("p", { class: "card error" }, `${capitalized(problem)}.`);
 
+/**
+ * Somebody who mixes up the two computers would lose sight of all their messages.
+ * @type {(chat: Chat) => HTMLElement | null}
+ */
+function replacementWarning(chat) {
+  const hasUsedRoom = chat.rooms.some(({ kind, nick }) => kind !== "public" || nick !== null);
+  if (!hasUsedRoom && !chat.state.nick) return null;
+  const warning =
+    "You have already used DistributedChat here. Your name, teams and messages on this page will be replaced by " +
+    "those of the other computer. The present ones stay in a folder on this computer.";
+  return h("p", { class: "banner" }, warning);
+}
+
 /** @type {(chat: Chat, start: (code: string) => Promise<void>) => HTMLElement} */
 function codeForm(chat, start) {
   const input = h("input", { required: true, autofocus: true, autocomplete: "off", spellcheck: "false" });
@@ -20,23 +33,19 @@ function codeForm(chat, start) {
     event.preventDefault();
     void attempt(() => start(input.value));
   };
-  // Somebody who mixes up the two computers would lose sight of all their messages.
-  const isUsed = chat.rooms.some(({ kind, nick }) => kind !== "public" || nick !== null);
-  const warning =
-    "You have already used DistributedChat here. Your name, teams and messages on this page will be replaced by " +
-    "those of the other computer. The present ones stay in a folder on this computer.";
+  const warning = replacementWarning(chat);
   return h(
     "form",
     { class: "stack", submit },
     h("p", {}, "On the computer that you already use, open Settings › Devices, and choose “Link another device”."),
     h("label", {}, "Code from your other computer", input),
-    isUsed && h("p", { class: "banner" }, warning),
-    h("div", {}, h("button", { class: "primary" }, isUsed ? "Replace and link" : "Link")),
+    warning,
+    h("div", {}, h("button", { class: "primary" }, warning ? "Replace and link" : "Link")),
   );
 }
 
-/** @type {(progress: LinkProgress) => Node[]} */
-function describe(progress) {
+/** @type {(chat: Chat, progress: LinkProgress) => Node[]} */
+function describe(chat, progress) {
   const cancel = button("Cancel linking", () => call("link-cancel"));
   switch (progress.step) {
     case "searching":
@@ -52,7 +61,8 @@ function describe(progress) {
       return [problemCard(progress.problem)];
     case "unfinished": {
       const finish = button("Finish linking", () => call("link-finish"), { class: "primary" });
-      return [problemCard(progress.problem), h("div", { class: "buttons" }, finish, cancel)];
+      const buttons = h("div", { class: "buttons" }, finish, cancel);
+      return [h("div", { class: "stack" }, problemCard(progress.problem), replacementWarning(chat), buttons)];
     }
     default:
       return [];
@@ -70,21 +80,28 @@ export async function showLink(chat) {
     const progress = await call("link-progress");
     if (!progress) return;
     form.hidden = !["idle", "failed", "done"].includes(progress.step);
-    update(status, progress, () => describe(progress));
+    update(status, progress, () => describe(chat, progress));
   };
   await whileOpen(openDialog("Link this computer", form, status).closed, refresh);
+}
+
+async function forgetResult() {
+  const progress = await call("link-progress");
+  if (progress?.step === "done") await call("link-cancel");
 }
 
 /** @type {(result: Extract<LinkProgress, {step: "done"}>) => void} */
 function showLinked({ from, missing, kept, keeps_disappearing }) {
   const notCopied = `Not copied: ${plainWords(missing.join(", "))}. Save what you need before you wipe the other computer.`;
   const disappearing = keeps_disappearing && " Its disappearing messages stay until you delete that folder.";
-  openDialog(
+  const { closed } = openDialog(
     "This computer is linked",
     h("p", {}, "You are now the same person here and on ", h("bdi", {}, from), "."),
     missing.length > 0 && h("p", { class: "banner" }, notCopied),
     h("details", {}, h("summary", {}, "What was here before"), h("small", {}, `It is kept in ${kept}.`, disappearing)),
   );
+  // Until then, each tab shows the result, since the first to reload may be hidden.
+  closed.addEventListener("abort", () => void forgetResult().catch(tryLater));
 }
 
 /**
@@ -96,6 +113,5 @@ export async function resumeLink(chat) {
   byId("link-computer").hidden = !progress;
   if (!progress || progress.step === "idle" || progress.step === "failed") return;
   if (progress.step !== "done") return showLink(chat);
-  await call("link-cancel");
   showLinked(progress);
 }

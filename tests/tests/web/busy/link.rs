@@ -63,6 +63,8 @@ fn pages_link_a_used_computer_despite_a_refusal_and_a_kill() {
     new.wait_text("Linking was interrupted");
     new.click("Finish linking");
     new.wait_text("This computer is linked");
+    // Nothing is reported as missing, although the old computer has closed its archive by now.
+    new.expect_count("dialog .banner", 0);
     assert_accessible(&mut new);
     new.click("Close");
     new.click_on("#rooms [data-id='general']");
@@ -92,6 +94,7 @@ fn page_loads_although_each_request_fails_once() {
     assert_eq!(ann.run_with("link.openOnBadNetwork", json!([server.url])), json!([]));
     ann.wait_hidden("#connecting");
     ann.wait_hidden("#too-old");
+    assert_eq!(ann.run_with("link.reloadsForAddedScript", json!([])), json!(false));
     ann.say("here at last");
     ann.wait_line("here at last");
 }

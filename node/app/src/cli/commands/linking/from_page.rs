@@ -120,24 +120,28 @@ impl PageLinker {
             self.discard()?;
             return Err(Failure::usage("you already use this computer: enter a code on the new one".to_owned()));
         }
-        let record = GrantRecord { from: linked.from, joined: linked.rooms, left: linked.left };
+        let record = GrantRecord { from: linked.from, joined: linked.rooms, left: linked.left, missing: None };
         block_in_place(|| self.staging.write_record(&record)).map_err(disk_failure)
     }
 
     /// Returns the other computer's name, and what could not be copied from it.
     async fn copy(&self) -> Result<(String, Vec<String>), Failure> {
-        let record = block_in_place(|| self.staging.read_record()).map_err(disk_failure)?;
+        let mut record = block_in_place(|| self.staging.read_record()).map_err(disk_failure)?;
+        // Only the swap is left. The other computer may be off by now, or have closed the rooms.
+        if let Some(missing) = record.missing {
+            return Ok((record.from, missing));
+        }
         let node = Box::pin(Client::start(cli::builder(&self.args), FrontEnd::Command)).await?;
         let copied = Box::pin(copying::copy_all(&node, &record.joined, &record.left, TIMEOUT, self.args.linger)).await;
         node.shutdown().await;
-        match copied {
-            Ok(missing) => Ok((record.from, missing)),
-            Err(failure) => {
-                tracing::warn!("linking is unfinished: {}", failure.message);
-                let remedy = format!("check that {} is online, and that this computer has free space", record.from);
-                Err(Failure::unconfirmed(format!("your messages could not be copied: {remedy}")))
-            }
-        }
+        let missing = copied.map_err(|failure| {
+            tracing::warn!("linking is unfinished: {}", failure.message);
+            let remedy = format!("check that {} is online, and that this computer has free space", record.from);
+            Failure::unconfirmed(format!("your messages could not be copied: {remedy}"))
+        })?;
+        record.missing = Some(missing.clone());
+        block_in_place(|| self.staging.write_record(&record)).map_err(disk_failure)?;
+        Ok((record.from, missing))
     }
 
     fn discard(&self) -> Result<(), Failure> {
@@ -154,7 +158,7 @@ impl CopiedProfile {
         while block_in_place(|| self.service.page()).is_some() && Instant::now() < until {
             sleep(POLL).await;
         }
-        if let Some(holder) = block_in_place(|| self.service.other_holder()) {
+        if let Some(holder) = block_in_place(|| self.service.holder()) {
             let problem = format!("DistributedChat also runs here as {holder}: {}", holder.remedy());
             return LinkProgress::Unfinished { problem };
         }

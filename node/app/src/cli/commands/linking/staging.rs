@@ -21,6 +21,8 @@ pub(super) struct GrantRecord {
     pub(super) from: String,
     pub(super) joined: Vec<RoomName>,
     pub(super) left: Vec<RoomName>,
+    /// What could not be copied. `None` until copying has ended.
+    pub(super) missing: Option<Vec<String>>,
 }
 
 pub(super) struct Staging {

@@ -115,8 +115,9 @@ impl Web {
         web.addresses.port = web.addresses.port.filter(|port| *port != 0);
         let mut args = context.args.clone();
         if is_swapped {
-            // These were meant for the former identity.
+            // Without `--guests`, a single URL would no longer count as the guests'.
             (web.addresses.public_url, web.addresses.guest_public_url) = self.public_urls();
+            // These were meant for the former identity.
             web.guests = None;
             args.nick = None;
             args.rooms.retain(|room| room.is_public());
