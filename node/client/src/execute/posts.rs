@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Key, Line, Page, Post, RoomName};
+use distchat_node::{Key, Line, Page, Post, RoomName};
 
 use super::run::Run;
 use super::target::{self, DefaultTarget, LOOK_BACK};
@@ -107,8 +107,9 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
         confirmation_text = confirmation(&post, &line);
         if run.policy().has_buttons()
             && let Post::Reaction { emoji, .. } = &post
+            && !emoji.is_empty()
         {
-            confirmation_text = replacement_notice(&line, room.own_author(), emoji);
+            post = line.toggle_reaction(room.own_author(), emoji);
         }
     }
     people::name_before_writing(run).await?;
@@ -210,15 +211,6 @@ fn confirmation(post: &Post, target: &Line) -> Option<String> {
     let who = format!("<{}>", target.nick);
     let said = text::attributed(target, who, &excerpt(target, SHORT_EXCERPT), text::Wording::Plain);
     Some(format!("message {id} is {done}: {said}"))
-}
-
-/// A typed reaction replaces the user's earlier ones, which the page's buttons do not.
-fn replacement_notice(target: &Line, user: AuthorId, emoji: &str) -> Option<String> {
-    let earlier = target.reactions.iter().find(|group| group.authors.contains(&user))?;
-    if emoji.is_empty() || emoji.contains(earlier.emoji.as_str()) {
-        return None;
-    }
-    Some(format!("this has replaced your {}; the smiley on a message adds a reaction instead", earlier.emoji))
 }
 
 /// Returns the start of a line's text, in one row and without an invitation's secret.

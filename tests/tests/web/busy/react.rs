@@ -69,6 +69,8 @@ fn react_several_times(ann: &mut Browser, cem: &mut Browser) {
     ann.expect("react.reactions", json!(["🎉 2", "👍 2"]));
     ann.click("👍 2");
     cem.expect("react.reactions", json!(["🎉 2", "👍 1"]));
+    ann.say("/react 👍");
+    cem.expect("react.reactions", json!(["🎉 2", "👍 2"]));
 }
 
 fn paste_document(ann: &mut Browser) {
