@@ -151,5 +151,5 @@ export type TeamInvitation = { id: string; by: string; to: string | null; expire
 export type TeamMember = { author: string; nick: string; role: string; online: boolean; unaware: boolean };
 export type Thread = { key: string; root: Line | null; replies: Line[]; earlier: number; later: number; truncated: boolean };
 export type ThreadLevel = "normal" | "followed" | "muted";
-export type ThreadStatus = { following: boolean; muted: boolean; unread: number; first_unread: string | null };
+export type ThreadStatus = { following: boolean; muted: boolean; unread: number; first_unread: string | null; marked: string | null };
 export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null; relay: string | null; team?: boolean; obstacle?: string | null };

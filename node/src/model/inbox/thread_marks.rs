@@ -46,6 +46,8 @@ pub struct ThreadStatus {
     pub unread: usize,
     /// The first of them.
     pub first_unread: Option<Key>,
+    /// The reply that the user has marked as unread, on any device.
+    pub marked: Option<Key>,
 }
 
 /// The marks of one thread.

@@ -49,6 +49,7 @@ impl Inbox {
         };
         let mut status = ThreadStatus { following, muted: level == ThreadLevel::Muted, ..ThreadStatus::default() };
         let Some(group) = self.group_of(&room, ends.root).await? else { return Ok(status) };
+        status.marked = group.marked_from();
         let keys = group.maybe_unread().collect();
         let lines = self.entry_lines(&room, keys).await?;
         if let Some(card) = group.card(&lines, false)

@@ -16,8 +16,9 @@ function choiceFor({ following, muted }) {
 
 export class ThreadMarks {
   levelButton = button("", () => this.#changeLevel(), { class: "tool" });
-  /** Whether the user has marked a reply as unread. That holds until they answer, or open the thread again. */
-  isMarked = false;
+  #isMarkedHere = false;
+  /** Whether the node has got a mark since the thread was opened, perhaps from another window or device. */
+  #hasNewMark = false;
   #thread;
   #status;
   /** The key up to which this page has reported the thread as read. */
@@ -37,8 +38,16 @@ export class ThreadMarks {
     this.#showLevel();
   }
 
+  /** Whether the user has marked a reply as unread. That holds until they answer, or open the thread again. */
+  get isMarked() {
+    return this.#isMarkedHere || this.#hasNewMark;
+  }
+
   async refresh() {
-    this.#status = (await call("thread-status", this.#thread)) ?? this.#status;
+    const status = await call("thread-status", this.#thread);
+    if (!status) return;
+    if (status.marked !== this.#status.marked) this.#hasNewMark = status.marked !== null;
+    this.#status = status;
     this.#showLevel();
   }
 
@@ -50,7 +59,9 @@ export class ThreadMarks {
 
   /** The user has answered, or has gone to the end on purpose. */
   resumeReading() {
-    this.isMarked = false;
+    this.#isMarkedHere = false;
+    this.#hasNewMark = false;
+    this.#read = "";
     this.#skipped = "";
   }
 
@@ -70,11 +81,11 @@ export class ThreadMarks {
 
   /** @param {string} key */
   async markUnread(key) {
-    this.isMarked = true;
-    this.#read = "";
+    this.#isMarkedHere = true;
     // A report that finished later would take the mark back.
     await this.#lastReport;
     await call("reply-unread", { room: this.#thread.room, key });
+    await this.refresh();
   }
 
   #showLevel() {

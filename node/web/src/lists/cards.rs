@@ -26,13 +26,14 @@ struct InboxCard {
     has_mention: bool,
 }
 
-/// A [`distchat_node::ThreadStatus`], with its key in hex.
+/// A [`distchat_node::ThreadStatus`], with its keys in hex.
 #[derive(Serialize)]
 pub(crate) struct ThreadStatus {
     following: bool,
     muted: bool,
     unread: usize,
     first_unread: Option<HexKey>,
+    marked: Option<HexKey>,
 }
 
 operations! {
@@ -64,9 +65,10 @@ operations! {
         if !self.web.node.capabilities().thread_marks {
             return Ok(None);
         }
-        let distchat_node::ThreadStatus { following, muted, unread, first_unread, .. } =
+        let distchat_node::ThreadStatus { following, muted, unread, first_unread, marked, .. } =
             self.web.node.thread_status(room, key).await?;
-        Ok(Some(ThreadStatus { following, muted, unread, first_unread: first_unread.map(HexKey) }))
+        let first_unread = first_unread.map(HexKey);
+        Ok(Some(ThreadStatus { following, muted, unread, first_unread, marked: marked.map(HexKey) }))
     }
 
     #[operation("thread-read", Idempotent, page = Owner)]
