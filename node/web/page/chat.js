@@ -1,5 +1,6 @@
 // The chat: connects the program's pushes, the current room, and the parts of the page.
 
+import { GuestReplies } from "./attention/guest-replies.js";
 import { Inbox } from "./attention/inbox.js";
 import { notifyOfLines, notifyOfPush } from "./attention/notifier.js";
 import { GuestPositions, Positions, shownCount } from "./attention/positions.js";
@@ -48,6 +49,7 @@ export class Chat {
   inbox = new Inbox(this);
   state;
   #remembered;
+  #guestReplies;
   /** What only this tab remembers. */
   #tab;
   positions;
@@ -69,6 +71,7 @@ export class Chat {
     this.positions = state.guest
       ? new GuestPositions(this.#remembered, (room) => this.reader(room))
       : new Positions(this.#remembered);
+    this.#guestReplies = state.guest ? new GuestReplies(this.#remembered) : null;
     this.drafts = new Drafts(this.#remembered, (room) => this.#mayForget(room));
     this.#composer = new Composer(byId("composer"), this.drafts, {
       send: (input) => this.send(input),
@@ -113,7 +116,9 @@ export class Chat {
     this.room = last?.name ?? "";
     this.#showRoomNames();
     this.open(this.room);
-    this.inbox.addEventListener("change", () => this.#transcript?.showUnreadReplies(this.inbox.cards));
+    this.inbox.addEventListener("change", () => this.#showUnreadReplies());
+    this.#guestReplies?.addEventListener("change", () => this.#showUnreadReplies());
+    this.#findMissedReplies();
     beforeCover(() => void this.#noteSeen());
     followTeams(() => this.#showTeams());
     document.addEventListener("visibilitychange", () => this.#subscribe());
@@ -198,7 +203,7 @@ export class Chat {
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
     this.#transcript = position && new Transcript(this.reader(), position, isWatched);
-    this.#transcript?.showUnreadReplies(this.inbox.cards);
+    this.#showUnreadReplies();
     if (key) this.#transcript?.jump(key);
     if (room) hideNoRoom();
     else showNoRoom(this, previous);
@@ -341,6 +346,7 @@ export class Chat {
     this.positions.stale.add(room);
     if (room !== this.room) return;
     this.#transcript?.reload();
+    this.#findMissedReplies();
     this.#dropCopies();
   }
 
@@ -348,6 +354,7 @@ export class Chat {
   #reloadEverything() {
     for (const { name } of this.state.rooms) this.positions.stale.add(name);
     this.#transcript?.resume();
+    this.#findMissedReplies();
     this.#loadTeams();
     // After a lost connection, the program does not know what this page shows.
     this.#subscribe();
@@ -419,7 +426,10 @@ export class Chat {
       get hasThreads() {
         return !chat.state.old_node;
       },
-      openThread: async (line) => (await import("./lists/thread.js")).showThread(this, room, line.key),
+      openThread: async (line) => {
+        const { key } = this.#guestReplies?.unreadIn(line.key)[0] ?? line;
+        await (await import("./lists/thread.js")).showThread(this, room, key);
+      },
       markUnread: (line) => this.positions.markUnread(room, line.key),
       showAuthor: this.showPerson,
       isGuest: this.state.guest,
@@ -458,7 +468,16 @@ export class Chat {
       byId("spoken").textContent = `${senderOf(last)}: ${textOf(last)}`;
     const isForMe = (/** @type {Line} */ line) => kind === "direct" || isFor(line, reader);
     if (news.length && this.positions instanceof GuestPositions) this.positions.arrived(room, news);
+    this.#guestReplies?.arrived(news, reader);
     if (!this.hasInbox) notifyOfLines(this, room, news.filter(isForMe));
+  }
+
+  #showUnreadReplies() {
+    this.#transcript?.showUnreadReplies(this.#guestReplies?.counts ?? this.inbox.cards);
+  }
+
+  #findMissedReplies() {
+    void this.#guestReplies?.catchUp(this.reader()).catch(tryLater);
   }
 
   #showState() {
@@ -535,6 +554,7 @@ export class Chat {
     const { read, unread } = this.positions.known.get(this.room) ?? {};
     if (this.positions.marked.has(this.room)) return this.#transcript?.rewind(read ?? "");
     if (isGlimpse()) return;
+    this.#guestReplies?.noteSeen(this.seen);
     void this.inbox.noteSeen(this.room, this.seen).catch(tryLater);
     const seen = this.#transcript?.readVisible(read ?? "");
     if (!seen) return;

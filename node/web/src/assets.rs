@@ -37,6 +37,7 @@ pub(super) const SOURCES: Sources = sources![
     "transcript/markup.css",
     "transcript/transcript.css",
     "lists/lists.css",
+    "attention/guest-replies.js",
     "attention/inbox.js",
     "attention/notifier.js",
     "attention/notify.js",

@@ -2,6 +2,7 @@
 
 import { call, tryLater } from "../connection.js";
 import { attempt, byId, isAttended, sleep } from "../dom.js";
+import { linesInPanel } from "../lists/panel.js";
 import { senderOf, textOf } from "../sender.js";
 import { loadTitle } from "../teams/list.js";
 import { roomLabel } from "../words.js";
@@ -75,8 +76,10 @@ async function tell(chat, room, line) {
  * @type {(chat: Chat, room: string, lines: Line[]) => void}
  */
 export function notifyOfLines(chat, room, lines) {
-  if (room === chat.room && isAttended()) return;
-  const newestBySource = new Map(lines.map((line) => [sourceOf(line), line]));
+  const isInRoom = room === chat.room && isAttended();
+  const isInOpenThread = (/** @type {Line} */ { thread }) => linesInPanel().some((shown) => shown.thread === thread);
+  const unseen = isInRoom ? lines.filter((line) => line.folded && !isInOpenThread(line)) : lines;
+  const newestBySource = new Map(unseen.map((line) => [sourceOf(line), line]));
   for (const line of newestBySource.values()) void tell(chat, room, line);
 }
 

@@ -43,7 +43,7 @@ export class ThreadRows {
   #reader;
   /** @type {Map<string, Line>} The first lines of the threads, which may be far outside of the window. */
   #roots = new Map();
-  /** @type {Map<string | null, number>} How many replies are unread in the inbox, by the thread's first line. */
+  /** @type {Map<string | null, number>} How many replies that concern the reader are unread, by the thread's first line. */
   #unread = new Map();
 
   /** @param {Reader} reader */
@@ -62,7 +62,7 @@ export class ThreadRows {
     for (const key of this.#roots.keys()) if (!needed.has(key)) this.#roots.delete(key);
   }
 
-  /** @param {InboxCard[]} cards */
+  /** @param {Pick<InboxCard, "thread" | "unread">[]} cards */
   noteUnread(cards) {
     this.#unread = new Map(cards.map((card) => [card.thread, card.unread]));
   }
@@ -80,14 +80,13 @@ export class ThreadRows {
     const thread = newest.thread ?? "";
     const root = this.#roots.get(thread);
     const unread = this.#unread.get(thread) ?? 0;
-    const isHighlighted = this.#reader.hasInbox ? unread > 0 : isFor(newest, this.#reader);
-    const json = JSON.stringify([newest, root, unread, isHighlighted]);
+    const json = JSON.stringify([newest, root, unread]);
     if (known?.json === json) return known;
 
     const row = known ?? this.#emptyRow(newest, thread);
     row.line = newest;
     row.json = json;
-    row.element.classList.toggle("mentions", isHighlighted);
+    row.element.classList.toggle("mentions", unread > 0);
     // The new count is pushed just after the reply.
     const count = root?.replies ?? 0;
     const replies = count > 1 ? `${count} replies` : "Replies";

@@ -157,7 +157,7 @@ export class Transcript {
     if (first !== this.#firstNew) this.#viewport.keepPlace(() => this.#replace(this.#rows, first));
   }
 
-  /** @param {InboxCard[]} cards */
+  /** @param {Pick<InboxCard, "thread" | "unread">[]} cards */
   showUnreadReplies(cards) {
     this.#threads.noteUnread(cards);
     for (const row of this.#rows) if (row.line.folded) this.#threads.draw(row.line, row);

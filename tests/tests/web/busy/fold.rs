@@ -54,8 +54,19 @@ fn thread_is_one_row_that_follows_its_newest_reply_without_moving_the_reader() {
     join(&mut cem, "Cem");
     cem.expect("fold.rows", json!([["150 replies to bob: <b>plan</b>", "bob: answer 150"]]));
     cem.expect_count("#log .line", 82);
-    ask(bob.launch(), "delete", json!({"room": "general", "to": root}));
-    cem.expect("fold.rows", json!([["150 replies to a deleted message", "bob: answer 150"]]));
     cem.run("fold.tapRow");
     cem.wait_containing("#thread", "answer 150");
+
+    cem.click("Close the panel");
+    reply("@Cem your turn");
+    reply("answer 152");
+    let with_mention = json!([["152 replies to bob: <b>plan</b>", "1 new · bob: answer 152"]]);
+    cem.expect("fold.rows", with_mention.clone());
+    cem.reload();
+    cem.expect("fold.rows", with_mention);
+    cem.run("fold.tapRow");
+    cem.wait_containing("#thread .found", "your turn");
+    cem.expect("fold.rows", json!([["152 replies to bob: <b>plan</b>", "bob: answer 152"]]));
+    ask(bob.launch(), "delete", json!({"room": "general", "to": root}));
+    cem.expect("fold.rows", json!([["152 replies to a deleted message", "bob: answer 152"]]));
 }
