@@ -62,7 +62,9 @@ export function reworded(text, labelOf) {
 /** @type {(text: string) => string} */
 export function plainWords(text) {
   const isAboutKeys = /\bkeys?\b/.test(text);
-  return reworded(isAboutKeys ? text : text.replace(CONTACT_KEY, "$1"), roomLabel);
+  const [ownWords = ""] = text.split(QUOTATION);
+  const withoutKeys = ownWords.replace(CONTACT_KEY, "$1") + text.slice(ownWords.length);
+  return reworded(isAboutKeys ? text : withoutKeys, roomLabel);
 }
 
 /**

@@ -17,10 +17,14 @@ import { departure } from "./former.js";
 export async function knownPeople(rooms) {
   const people = new Map(teams.flatMap((team) => team.members).map(({ author, nick }) => [author, nick]));
   const lookalikes = new Set();
-  for (const { name } of rooms.filter(({ name }) => !wholeTeamRooms.has(name) && !privateRooms.has(name))) {
+  const open = rooms.map(({ name }) => name);
+  const outsideTeams = open.filter((name) => !wholeTeamRooms.has(name) && !privateRooms.has(name));
+  // Only a room says whose names look alike.
+  const oneOfEachTeam = teams.flatMap((team) => team.rooms.find((name) => open.includes(name)) ?? []);
+  for (const name of [...outsideTeams, ...oneOfEachTeam]) {
     const about = await call("about", { room: name }).catch(tryLater);
     for (const { author, nick, guest, ambiguous } of about?.members ?? []) {
-      if (!guest) people.set(author, nick);
+      if (!guest && outsideTeams.includes(name)) people.set(author, nick);
       if (ambiguous) lookalikes.add(author);
     }
   }
