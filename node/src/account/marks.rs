@@ -181,6 +181,13 @@ impl Following<'_> {
         }
     }
 
+    /// Notes that another device folds a room's threads after `from`. What is read here already stays read.
+    fn begin_folding(&mut self, room: &RoomKey, from: Key) {
+        let Some(room) = self.local_name(room) else { return };
+        let read_here = self.stored.state.read(&room).unwrap_or(from);
+        self.stored.read_unfolded.entry(room).or_insert(from.max(read_here));
+    }
+
     /// Returns the change that puts back the present unread mark of the room that `change` is about.
     fn restoring_mark(&self, change: &StateChange) -> Option<StateChange> {
         let room = change.room()?;
@@ -259,6 +266,10 @@ impl Follower for Following<'_> {
         for (name, marks) in &state.rooms {
             let Some(room) = key(name) else { continue };
             values.extend(marks.muted.iter().map(|author| (Field::Muted(room.clone(), *author), Value::Set)));
+            // Other devices must learn this before the position.
+            if let Some(read) = self.stored.read_unfolded.get(name) {
+                values.push((Field::ReadUnfolded(room.clone()), Value::Key(*read)));
+            }
             values.extend(marks.read.map(|read| (Field::Read(room.clone()), Value::Key(read))));
             values.extend(marks.inbox_read.map(|read| (Field::InboxRead(room.clone()), Value::Key(read))));
             values.extend(marks.unread_from.map(|from| (Field::Unread(room.clone()), Value::Key(from))));
@@ -282,6 +293,12 @@ impl Follower for Following<'_> {
     }
 
     fn follow(&mut self, wanted: &FieldChanges<'_>, ledger: &Ledger) {
+        // This comes first, so that the positions below read no folded reply.
+        for &(field, value) in wanted {
+            if let (Field::ReadUnfolded(room), Some(Value::Key(from))) = (field, value) {
+                self.begin_folding(room, *from);
+            }
+        }
         for (field, value) in wanted {
             let is_mark_outdated = has_read_past_unread_mark(field, ledger) || has_joined_closed_room(field, ledger);
             // An outdated mark counts as taken back.

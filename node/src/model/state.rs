@@ -458,7 +458,7 @@ pub(crate) struct StoredState {
     /// How much of their mail the rooms with a relay have got on this device.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) coverage: BTreeMap<Topic, Coverage>,
-    /// Where each room's position was when this device first moved it under a release that folds threads. The replies up to
+    /// Where each room's position was when a device first moved it under a release that folds threads. The replies up to
     /// there were read as ordinary lines.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) read_unfolded: BTreeMap<RoomName, Key>,

@@ -105,8 +105,8 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
             EffectResult::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
         }
         IoRequest::ThreadStatus { room, key } => {
-            let status = node.thread_status(room.clone(), key).await.unwrap_or_default();
-            EffectResult::ThreadStatus { room, key, status }
+            let result = node.thread_status(room.clone(), key).await;
+            EffectResult::ThreadStatus { room, key, result }
         }
         IoRequest::Inbox { wanted, mentions_only } => {
             EffectResult::Inbox(lists::fetch_inbox(&node, wanted, mentions_only).await)

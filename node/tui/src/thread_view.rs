@@ -18,6 +18,7 @@ pub(super) struct ThreadView {
     pub(super) has_marks: bool,
     pub(super) status: Option<ThreadStatus>,
     pub(super) status_reload: Reload,
+    has_status_failed: bool,
     /// The reply below the unread divider.
     first_unread: Option<Key>,
     /// The newest reply that was reported as read.
@@ -37,6 +38,7 @@ impl ThreadView {
             has_marks,
             status: None,
             status_reload: Reload::default(),
+            has_status_failed: false,
             first_unread: None,
             read: None,
             is_marked_unread: false,
@@ -66,7 +68,7 @@ impl ThreadView {
 
     /// The first load waits for the status, which says where to open the thread.
     pub(super) fn awaits_status(&self) -> bool {
-        self.has_marks && self.status.is_none()
+        self.has_marks && self.status.is_none() && !self.has_status_failed
     }
 
     /// The first status moves the reader to the first unread reply, unless they have asked for a certain one.
@@ -79,7 +81,18 @@ impl ThreadView {
                 self.transcript.jump(key);
             }
         }
+        // Opening a thread reads an earlier mark. A later one holds, from whichever window or device it comes.
+        let has_mark_changed = self.status.is_some_and(|before| before.marked != status.marked);
+        if has_mark_changed && let Some(key) = status.marked {
+            self.mark_unread_from(key);
+        }
         self.status = Some(status);
+        self.status_reload.end();
+    }
+
+    /// The thread is shown all the same, and keeps the status that it had.
+    pub(super) fn status_failed(&mut self) {
+        self.has_status_failed = true;
         self.status_reload.end();
     }
 
@@ -119,5 +132,38 @@ impl ThreadView {
         self.is_marked_unread = false;
         self.first_unread = None;
         self.transcript.follow_newest();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn marked_at(reply: Key) -> ThreadStatus {
+        let mut status = ThreadStatus::default();
+        status.marked = Some(reply);
+        status
+    }
+
+    #[test]
+    fn mark_from_another_window_holds_until_the_user_replies() {
+        let reply = Key::MIN.next();
+        let mut view = ThreadView::new(Key::MIN, true);
+        view.status_loaded(marked_at(reply));
+        assert!(!view.is_marked_unread(), "opening reads an earlier mark");
+        view.status_loaded(ThreadStatus::default());
+        view.status_loaded(marked_at(reply));
+        assert!(view.is_marked_unread());
+        view.user_replies();
+        view.status_loaded(marked_at(reply));
+        assert!(!view.is_marked_unread());
+    }
+
+    #[test]
+    fn failed_status_stays_unknown_and_does_not_hold_up_the_thread() {
+        let mut view = ThreadView::new(Key::MIN, true);
+        view.status_failed();
+        assert!(!view.awaits_status());
+        assert_eq!(view.status, None);
     }
 }

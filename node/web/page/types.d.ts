@@ -68,7 +68,7 @@ export interface Operations {
   "show": { takes: { room?: string | null; visible: boolean }; returns: null };
   "sign-out-phones": { takes: {}; returns: null };
   "start-at-login": { takes: { on: boolean }; returns: null };
-  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: Reply | null; partner?: string | null }; returns: Output };
+  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: Reply | null; partner?: string | null; adds_reaction?: boolean }; returns: Output };
   "team-changes": { takes: { team: string }; returns: TeamEvent[] };
   "team-export-progress": { takes: {}; returns: [number, number, number] };
   "team-list": { takes: {}; returns: Team[] };

@@ -122,6 +122,10 @@ fn devices_share_the_level_and_what_is_unread() {
     for chat in [&desk, &laptop] {
         wait_thread(chat, "unread", json!(2));
     }
+    // The laptop has never read in this room itself.
+    change(&desk, json!({"read": {"room": "general", "up_to": last}}));
+    eventually("the room's position has arrived", || items(&laptop).iter().all(|item| item["unread"] == false));
+    wait_thread(&laptop, "unread", json!(2));
     ask(desk.launch(), "thread-read", json!({"room": "general", "key": key}));
     wait_thread(&laptop, "unread", json!(0));
     ask(laptop.launch(), "reply-unread", json!({"room": "general", "key": last}));

@@ -157,6 +157,10 @@ fn calls_of_the_preview_keep_their_answers() {
         ["/0/reactions/0/emoji", "/1/text", "/1/edited", "/1/reply/text", "/1/ambiguous", "/2/text", "/2/action"];
     assert_eq!(json!(shown.map(|path| lines.pointer(path))), json!(["👍", "no", true, "lunch?", false, "", true]));
     while ask("receipts", json!({"keys": [reply]})) != json!([{"key": reply, "on": 1, "of": 1, "carried": false}]) {}
+    // As a page of release 0.6 sends it.
+    ask("submit", json!({"input": {"line": "/react 🎉"}}));
+    let reactions = ask("lines", json!({}))["lines"][0]["reactions"].to_string();
+    assert!(reactions.contains('🎉') && !reactions.contains('👍'), "{reactions}");
     assert_eq!(ask("search", json!({"words": "lunch"}))["hits"][0]["line"]["key"], *lunch);
     assert!(ask("command", json!({"line": "/who"}))["data"].to_string().contains("bob"));
     assert!(ask("command", json!({"line": "/history"}))["data"].to_string().contains("lunch?"));

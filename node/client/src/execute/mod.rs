@@ -50,13 +50,25 @@ pub struct ExecutionContext {
     pub guest: Option<GuestId>,
     /// Lets the caller retry a post: with the same token, it is stored only once.
     pub token: Option<PostToken>,
+    /// Whether a typed reaction is added to the user's others, or taken back. Otherwise it replaces them.
+    pub adds_reaction: bool,
     /// The folder that the options name for downloads.
     pub download_dir: Option<std::path::PathBuf>,
 }
 
 impl ExecutionContext {
     pub fn new(node: Client, current: Option<RoomName>, policy: Policy) -> Self {
-        Self { node, current, policy, nick: None, has_name: false, guest: None, token: None, download_dir: None }
+        Self {
+            node,
+            current,
+            policy,
+            nick: None,
+            has_name: false,
+            guest: None,
+            token: None,
+            adds_reaction: false,
+            download_dir: None,
+        }
     }
 }
 

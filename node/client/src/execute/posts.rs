@@ -105,7 +105,7 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
             *target = line.key;
         }
         confirmation_text = confirmation(&post, &line);
-        if run.policy().has_buttons()
+        if run.context.adds_reaction
             && let Post::Reaction { emoji, .. } = &post
             && !emoji.is_empty()
         {

@@ -123,6 +123,7 @@ macro_rules! operations {
 
             impl $host {
                 $(#[doc = $doc])*
+                #[allow(clippy::too_many_arguments, reason = "they are the named fields of a request")]
                 pub fn $name(&$this $(, $argument: $type)*) -> operations!(@future $($result)?) {
                     Box::pin(async move $body)
                 }

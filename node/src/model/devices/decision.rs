@@ -97,6 +97,8 @@ pub(crate) enum Field {
     ThreadUnread(RoomKey, Key),
     /// 1 if the user follows it, and 0 if they have muted it.
     ThreadLevel(RoomKey, Key),
+    /// The key up to which the room was read before threads were folded.
+    ReadUnfolded(RoomKey),
 }
 
 /// The file of the profile that holds a field.
@@ -116,13 +118,14 @@ impl Field {
                 ProfilePart::State
             }
             Self::ThreadRead(..) | Self::ThreadUnread(..) | Self::ThreadLevel(..) => ProfilePart::State,
+            Self::ReadUnfolded(_) => ProfilePart::State,
             _ => ProfilePart::Account,
         }
     }
 
-    /// Whether it changes with every line that the user reads.
+    /// Whether it changes as the user reads.
     pub(crate) fn is_position(&self) -> bool {
-        matches!(self, Self::Read(_) | Self::ThreadRead(..))
+        matches!(self, Self::Read(_) | Self::ReadUnfolded(_) | Self::ThreadRead(..))
     }
 
     /// Whether its value never goes back, so that the greater one is the newer one.
@@ -135,6 +138,7 @@ impl Field {
                 | Self::Declined(..)
                 | Self::Dismissed(..)
                 | Self::Read(_)
+                | Self::ReadUnfolded(_)
                 | Self::InboxRead(_)
                 | Self::ThreadRead(..)
                 | Self::LeftAt(_)

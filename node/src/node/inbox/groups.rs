@@ -31,6 +31,8 @@ struct RoomPositions {
     folded: Option<Key>,
     /// When this device joined. Older replies may have been read on a device that keeps no positions in threads.
     joined_ms: u64,
+    /// Whether lines expire. Then any reply may have been folded when the room's position passed it.
+    is_disappearing: bool,
 }
 
 /// The entries of one thread's replies, or a single entry.
@@ -48,6 +50,7 @@ pub(super) async fn by_thread(
     parts: Vec<(RoomPart, Vec<InboxEntry>)>,
     state: &UserState,
 ) -> Result<Vec<Group>, RoomError> {
+    let is_disappearing = parts.iter().any(|(part, _)| part.period.is_some());
     let mut entries = Vec::new();
     let mut edges = Vec::new();
     for (part, of_part) in parts {
@@ -61,8 +64,12 @@ pub(super) async fn by_thread(
 
     let name = room.name();
     let stored = state.read();
-    let positions =
-        RoomPositions { plain: stored.state.inbox_position(name), folded: stored.folded_position(name), joined_ms };
+    let positions = RoomPositions {
+        plain: stored.state.inbox_position(name),
+        folded: stored.folded_position(name),
+        joined_ms,
+        is_disappearing,
+    };
     let marked = stored.state.marked_threads(name).cloned().unwrap_or_default();
     drop(stored);
 
@@ -132,6 +139,12 @@ impl Group {
         self.maybe_unread().next().is_some()
     }
 
+    /// The keys that are read only while the thread keeps its root, which changes as lines expire.
+    pub(super) fn read_until_expiry(&self) -> impl Iterator<Item = Key> {
+        let unmarked = self.entries.values().filter(|entry| entry.mark == Mark::None).map(|entry| entry.key);
+        unmarked.filter(|key| self.positions.is_disappearing && self.marks.has_read(*key) && !self.is_marked(*key))
+    }
+
     /// The last of the `seen` keys that has no unread entry before it.
     pub(super) fn seen_through(&self, seen: &[Key]) -> Option<Key> {
         let mut last = None;
@@ -183,17 +196,54 @@ impl Group {
         !is_hidden && (is_marked || line.concern.is_some())
     }
 
+    fn is_marked(&self, reply: Key) -> bool {
+        self.marks.unread_from.is_some_and(|from| from <= reply)
+    }
+
     fn may_be_unread(&self, entry: &InboxEntry) -> bool {
         self.is_unread(entry, self.thread.is_some())
     }
 
     fn is_unread(&self, entry: &InboxEntry, is_folded: bool) -> bool {
-        if self.marks.unread_from.is_some_and(|from| from <= entry.key) {
+        if self.is_marked(entry.key) {
             return true;
         }
-        let RoomPositions { plain, folded, joined_ms } = self.positions;
+        let RoomPositions { plain, folded, joined_ms, is_disappearing } = self.positions;
+        let is_read_by_thread = is_folded || (is_disappearing && self.thread.is_some());
         let is_history = entry.key.time.millis().saturating_add(FUTURE_LIMIT_MS) < joined_ms;
-        let in_room = if is_folded && !is_history { folded } else { plain };
+        let in_room = if is_read_by_thread && !is_history { folded } else { plain };
         entry.is_unread(in_room.max(self.marks.read))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disappearing_reply_is_read_only_by_its_thread_although_it_has_unfolded() {
+        let root = Key::MIN;
+        let reply = InboxEntry { key: root.next(), at_ms: 0, mark: Mark::None };
+        let mut group = Group {
+            room: RoomName::parse_local("dev").unwrap(),
+            thread: Some(root),
+            entries: [(reply.key, reply)].into(),
+            marks: ThreadMarks::default(),
+            positions: RoomPositions {
+                plain: Some(reply.key),
+                folded: Some(root),
+                joined_ms: 0,
+                is_disappearing: true,
+            },
+        };
+        assert!(group.is_unread(&reply, false));
+        assert_eq!(group.read_until_expiry().next(), None);
+
+        group.marks.read = Some(reply.key);
+        assert!(!group.is_unread(&reply, false));
+        assert_eq!(group.read_until_expiry().next(), Some(reply.key));
+
+        group.marks.unread_from = Some(reply.key);
+        assert_eq!(group.read_until_expiry().next(), None);
     }
 }

@@ -245,7 +245,22 @@ impl Inbox {
     /// Brings a room's inbox up to date, and returns its entries by thread.
     async fn groups(&self, room: &Room) -> Result<Vec<Group>, RoomError> {
         let parts = self.scan_entries(room).await?;
-        Box::pin(groups::by_thread(room, parts, &self.state)).await
+        let groups = Box::pin(groups::by_thread(room, parts, &self.state)).await?;
+        Box::pin(self.keep_read(room, &groups)).await;
+        Ok(groups)
+    }
+
+    /// Marks the read replies among disappearing messages, so that they stay read when their thread falls apart.
+    async fn keep_read(&self, room: &Room, groups: &[Group]) {
+        let keys: BTreeSet<Key> = groups.iter().flat_map(Group::read_until_expiry).collect();
+        if keys.is_empty() {
+            return;
+        }
+        let is_chosen = |entry: &InboxEntry, _: bool| entry.mark == Mark::None && keys.contains(&entry.key);
+        if let Err(error) = self.mark_entries(room, Mark::Read, is_chosen).await {
+            // A full disk must not hide the inbox.
+            tracing::warn!(room = %room.name(), %error, "read replies may become unread again");
+        }
     }
 
     /// Returns the lines of some entries with their rooms' names, by the room's index and the key.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::Key;
 
 use super::{
+    Detail,
     folds::folded_replies,
     reader::LineReader,
     team::RosterView,
@@ -24,15 +25,17 @@ use crate::{
 
 /// The lines must have their quotes already. `targets` has the keys of the lines that may have replies.
 ///
-/// `view` has the names in the reader's slot. Without it, they are read from the store.
+/// `view` has the names in the reader's slot. Without it, they are read from the store. Returns the threads that were walked.
 pub(super) async fn fold(
     reader: &LineReader<'_>,
     view: Option<&View>,
     lines: &mut [Line],
     targets: &BTreeSet<Key>,
-) -> Result<(), StoreError> {
+    detail: Detail,
+) -> Result<Forest, StoreError> {
     let LineReader { slot, shared, horizon } = *reader;
-    let linked = lines.iter().filter(|line| line.quote.is_some() || targets.contains(&line.key)).map(threads::edge);
+    let is_counted = |line: &Line| detail == Detail::Full && targets.contains(&line.key);
+    let linked = lines.iter().filter(|line| line.quote.is_some() || is_counted(line)).map(threads::edge);
     let forest = Forest::new(linked, threads::MAX_COUNTED);
     let forest = threads::walk(slot, shared, horizon, forest).await?;
 
@@ -78,7 +81,7 @@ pub(super) async fn fold(
             line.notifies = false;
         }
     }
-    Ok(())
+    Ok(forest)
 }
 
 /// Returns the names that the list of members shows. Each source overrides those before it.

@@ -17,7 +17,7 @@ use crate::{
         update::Update,
     },
     room::{FileChange, Slot, slot::Unannounced},
-    store::StoreError,
+    store::{StoreError, threads::Forest},
 };
 
 /// If one commit changes more lines, subscribers load the room again instead.
@@ -47,7 +47,7 @@ struct CommitReport {
     /// The older lines that have changed.
     changes: Vec<Change>,
     /// The first lines of the threads that have grown.
-    roots: Vec<Change>,
+    roots: Vec<Line>,
     has_deletion: bool,
     /// Whether somebody who is not in the room's team wrote one of the messages.
     has_non_member: bool,
@@ -97,7 +97,7 @@ impl Feed {
 
         // Only those who follow lines need quotes, reactions, and the changes of older lines.
         if shared.events.has_subscribers() {
-            reader.complete(&self.view, &mut report.new.lines, &possible_targets).await?;
+            let forest = reader.complete(&self.view, &mut report.new.lines, &possible_targets, Detail::Full).await?;
             let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
             add_replies(reader, &revised, &mut changed).await?;
             changed.retain(|key| !is_new(key));
@@ -107,7 +107,7 @@ impl Feed {
             let grown: BTreeSet<Key> =
                 report.new.lines.iter().filter_map(|line| line.thread).filter(|root| !is_new(root)).collect();
             let newest_grown = grown.into_iter().rev().take(MAX_CHANGED).collect();
-            report.roots = Box::pin(self.changes(reader, newest_grown)).await?;
+            report.roots = Box::pin(self.roots(reader, newest_grown, &forest)).await?;
         }
 
         let team_updates = Box::pin(unlisted::updates(slot, shared, &self.view, &messages)).await?;
@@ -170,11 +170,36 @@ impl Feed {
         messages
     }
 
+    /// Reads the first lines of threads. Their replies are counted in `forest`, so that a commit walks a thread only once.
+    async fn roots(
+        &self,
+        reader: &LineReader<'_>,
+        keys: BTreeSet<Key>,
+        forest: &Forest,
+    ) -> Result<Vec<Line>, StoreError> {
+        let mut roots = Vec::new();
+        for change in self.read_changes(reader, keys, Detail::Uncounted).await? {
+            let Change::Changed(root) = change else { continue };
+            let replies = forest.replies(root.key).count() as u32;
+            roots.push(Line { replies, ..Line::clone(&root) });
+        }
+        Ok(roots)
+    }
+
     /// Reads lines that have changed. One that is no longer shown is reported as removed.
     pub(in crate::room) async fn changes(
         &self,
         reader: &LineReader<'_>,
+        keys: BTreeSet<Key>,
+    ) -> Result<Vec<Change>, StoreError> {
+        self.read_changes(reader, keys, Detail::Full).await
+    }
+
+    async fn read_changes(
+        &self,
+        reader: &LineReader<'_>,
         mut keys: BTreeSet<Key>,
+        detail: Detail,
     ) -> Result<Vec<Change>, StoreError> {
         match keys.len() {
             0 => return Ok(Vec::new()),
@@ -182,13 +207,13 @@ impl Feed {
             _ => return Ok(vec![Change::Reload]),
         }
         let page = Page::These(keys.iter().copied().collect());
-        let mut lines = reader.page(&self.view, page.clone(), Detail::Full).await?;
+        let mut lines = reader.page(&self.view, page.clone(), detail).await?;
         // The remaining lines may be in other parts of the room.
         if lines.len() < keys.len()
             && let Some(span) = reader.span().await?
         {
             // A period may be erased during this read, which must not fail the report.
-            let Ok(all) = Box::pin(span.page(&page, Detail::Full, lines)).await else {
+            let Ok(all) = Box::pin(span.page(&page, detail, lines)).await else {
                 return Ok(vec![Change::Reload]);
             };
             lines = all;
@@ -285,10 +310,8 @@ impl CommitReport {
         for change in self.changes {
             events.emit(Update::Line { room: room.clone(), change });
         }
-        for change in self.roots {
-            if let Change::Changed(root) = change {
-                events.emit(Update::Thread { room: room.clone(), root: Line::clone(&root).into() });
-            }
+        for root in self.roots {
+            events.emit(Update::Thread { room: room.clone(), root: root.into() });
         }
     }
 }

@@ -64,6 +64,8 @@ enum EarlierRooms {
 pub(crate) enum Detail {
     /// Only edits, retractions and hides.
     Bare,
+    /// All but the number of replies, which takes a walk through the whole thread.
+    Uncounted,
     Full,
 }
 

@@ -12,7 +12,7 @@ use crate::{
         post::Revision,
     },
     room::{RoomContext, Slot},
-    store::StoreError,
+    store::{StoreError, threads::Forest},
 };
 
 /// Reads a room as of one moment.
@@ -39,9 +39,9 @@ impl<'a> LineReader<'a> {
     pub(in crate::room) async fn page(&self, view: &View, page: Page, detail: Detail) -> Result<Vec<Line>, StoreError> {
         let only_pinned = page == Page::Pinned;
         let mut lines = self.bare_lines(view, page).await?;
-        if detail == Detail::Full {
+        if detail != Detail::Bare {
             let keys = lines.iter().map(|line| line.key).collect();
-            self.complete(view, &mut lines, &keys).await?;
+            self.complete(view, &mut lines, &keys, detail).await?;
         }
         if only_pinned {
             // The store also lists pinned lines that were deleted since. These do not count as pinned.
@@ -81,13 +81,14 @@ impl<'a> LineReader<'a> {
     }
 
     /// Adds quotes, *annotations* (reactions and pins), threads, mentions and the node's [`Overlay`](super::Overlay).
-    /// `targets` has the keys of the lines that may have annotations or replies.
+    /// `targets` has the keys of the lines that may have annotations or replies. Returns the threads that were walked.
     pub(super) async fn complete(
         &self,
         view: &View,
         lines: &mut [Line],
         targets: &BTreeSet<Key>,
-    ) -> Result<(), StoreError> {
+        detail: Detail,
+    ) -> Result<Forest, StoreError> {
         for (kind, role) in KINDS {
             if let KindRole::Annotation(fold) = role {
                 fold_annotations(lines, *fold, &self.about(*kind, targets).await?);
@@ -106,7 +107,7 @@ impl<'a> LineReader<'a> {
             quoted.sort_by_key(|line| line.key);
         }
         fold_quotes(self.slot, self.shared, lines, quoted);
-        Box::pin(super::attention::fold(self, Some(view), lines, targets)).await
+        Box::pin(super::attention::fold(self, Some(view), lines, targets, detail)).await
     }
 
     /// Returns the messages of a kind whose target is one of these keys, by target.

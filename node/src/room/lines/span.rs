@@ -67,8 +67,8 @@ impl<'a> Span<'a> {
             wanted = Page::These(keys);
         }
         let mut lines = self.bare_lines(&wanted, &slot_lines, |part| part.topic != self.slot.id.topic()).await?;
-        if detail == Detail::Full {
-            self.complete(&mut lines).await?;
+        if detail != Detail::Bare {
+            self.complete(&mut lines, detail).await?;
         }
         if *page == Page::Pinned {
             // A pin may have been taken back in another part.
@@ -276,7 +276,7 @@ impl<'a> Span<'a> {
         Ok(lines)
     }
 
-    async fn complete(&self, lines: &mut [Line]) -> Result<(), StoreError> {
+    async fn complete(&self, lines: &mut [Line], detail: Detail) -> Result<(), StoreError> {
         let keys = lines.iter().map(|line| line.key).collect();
         for (kind, role) in KINDS {
             if let KindRole::Annotation(fold) = role {
@@ -287,8 +287,9 @@ impl<'a> Span<'a> {
         let quoted =
             if quoted.is_empty() { Vec::new() } else { self.bare_lines(&Page::These(quoted), &[], |_| true).await? };
         fold_quotes(self.slot, self.shared, lines, quoted);
-        Box::pin(super::attention::fold(&LineReader::new(self.slot, self.shared, self.horizon), None, lines, &keys))
-            .await
+        let reader = LineReader::new(self.slot, self.shared, self.horizon);
+        Box::pin(super::attention::fold(&reader, None, lines, &keys, detail)).await?;
+        Ok(())
     }
 
     /// Returns the replies in any part that quote these lines.

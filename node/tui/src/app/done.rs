@@ -63,7 +63,7 @@ pub(crate) enum EffectResult {
     /// The result of [`IoRequest::Thread`].
     Thread { room: RoomName, key: Key, number: u64, load: Load, result: Box<Result<Thread, Problem>> },
     /// The result of [`IoRequest::ThreadStatus`].
-    ThreadStatus { room: RoomName, key: Key, status: ThreadStatus },
+    ThreadStatus { room: RoomName, key: Key, result: Result<ThreadStatus, Problem> },
     /// The result of [`IoRequest::Inbox`].
     Inbox(Result<InboxContent, Problem>),
     /// The result of [`IoRequest::MarkInInbox`].
@@ -149,7 +149,7 @@ impl App {
             EffectResult::Thread { room, key, number, load, result } => {
                 self.thread_loaded(&room, key, number, load, *result)
             }
-            EffectResult::ThreadStatus { room, key, status } => self.thread_status_loaded(&room, key, status),
+            EffectResult::ThreadStatus { room, key, result } => self.thread_status_loaded(&room, key, result),
             EffectResult::Inbox(result) => self.inbox.loaded(result),
             EffectResult::MarkedInInbox(result) => {
                 self.mark_answered();

@@ -71,10 +71,15 @@ impl App {
         }
     }
 
-    pub(super) fn thread_status_loaded(&mut self, name: &RoomName, key: Key, status: ThreadStatus) {
+    pub(super) fn thread_status_loaded(&mut self, name: &RoomName, key: Key, result: Result<ThreadStatus, Problem>) {
         let thread = self.rooms.named_mut(name).and_then(|room| room.thread.as_mut());
-        if let Some(thread) = thread.filter(|thread| thread.opened_with == key) {
-            thread.status_loaded(status);
+        let Some(thread) = thread.filter(|thread| thread.opened_with == key) else { return };
+        match result {
+            Ok(status) => thread.status_loaded(status),
+            Err(problem) => {
+                thread.status_failed();
+                self.error_notice(&format!("cannot tell what is unread in this thread: {problem}"));
+            }
         }
     }
 

@@ -50,7 +50,7 @@ const storedItems = (remembered, name) => JSON.parse(remembered.get(name) || "[]
 async function submit(item, again = false) {
   const request = { ...item };
   delete request.thread;
-  const output = await call("submit", { ...request, again });
+  const output = await call("submit", { ...request, again, adds_reaction: true });
   if (!output.question) return output;
   const label = await choose(output.question);
   if (label === null) return null;

@@ -66,7 +66,8 @@ operations! {
     impl Caller, without stubs;
 
     /// Carries out an input. The node stores only one post for each `token`, and `again` says that an earlier attempt may have
-    /// arrived. `partner` is whom the user has meant by a conversation's alias.
+    /// arrived. `partner` is whom the user has meant by a conversation's alias. Without `adds_reaction`, which a page of
+    /// release 0.6 does not send, a typed `/react` replaces the user's reactions.
     #[operation("submit", Once, page = Guests)]
     fn submit(
         &self,
@@ -76,6 +77,7 @@ operations! {
         #[serde(default)] again: bool,
         answer: Option<Reply>,
         partner: Option<AuthorId>,
+        #[serde(default)] adds_reaction: bool,
     ) -> Output {
         let (line, parsed) = match input {
             Input::Line(line) => {
@@ -109,7 +111,7 @@ operations! {
             let why = "the connection was lost before this was confirmed: check whether it was done";
             return Err(Problem::new("unconfirmed", why));
         }
-        let context = ExecutionContext { token, ..self.context(room) };
+        let context = ExecutionContext { token, adds_reaction, ..self.context(room) };
         let output = self.run(context, command?, answer).await?;
         Ok(Output { gives_back, ..output.with_advice_as_notice() })
     }
