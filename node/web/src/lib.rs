@@ -68,6 +68,8 @@ use self::saved::{Credential, WebStore};
 #[derive(Clone, Debug)]
 pub struct WebOptions {
     pub port: Option<u16>,
+    /// Whether open pages wait at the last run's port, which then comes before the usual one.
+    pub keeps_last_port: bool,
     pub public_url: Option<PublicUrl>,
     /// The room into which guests are let from the start.
     pub guests: Option<RoomName>,
@@ -129,7 +131,11 @@ impl Server {
         blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
         let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let has_proxy = options.public_url.is_some();
-        let (owner, port_notice) = ports::bind(&saved, Audience::Owner, address, has_proxy).await?;
+        let kept = if options.keeps_last_port { ports::bind_last(&saved) } else { None };
+        let (owner, port_notice) = match kept {
+            Some(listener) => (listener, None),
+            None => ports::bind(&saved, Audience::Owner, address, has_proxy).await?,
+        };
 
         let hosting = Hosting::new(&options);
         let ends_hosting = hosting.ended.clone().drop_guard();

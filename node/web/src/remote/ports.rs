@@ -23,6 +23,12 @@ struct ListenerDefaults {
     option: &'static str,
 }
 
+/// Listens on the owner's port of the last run, if that is free.
+pub(crate) fn bind_last(saved: &WebStore) -> Option<Listener> {
+    let [owner_port, _] = saved.read(|saved| saved.ports);
+    Listener::bind((Ipv4Addr::LOCALHOST, owner_port?).into()).ok()
+}
+
 /// Listens, and remembers where. Returns a notice, too, if that is not where the user expects it.
 ///
 /// | Case | Port | If it is taken |

@@ -37,6 +37,7 @@ async fn page_keeps_its_rooms_while_the_node_shuts_down() {
     node.open_room(&"lobby".parse().unwrap()).await.unwrap();
     let options = WebOptions {
         port: Some(0),
+        keeps_last_port: false,
         public_url: None,
         guests: None,
         guest_listen: None,

@@ -1,5 +1,7 @@
 //! Linking a second computer from the two pages, and loading the page on a bad network.
 
+use std::net::TcpListener;
+
 use distchat_tests::{Browser, Machine, skip};
 use serde_json::json;
 
@@ -33,6 +35,7 @@ fn pages_link_a_used_computer_despite_a_refusal_and_a_kill() {
     let old_server = Server::start(desk.clone(), &[]);
     // A chat keeps the present profile in use, so linking stops just before its last step.
     let mut chat = laptop.clone().room("general").start();
+    let usual_port = lan.on(1, || TcpListener::bind(("127.0.0.1", 7660)).unwrap());
     let mut new_server = Server::start(laptop.clone(), &[]);
     let mut old = Browser::open(lan.host(0), &old_server.url, DESKTOP);
     let mut new = Browser::open(lan.host(1), &new_server.url, DESKTOP);
@@ -61,6 +64,8 @@ fn pages_link_a_used_computer_despite_a_refusal_and_a_kill() {
 
     new_server.process.begin_again();
     new.wait_text("Linking was interrupted");
+    // The server must stay on the substitute port, where the page is.
+    drop(usual_port);
     new.click("Finish linking");
     new.wait_text("This computer is linked");
     // Nothing is reported as missing, although the old computer has closed its archive by now.

@@ -111,8 +111,6 @@ impl Web {
         let outcome = profile.swap().await;
         let is_swapped = matches!(outcome, LinkProgress::Done { .. });
         let mut web = Self { no_open: true, link_outcome: Box::new(outcome), ..self.clone() };
-        // The profile remembers which port the system has chosen, and the open pages need the same one.
-        web.addresses.port = web.addresses.port.filter(|port| *port != 0);
         let mut args = context.args.clone();
         if is_swapped {
             // Without `--guests`, a single URL would no longer count as the guests'.
@@ -150,8 +148,10 @@ impl Web {
         let guests = self.guests.clone();
         let background = service.clone().filter(Service::is_background);
         let download_dir = context.args.download_dir.clone();
+        let is_after_linking = *self.link_outcome != LinkProgress::Idle;
         let options = WebOptions {
             port,
+            keeps_last_port: is_after_linking,
             public_url,
             guests,
             guest_listen,
