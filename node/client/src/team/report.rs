@@ -25,6 +25,10 @@ pub enum TeamReport {
         id: Option<AuthorId>,
         text: Secret<String>,
     },
+    Renamed {
+        team: String,
+        text: String,
+    },
     InvitationSent {
         team: String,
         to: Person,
@@ -123,6 +127,7 @@ impl TeamReport {
             Self::PrivateRoomCreated { text, .. }
             | Self::Added { text, .. }
             | Self::Changed { text, .. }
+            | Self::Renamed { text, .. }
             | Self::Undelivered { text, .. } => notice(text.clone()),
             Self::Event { team, event } => notice(format!("{team}: {event}")),
         };
@@ -157,7 +162,9 @@ impl TeamReport {
             }
             Self::PrivateRoomCreated { room, .. } => json!({"event": "joined", "room": room}),
             Self::Added { room, to, .. } => json!({"event": "invitation_sent", "room": room, "to": to}),
-            Self::Changed { team, text } => json!({"event": "team_changed", "team": team, "message": text}),
+            Self::Changed { team, text } | Self::Renamed { team, text } => {
+                json!({"event": "team_changed", "team": team, "message": text})
+            }
             Self::Undelivered { team, text } => json!({"event": "team_undelivered", "team": team, "message": text}),
             Self::Event { team, event } => json!({"event": "team", "team": team, "change": event_json(event)}),
         }

@@ -123,5 +123,5 @@ pub(super) async fn rename(node: &Client, room: RoomName, title: Option<String>)
         Some(title) => format!("{room} is now titled “{title}”; in commands it stays {room}"),
         None => format!("{room} has no title"),
     };
-    Ok(TeamReport::Changed { team: team.name, text })
+    Ok(TeamReport::Renamed { team: team.name, text })
 }

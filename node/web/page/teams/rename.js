@@ -16,8 +16,7 @@ export function showRename(chat, room, parent) {
   const rename = async (/** @type {string | null} */ title) => {
     const output = await dialog.run({ do: "rename_room", room, title });
     if (!output || !dialog.isOpen) return;
-    // The page shows the new title itself, and needs no name for commands.
-    const notices = output.notices.filter((text) => !text.includes(" is now titled "));
+    const { notices } = output;
     if (parent) {
       parent.open();
       parent.tell(notices);

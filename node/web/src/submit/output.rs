@@ -109,8 +109,9 @@ impl Output {
     }
 
     fn add_notice(&mut self, text: &str, report: &Report) {
-        let is_advice =
-            matches!(report, Report::Private(PrivateReport::Joined(_))) || team_invitation(report).is_some();
+        let is_joined = matches!(report, Report::Private(PrivateReport::Joined(_)));
+        let is_renamed = matches!(report, Report::Team(report) if matches!(**report, TeamReport::Renamed { .. }));
+        let is_advice = is_joined || is_renamed || team_invitation(report).is_some();
         if is_advice && self.advice.is_none() {
             self.advice = Some(text.to_owned());
         } else {
