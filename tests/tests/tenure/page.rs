@@ -82,6 +82,10 @@ fn new_room_on_the_page_starts_with_the_team() {
     page.fill_labelled("Room name, or an invitation", "acme/lunch");
     page.wait_containing("#dialog", "It will be called lunch.");
     page.fill_labelled("Room name, or an invitation", "Lunch");
+    page.click_text_in("#dialog", "Create another room with this name");
+    page.wait_containing("#dialog", "It will be called lunch.");
+    assert_eq!(page.violations(), json!([]));
+    page.click_text_in("#dialog", "Create another room with this name");
     page.click("Open the public room lunch");
     wait_entered(&mut page, "lunch");
     page.expect_count("#rooms [data-id='acme/acne-dev']", 0);

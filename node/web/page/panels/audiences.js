@@ -14,6 +14,7 @@ import { LIFETIMES, fullLabel, isGroup, privateRooms, roomLabel, roomTitle, with
  * @property {string} label The text of its button.
  * @property {string} note
  * @property {HTMLElement[]} fields The further fields that apply.
+ * @property {HTMLElement} [option] A checkbox that changes the plan.
  * @property {Button} button
  * @property {string} [refusal] Why the form cannot be sent.
  */
@@ -51,7 +52,7 @@ function namesakePlan(typed, prefix, rooms) {
   const shown = room.kind === "public" ? `the public room ${room.name}` : fullLabel(room.name);
   return {
     label: `Open ${shown}`,
-    note: `You already have ${shown}. For a new room in the team, type ${prefix}${wanted}.`,
+    note: `You already have ${shown}.`,
     refusal: privateNamesakes.length > 1 ? SEVERAL_ROOMS : undefined,
     fields: [],
     button: { do: "join", room: room.name },
@@ -67,6 +68,8 @@ function refusalOfOtherTeam(typed, team) {
 /** @type {(team: Team, rooms: Room[], lifetime: LifetimeField) => Audience} */
 function wholeTeam(team, rooms, lifetime) {
   const history = historyField(rooms, team.name);
+  const wantsNew = h("input", { type: "checkbox" });
+  const option = h("label", { class: "entry" }, wantsNew, "Create another room with this name");
   const prefix = `${team.name}/`;
   /** @type {Audience["plan"]} */
   const plan = (typed) => {
@@ -84,12 +87,15 @@ function wholeTeam(team, rooms, lifetime) {
         button: { do: "join", room },
       };
     const ofNamesake = namesakePlan(typed, prefix, rooms);
-    if (ofNamesake) return ofNamesake;
+    // The tick must not pass to another name.
+    if (!ofNamesake) wantsNew.checked = false;
+    if (ofNamesake && !wantsNew.checked) return { ...ofNamesake, option };
     return {
       label: CREATE,
       note: name ? `It will be called ${withoutPrefix(name)}.` : "",
       refusal: refusalOfOtherTeam(typed, team),
       fields: [lifetime.element, history.element],
+      option: ofNamesake && option,
       button: { do: "create_team_room", name, from: history.room(), keep: lifetime.value() },
     };
   };

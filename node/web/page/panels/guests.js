@@ -14,7 +14,7 @@ const named = (room) => h("strong", {}, h("bdi", {}, room));
 function afterRestart({ at_start: atStart }, room) {
   if (!atStart) return "Guest access ends when DistributedChat stops, and stays off after a restart.";
   const instead = atStart === room ? "again" : "instead";
-  return `DistributedChat was started with --guests, so starting it the same way lets guests into ${atStart} ${instead}.`;
+  return `DistributedChat was started with guest access, so starting it the same way lets guests into ${atStart} ${instead}.`;
 }
 
 /** @type {(status: HostingStatus) => string} */
@@ -89,11 +89,12 @@ function askToDelete({ author, name }) {
 
 /** @type {(guest: ListedGuest) => Node} */
 function row(guest) {
-  const { author, name, online } = guest;
+  const { author, name, online, ambiguous } = guest;
+  const digits = ambiguous && `${shortKey(author)} · `;
   return h(
     "li",
     { class: "between" },
-    h("span", {}, h("bdi", {}, name), " ", h("small", {}, `${shortKey(author)} · ${online ? "online" : "away"}`)),
+    h("span", {}, h("bdi", {}, name), " ", h("small", {}, digits, online ? "online" : "away")),
     h(
       "div",
       { class: "buttons", role: "group", "aria-label": name },

@@ -59,6 +59,7 @@ function roomForm(chat, firstId, done) {
     ...choices.map(({ element }) => element),
   );
   const note = h("small");
+  const option = h("div", { class: "choices" });
   const fields = h("div", { class: "stack" });
   const send = h("button", { class: "primary" });
 
@@ -80,6 +81,9 @@ function roomForm(chat, firstId, done) {
       radio.checked = audience === currentAudience();
     }
     note.textContent = plan.refusal ?? plan.note;
+    // An element that stays in its place keeps the focus.
+    if (plan.option && !option.contains(plan.option)) option.replaceChildren(plan.option);
+    option.hidden = !plan.option;
     fields.replaceChildren(...plan.fields);
     fields.hidden = plan.fields.length === 0;
     send.textContent = plan.label;
@@ -102,9 +106,10 @@ function roomForm(chat, firstId, done) {
   };
   input.addEventListener("input", draw);
   question.addEventListener("input", draw);
+  option.addEventListener("input", draw);
   draw();
   const name = h("label", {}, "Room name, or an invitation", input);
-  return h("form", { class: "stack", submit }, name, question, note, fields, h("div", {}, send));
+  return h("form", { class: "stack", submit }, name, question, note, option, fields, h("div", {}, send));
 }
 
 /** @type {(chat: Chat, section: HTMLElement, done: () => void) => Promise<void>} */

@@ -49,7 +49,7 @@ const clock = timeFormat({ timeStyle: "short" });
  * @type {(who: Pick<Line, "author" | "nick" | "ambiguous" | "bot">) => Node[]}
  */
 export const nameOf = ({ author, nick, ambiguous, bot }) => [
-  h("bdi", { class: "nick", title: author.slice(0, 16) }, bot?.name ?? nick),
+  h("bdi", { class: "nick" }, bot?.name ?? nick),
   ...(bot ? [h("small", {}, " ", h("span", { class: "bot" }, "bot"), " via ", h("bdi", {}, nick))] : []),
   ...(ambiguous ? [h("small", {}, shortKey(author))] : []),
 ];

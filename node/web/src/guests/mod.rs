@@ -244,6 +244,19 @@ struct ListedGuest {
     author: AuthorId,
     name: String,
     online: bool,
+    /// Whether another guest's name looks the same.
+    ambiguous: bool,
+}
+
+fn listed(guests: &[Arc<Guest>]) -> Vec<ListedGuest> {
+    let looks: Vec<String> = guests.iter().map(|guest| distchat_node::look(&guest.name())).collect();
+    let mut rows = Vec::new();
+    for (guest, look) in guests.iter().zip(&looks) {
+        let name = escaped(&guest.name());
+        let ambiguous = looks.iter().filter(|other| *other == look).count() > 1;
+        rows.push(ListedGuest { author: guest.identity.author, name, online: guest.is_online(), ambiguous });
+    }
+    rows
 }
 
 impl Caller {
@@ -257,13 +270,10 @@ operations! {
 
     #[operation("guests", Read, page = Owner)]
     fn list_guests(&self) -> GuestList {
-        let listed = |guest: Arc<Guest>| {
-            ListedGuest { author: guest.identity.author, name: escaped(&guest.name()), online: guest.is_online() }
-        };
         let served = self.guests()?;
         let url = served.url(&self.web.saved).await;
         let qr = qr_code(&url);
-        let guests = served.all().into_iter().map(listed).collect();
+        let guests = listed(&served.all());
         Ok(GuestList { room: served.room.clone(), url, qr, guests })
     }
 
