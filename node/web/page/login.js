@@ -21,12 +21,8 @@ function show(title, ...children) {
 /** @type {(why: string) => void} */
 export function showRefusal(why) {
   show(["DistributedChat"], h("p", { role: "alert" }, capitalized(why)));
-  // Without the program, the module cannot be loaded, and would be of no use.
   if (location.protocol === "https:" || matchMedia("(display-mode: standalone)").matches)
-    import("./install/sign-in.js").then(
-      ({ signInForm }) => byId("login").append(signInForm()),
-      () => {},
-    );
+    void import("./install/sign-in.js").then(({ signInForm }) => byId("login").append(signInForm()));
 }
 
 /**
