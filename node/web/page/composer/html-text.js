@@ -217,8 +217,10 @@ export async function enrichPaste(input, { start, plain, html }) {
   const spaceBefore = pasted.startsWith(" ") ? " " : "";
   const spaceAfter = pasted.endsWith(" ") ? " " : "";
   const needsOwnLine = /^(```|- |\d+\. )/.test(text) && start > 0 && input.value[start - 1] !== "\n";
+  const before = needsOwnLine ? "\n" : spaceBefore;
+  const after = text.endsWith(FENCE) ? "\n" : spaceAfter;
   const typedSince = input.value.slice(end, input.selectionEnd);
   input.setSelectionRange(start, end + typedSince.length);
   // No other way of inserting text keeps the history of Undo.
-  document.execCommand("insertText", false, (needsOwnLine ? "\n" : spaceBefore) + text + spaceAfter + typedSince);
+  document.execCommand("insertText", false, before + text + after + typedSince);
 }

@@ -74,6 +74,9 @@ fn react_several_times(ann: &mut Browser, cem: &mut Browser) {
 }
 
 fn paste_document(ann: &mut Browser) {
+    ann.run_with("react.paste", json!(["#text", "a b", "<table><tr><td>a</td><td>b</td></tr></table>"]));
+    ann.wait_draft("```table\na | b\n```\n");
+
     ann.run("react.watchRequests");
     ann.run_with("react.paste", json!(["#text", "See the plan", DOCUMENT]));
     ann.expect_with("common.inputValue", json!(["#text"]), DOCUMENT_AS_TEXT);
