@@ -64,12 +64,24 @@ export async function readThreadOnce() {
   await gone("#rooms .count");
 }
 
-export async function muteThread() {
+export async function keepMarkFromElsewhere() {
+  await reply("point 41").waitFor();
+  // A thread reports what it has shown when it closes, at the latest.
+  await click("Back to the list");
+  await at(".unread .hit", "point 40").click();
+  await waitForFound("point 40");
+  await scrollToEnd(300, "point 41");
+  await gone("#inbox-count");
+}
+
+export async function muteThreadAndLeaveDraft() {
+  await page.fill("#thread-text", "agr");
   await click("Mute");
   await see("#panel header button", "Unmute");
   await click("Back to the list");
   await see(".item", "look");
   await enter("other");
+  await see("#rooms [data-id=general][title*=draft]");
 }
 
 export async function findOnlyTheMentionUnread() {
@@ -88,7 +100,9 @@ export async function openReplyFromSearch() {
 
 export async function answerAndEditByKeys() {
   await see("#thread-text:focus");
-  await typeText("agreed");
+  await waitForInput("agr");
+  await press("End");
+  await typeText("eed");
   await press("Enter");
   await reply("agreed").waitFor();
   await press("ArrowUp");

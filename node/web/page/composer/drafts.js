@@ -25,7 +25,7 @@ const nameOf = (room, thread) => (thread ? `reply ${thread}` : `draft ${room}`);
 export class Drafts extends EventTarget {
   #remembered;
   #forgets;
-  /** @type {Map<string, string>} */
+  /** @type {Map<string, {room: string, text: string}>} */
   #unstored = new Map();
 
   /**
@@ -40,7 +40,31 @@ export class Drafts extends EventTarget {
 
   /** @type {(room: string, thread?: string) => string} */
   get(room, thread) {
-    return this.#unstored.get(nameOf(room, thread)) ?? this.#remembered.get(nameOf(room, thread));
+    return this.#unstored.get(nameOf(room, thread))?.text ?? this.#remembered.get(nameOf(room, thread));
+  }
+
+  /**
+   * Whether a room, or one of its threads, has a draft.
+   * @type {(room: string) => boolean}
+   */
+  hasAny(room) {
+    const unstored = [...this.#unstored.values()].filter((draft) => draft.room === room).map(({ text }) => text);
+    const replies = this.#storedThreads(room).map((thread) => this.get(room, thread));
+    return [this.get(room), ...replies, ...unstored].some((text) => text.trim() !== "");
+  }
+
+  /** @type {(room: string) => string[]} */
+  #storedThreads(room) {
+    return this.#remembered.get(`drafted threads ${room}`).split(" ").filter(Boolean);
+  }
+
+  /** @type {(room: string, thread: string, isStored: boolean) => void} */
+  #noteThread(room, thread, isStored) {
+    const threads = new Set(this.#storedThreads(room));
+    if (threads.has(thread) === isStored) return;
+    if (isStored) threads.add(thread);
+    else threads.delete(thread);
+    this.#remembered.set(`drafted threads ${room}`, [...threads].join(" "));
   }
 
   /** @type {(room: string, text: string) => boolean} */
@@ -51,11 +75,12 @@ export class Drafts extends EventTarget {
   /** @type {(room: string, text: string, thread?: string) => void} */
   keep(room, text, thread) {
     const name = nameOf(room, thread);
-    if (text && !this.mayStore(room, text)) this.#unstored.set(name, text);
+    if (text && !this.mayStore(room, text)) this.#unstored.set(name, { room, text });
     else this.#unstored.delete(name);
     byId("app").toggleAttribute("data-unsaved", this.#unstored.size > 0);
     const stored = this.#unstored.has(name) ? "" : text;
     if (stored !== this.#remembered.get(name)) this.#remembered.set(name, stored);
+    if (thread) this.#noteThread(room, thread, stored !== "");
   }
 
   /**

@@ -52,7 +52,7 @@ export function showRooms(chat, partners) {
   const { rooms, room: current, positions, openTeam } = chat;
   const entries = listedRooms(chat).map((room) => ({
     ...room,
-    hasDraft: room.name !== current && chat.drafts.get(room.name).trim() !== "",
+    hasDraft: room.name !== current && chat.drafts.hasAny(room.name),
   }));
   const archived = teams.flatMap((team) => team.archived);
   const teamsWithMore = closedRooms(rooms).map(teamNameOf);

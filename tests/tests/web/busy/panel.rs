@@ -38,12 +38,17 @@ fn long_thread_has_one_card_and_is_read_found_and_edited_in_the_panel() {
     ann.wait_room("other");
 
     bob.say_and_wait("@ann look");
-    post_replies(&bob, root, 1..=40);
+    post_replies(&bob, root, 1..=39);
+    let last = ask(bob.launch(), "reply", json!({"room": "general", "to": root, "text": "point 40"}));
     ann.run("panel.filterTwoCards");
     ann.run("panel.readThreadOnce");
-    ann.run("panel.muteThread");
+    ask(server.process.launch(), "reply-unread", json!({"room": "general", "key": last["message"]["key"]}));
+    ann.wait_visible("#inbox-count");
+    post_replies(&bob, root, 41..=41);
+    ann.run("panel.keepMarkFromElsewhere");
+    ann.run("panel.muteThreadAndLeaveDraft");
 
-    post_replies(&bob, root, 41..=150);
+    post_replies(&bob, root, 42..=150);
     bob.say("@ann done");
     ann.run("panel.findOnlyTheMentionUnread");
     ann.run("panel.openReplyFromSearch");
