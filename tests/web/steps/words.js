@@ -89,4 +89,21 @@ export async function tellNamesakesApart(digits) {
   await see("#rooms [data-id='dm/bob-stone'] bdi", /^Bob Stone$/);
   await page.click("#write-to");
   await at(".choices label", digits).getByText("not in your team").waitFor();
+  await page.keyboard.press("Escape");
+  await gone("#dialog");
+}
+
+export async function tellLookalikeColleagueApart(digits) {
+  await page.click("#rooms [data-id='acme/general']");
+  await line("new here").waitFor();
+  await see("#people small", digits);
+  await page.click("#write-to");
+  await see(".choices label small", digits);
+}
+
+export async function plainWords(notice) {
+  return page.evaluate(async (notice) => {
+    const { requireModule } = await import(document.querySelector("script[type=module]").src);
+    return requireModule("notices.js").plainWords(notice);
+  }, notice);
 }

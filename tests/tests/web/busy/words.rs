@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::{
     private::author,
-    team::create_team,
+    team::{create_team, invite},
     web::{DESKTOP, Server},
 };
 
@@ -32,4 +32,13 @@ fn page_shows_plain_names_until_two_people_share_one() {
     ann.wait_line("me again");
     namesake.send(&format!("/msg {} it is me", author(&machine.chat("ann"))));
     ann.run_with("words.tellNamesakesApart", json!([&namesake.author()[..8]]));
+
+    // This name has a Cyrillic letter, and Ann sees it only in the team.
+    let lookalike = machine.chat("cyd").nick("B\u{43e}b Stone").room("kitchen").start();
+    lookalike.ask(&format!("/accept {}", invite(&anns_chat)), "joined");
+    lookalike.say("new here");
+    ann.run_with("words.tellLookalikeColleagueApart", json!([&lookalike.author()[..8]]));
+
+    let notice = "dm/bob-stone (0123abcd) wrote “ask dm/eve (4567cdef)”";
+    ann.expect_with("words.plainWords", json!([notice]), "Bob Stone wrote “ask dm/eve (4567cdef)”");
 }
