@@ -275,6 +275,12 @@ impl Browser {
         self.run_with("common.waitRoom", json!([name]));
     }
 
+    /// Waits until the page is in a room, such as `p/plans`, and its heading contains `label`.
+    #[track_caller]
+    pub fn wait_entered(&mut self, room: &str, label: &str) {
+        self.run_with("common.waitEntered", json!([room, label]));
+    }
+
     /// Waits until the input holds exactly this text.
     #[track_caller]
     pub fn wait_draft(&mut self, text: &str) {

@@ -42,7 +42,7 @@ fn invitation_is_held_back_and_failed_join_keeps_room() {
     ann.wait_visible("dialog[open]");
     assert_eq!(ann.violations(), serde_json::json!([]));
     ann.click("accept it, and join p/team");
-    ann.wait_text_in("#room-name", "team");
+    ann.wait_entered("p/team", "team");
     ann.say("/join p/taem");
     ann.wait_draft("/join p/taem");
     ann.say("for the team");

@@ -153,7 +153,7 @@ fn sender_is_told_of_a_forgotten_room_until_it_is_opened_from_the_list() {
         let server = serve_page(machine.chat("bob").room(GENERAL));
         let mut page = Browser::open(&machine, wait_event(&server, "web")["url"].as_str().unwrap(), (1280, 800));
         page.click_on("#rooms [data-id='acme/general']");
-        page.wait_containing("#room-state", "Everybody in acme");
+        page.wait_entered(GENERAL, "general");
         page.say("ann, from the page");
         page.wait_containing(".card.error", "does not receive general");
     }

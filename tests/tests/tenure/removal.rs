@@ -123,7 +123,7 @@ fn page_fetches_files_before_a_removal_and_shows_all_changes() {
     let server = Server::start(ann.launch().clone(), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
     page.click_on("#rooms [data-id='acme/general']");
-    page.wait_containing("#room-state", "Everybody in acme");
+    page.wait_entered(GENERAL, "general");
     page.click("Invite somebody");
     page.click("Members");
     page.click("Remove: eve");

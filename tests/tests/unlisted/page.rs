@@ -45,6 +45,7 @@ fn page_makes_private_rooms_and_group_messages() {
     assert_eq!(ann.violations(), json!([]));
     ann.click("Create the room");
     wait_entered(&mut ann, "deal");
+    ann.wait_visible("#rooms [aria-current][data-id^='acme/'] .lock");
     ann.wait_containing("#room-state", "Only people who were added");
     ann.expect_count(PEOPLE, 2);
     ann.say("the price is nine");

@@ -74,7 +74,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     ann.click_text_in("#audiences", "Only people I invite");
     ann.fill("#via", &relay.address);
     ann.press_in("#via", "Enter");
-    ann.wait_containing("#room-name", "team");
+    ann.wait_entered("p/team", "team");
     ann.say("anybody?");
     ann.run("via.waitForPromiseOfDelivery");
     let stored = ann.run("common.stored");

@@ -182,7 +182,7 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
     ann.say("said before");
     ann.wait_line("said before");
     ann.say("/private team");
-    ann.wait_text_in("#room-name", "team");
+    ann.wait_entered("p/team", "team");
     ann.click("Settings");
     ann.click("Guests");
     ann.select("Public room", "<b>hall");

@@ -99,7 +99,7 @@ fn team_is_created_joined_and_managed_by_mouse() {
     bob.click("New room");
     bob.fill_labelled("Room name, or an invitation", "Ops");
     bob.click("Create the room");
-    bob.wait_text_in("#room-name", "ops");
+    bob.wait_entered("design-team/ops", "ops");
 
     // Closing a room leads to another one of its team.
     bob.click("Close this room");
@@ -125,11 +125,11 @@ fn team_is_created_joined_and_managed_by_mouse() {
     ann.fill_labelled("title that all members see", "<b>R&D");
     ann.click("Save the title");
     see(&mut ann, "dialog li", "<b>R&D");
-    see(&mut bob, "#room-name", "<b>R&D");
+    bob.wait_entered("design-team/dev", "<b>R&D");
     bob.wait_any("#text[placeholder='Message <b>R&D']");
     ann.click("Rename <b>R&D");
     ann.click("Remove the title");
-    see(&mut bob, "#room-name", "dev");
+    bob.wait_entered("design-team/dev", "dev");
     ann.wait_button("Rename dev");
 
     ann.click("Members");

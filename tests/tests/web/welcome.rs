@@ -43,7 +43,7 @@ fn leaving_a_room_and_a_name_with_spaces_need_no_question() {
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
 
     ann.say("/private Our Plans");
-    ann.wait_text_in("#room-name", "our-plans");
+    ann.wait_entered("p/our-plans", "our-plans");
     ann.say("kept");
     ann.wait_line("kept");
     ann.click("Leave");

@@ -112,7 +112,7 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
     ann.click("Choose people");
     ann.wait_text_in("dialog", "bob");
     ann.click("move, and invite these people");
-    ann.wait_containing("#room-name", "team");
+    ann.wait_entered("p/team", "team");
     ann.say("a new line");
     ann.wait_containing(".line[data-rule*=\"The new room begins\"]", "a new line");
     ann.wait_containing(".line[data-rule*=\"Old room: general\"]", "hello from");

@@ -102,6 +102,12 @@ export async function waitRoom(name) {
   await page.locator("#room-name").getByText(name, { exact: true }).waitFor();
 }
 
+export async function waitEntered(room, label) {
+  await page.locator(`#rooms [aria-current][data-id="${room}"]`).waitFor({ state: "attached" });
+  await page.locator("#room-name", { hasText: label }).waitFor();
+  if (room.startsWith("p/")) await page.locator("#room-name .lock").waitFor();
+}
+
 export async function waitDraft(text) {
   await page.waitForFunction((text) => document.getElementById("text").value === text, text);
 }

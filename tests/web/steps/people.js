@@ -2,7 +2,7 @@
 
 import { click, line, page, say } from "../chromium.js";
 import { at, audit, enter, gone, see } from "./attention.js";
-import { press, typeText } from "./common.js";
+import { press, typeText, waitEntered } from "./common.js";
 
 /** How each input device activates a control, and how it focuses a field. */
 const DEVICES = {
@@ -72,13 +72,13 @@ export async function removeBobFromTeam(device) {
 
 export async function movePrivateRoomIntoTeam() {
   await say("/private dev");
-  await see("#room-name", "dev");
+  await waitEntered("p/dev", "dev");
   await say("earlier");
   await line("earlier").waitFor();
   await say("/team room keys/dev --from p/dev");
   await at("dialog .primary + button").click();
   await see("#room-state", "Everybody in keys");
-  await see("#rooms [data-id='keys/dev']");
+  await waitEntered("keys/dev", "dev");
 }
 
 export async function countOldRooms() {

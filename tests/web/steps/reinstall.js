@@ -1,6 +1,7 @@
 // Steps of `tests/tests/private/reinstall.rs`.
 
 import { page } from "../chromium.js";
+import { waitEntered } from "./common.js";
 
 export async function confirmNewKey() {
   await page.getByRole("button", { name: "Use the new key", exact: true }).click();
@@ -12,6 +13,6 @@ export async function declineBoardAndAcceptTeam() {
   await card("board").getByText("Decline").click();
   await card("board").waitFor({ state: "detached" });
   await card("team").getByText("Accept").click();
-  await page.locator("#room-name").getByText("team").waitFor();
+  await waitEntered("p/team", "team");
   await card("party").waitFor();
 }
