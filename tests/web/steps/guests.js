@@ -13,7 +13,7 @@ export async function waitForBothPictures() {
 }
 
 export async function waitForGuestOnline() {
-  await page.getByText(/online$/).waitFor();
+  await page.getByRole("dialog").getByText(/online$/).waitFor();
 }
 
 export async function renewCode() {

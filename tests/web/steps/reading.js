@@ -57,6 +57,7 @@ export async function setWidth(width) {
 }
 
 export async function growRows() {
+  await page.locator("#log > .line").nth(89).waitFor();
   return page.evaluate(async () => {
     const log = document.getElementById("log");
     const frames = async () => {

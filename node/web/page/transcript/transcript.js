@@ -22,6 +22,7 @@ import { Viewport } from "./viewport.js";
 
 /** It is before all lines. As a reading position, it means that nothing was read yet. */
 const FIRST_KEY = "0".repeat(80);
+const MIN_ROWS = 100;
 const MAX_ROWS = 300;
 /** In pixels. */
 const MIN_ROW_HEIGHT = 24;
@@ -250,7 +251,8 @@ export class Transcript {
     const last = this.#rows.at(-1)?.line.key;
     // A full window makes room by dropping its newest rows, which must stay while the reader follows them.
     const canTakeOlder = isFollowing ? this.#rows.length < MAX_ROWS : this.#rows.length <= MAX_ROWS;
-    if (!this.#hasStart && above < NEAR && canTakeOlder) {
+    const needsOlder = above < NEAR || this.#rows.length < MIN_ROWS;
+    if (!this.#hasStart && needsOlder && canTakeOlder) {
       const { lines, more } = await this.#load({ before: first });
       this.#hasStart = !more;
       this.#show([...lines, ...this.#lines()]);
