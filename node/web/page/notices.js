@@ -11,6 +11,9 @@ const LABEL = String.raw`[^\s,;:()]*[^\s,;:().?!…]`;
 /** The key after a conversation's name. The name has digits of its own where it needs them. */
 const CONTACT_KEY = /(\bdm\/\S+) \([0-9a-f]{8}\)/g;
 
+/** The advice at the end of an error about a room that is not open. */
+const JOIN_ADVICE = /; \/join \S+ opens (one|it)$/;
+
 /** @type {Map<string, string>} The controls for the commands that texts suggest. */
 const CONTROLS = new Map([
   ["/accept", "Join or create a room"],
@@ -53,7 +56,8 @@ function withLabels(text, labelOf) {
 export function reworded(text, labelOf) {
   const whole = withTitles(text);
   const [ownWords = ""] = whole.split(QUOTATION);
-  const parts = ownWords.split(/`([^`]*)`/);
+  const withPlainAdvice = ownWords.replace(JOIN_ADVICE, "; choose or join $1 first");
+  const parts = withPlainAdvice.split(/`([^`]*)`/);
   // Every second part stood between backticks.
   const plain = parts.map((part, at) => (at % 2 ? controlFor(part) : withLabels(part, labelOf)));
   return plain.join("") + whole.slice(ownWords.length);

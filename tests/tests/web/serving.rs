@@ -201,7 +201,8 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
 
     ann.click("End guest access");
     ann.wait_text("One earlier guest is back in");
-    cem.wait_visible("#offline");
+    cem.wait_visible("#offline .guest-only");
+    cem.wait_hidden("#offline .owner");
     assert!(!is_open());
     ann.click("Let guests in");
     ann.run("guests.waitForGuestOnline");

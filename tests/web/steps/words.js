@@ -33,6 +33,18 @@ async function checkAndClose(selector, text) {
 }
 
 export async function leaveLastRoomAndReturn() {
+  await see("#own-nick", /^ann$/);
+  await click("Leave");
+  await gone("#rooms li");
+  await see("#no-room");
+  await say("anybody?");
+  await page.getByText("choose or join one first").waitFor();
+  await see("#own-nick", /^ann$/);
+  await expectPlainWords();
+  await click("Back to general");
+  await gone("#no-room");
+  await see("#rooms li");
+
   await say("/nick Ann Lee");
   await see("#own-nick", "Ann Lee");
   await say("still here");

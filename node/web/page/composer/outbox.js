@@ -7,6 +7,7 @@
 import { Problem, call, isConnected, tryLater } from "../connection.js";
 import { choose } from "../dialogs.js";
 import { Remembered, byId, errorToast, h, messageOf, sleep } from "../dom.js";
+import { exactWords } from "../notices.js";
 import { ContactNames } from "../people/names.js";
 import { roomLabel, roomTitle } from "../words.js";
 import { asTyped } from "./commands.js";
@@ -229,7 +230,9 @@ export class Outbox {
       const code = error instanceof Problem ? error.code : "";
       if (UNCERTAIN.includes(code)) return "later";
       if (code === "rebound") await this.#partners.refresh().catch(tryLater);
-      errorToast(messageOf(error));
+      // Only whoever types a command is told the names and commands to type next.
+      const isCommand = "line" in item.input && /^\/(?!\/)/.test(item.input.line);
+      errorToast(isCommand ? messageOf(error) : exactWords(messageOf(error)));
       // The program has refused it, so this attempt does not count.
       item.again = again;
       return code === "rate-limit" ? "later" : null;

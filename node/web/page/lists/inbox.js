@@ -29,13 +29,8 @@ const REASONS = {
 function renderSubject({ root, unread }) {
   const news = unread === 1 ? "1 new reply" : `${unread} new replies`;
   const subject = root && !root.muted && (root.file?.name ?? textOf(root));
-  return h(
-    "small",
-    { class: "subject" },
-    unread ? news : "In reply",
-    " to ",
-    h("bdi", {}, subject || "an earlier message"),
-  );
+  const fallback = root?.deleted ? "a deleted message" : "an earlier message";
+  return h("small", { class: "subject" }, unread ? news : "In reply", " to ", h("bdi", {}, subject || fallback));
 }
 
 /** @type {(chat: Chat, card: InboxCard, back: () => unknown) => HTMLElement} */

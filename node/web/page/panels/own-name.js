@@ -1,7 +1,7 @@
 // The user's name, and the one that a user without a name gets with their first message.
 
 import { call, tryLater } from "../connection.js";
-import { byId, h, update } from "../dom.js";
+import { Remembered, byId, h, update } from "../dom.js";
 
 /** @import { Room, State } from "../types.js" */
 
@@ -9,10 +9,23 @@ import { byId, h, update } from "../dom.js";
 let offered = null;
 let isNameless = false;
 
+/**
+ * Only a room tells a name that the user has by default. So the browser keeps it for when no room is open.
+ * @type {(state: State, room: Room | undefined) => string | null}
+ */
+function ownName({ me, nick, guest, rooms }, room = rooms[0]) {
+  if (guest) return room?.nick ?? null;
+  const remembered = new Remembered(me);
+  const last = remembered.get("nick") || null;
+  if (!room) return nick ?? last;
+  if (room.nick !== last) remembered.set("nick", room.nick ?? "");
+  return room.nick;
+}
+
 /** @type {(state: State, room: Room | undefined) => void} */
-export function showOwnName({ nick: profileNick, guest, rooms }, room) {
-  const { nick } = room ?? rooms[0] ?? { nick: profileNick };
-  isNameless = nick === null && !guest;
+export function showOwnName(state, room) {
+  const nick = ownName(state, room);
+  isNameless = nick === null && !state.guest;
   if (isNameless) return void announce().catch(tryLater);
   offered = null;
   byId("own-nick").textContent = nick ?? "a guest";

@@ -10,8 +10,6 @@ import { isAdmin } from "./list.js";
 /** @import { Tab } from "./dialog.js" */
 /** @import { Team, TeamInvitation } from "../types.js" */
 
-const DAY_MS = 86_400_000;
-
 /**
  * Anybody can take a name, and an invitation opens the whole history. So this has the digits of the key.
  * @type {(person: {author: string, nick: string}) => string}
@@ -39,7 +37,7 @@ function sendingForm(dialog, name) {
     pattern: "\\s*[^\\s\\p{Pd}]\\S*\\s*",
     title: "One name without spaces, or a key",
   });
-  const other = h("label", {}, "Their name or key", typed);
+  const other = h("label", {}, "Their name", typed);
   const adjust = () => {
     const hasPicked = picked.value !== "";
     typed.disabled = hasPicked;
@@ -84,12 +82,9 @@ export function invitationsTab(dialog, name) {
   };
   /** @type {(invitation: TeamInvitation) => HTMLElement} */
   const entry = ({ id, by, to, expires_ms }) => {
-    const days = Math.round((expires_ms - Date.now()) / DAY_MS);
-    const facts = [
-      "from ",
-      h("bdi", {}, by),
-      ` · ${days > 1 ? `${days} days left` : "expires soon"} · ${shortKey(id)}`,
-    ];
+    // The time also tells apart invitations that are addressed to nobody.
+    const end = new Date(expires_ms).toLocaleString([], { dateStyle: "medium", timeStyle: "medium" });
+    const facts = ["from ", h("bdi", {}, by), ` · valid until ${end}`];
     const about = [h("bdi", {}, to === null ? "For one person" : `For ${to}`), h("small", {}, ...facts)];
     return row(
       about,
