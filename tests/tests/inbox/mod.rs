@@ -130,6 +130,25 @@ fn devices_share_the_level_and_what_is_unread() {
     wait_thread(&laptop, "unread", json!(0));
     ask(laptop.launch(), "reply-unread", json!({"room": "general", "key": last}));
     wait_thread(&desk, "first_unread", last);
+
+    // A mention in the user's own thread outlasts reading the room on the other device.
+    let root = ask(desk.launch(), "send", json!({"room": "general", "text": "second topic"}))["message"]["key"].clone();
+    bob.wait_text("second topic");
+    let [_, mention, newest] = ["one", "@ann please sign", "three"].map(|text| {
+        ask(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}))["message"]["key"].clone()
+    });
+    let card = |chat: &Chat| ask(chat.launch(), "inbox-cards", json!({"at_most": 1}))["inbox"]["cards"][0].clone();
+    for chat in [&desk, &laptop] {
+        eventually("the replies are unread", || card(chat)["unread"] == 3);
+    }
+    change(&desk, json!({"read": {"room": "general", "up_to": newest}}));
+    for chat in [&desk, &laptop] {
+        eventually("the room is read", || {
+            items(chat).iter().any(|item| item["line"]["key"] == newest && item["unread"] == false)
+        });
+        assert_eq!(card(chat)["unread"], 3);
+        assert_eq!(card(chat)["mention"]["key"], mention);
+    }
 }
 
 #[test]
