@@ -19,6 +19,7 @@ use super::{
     teams::{self, adding},
 };
 use crate::model::{
+    inbox::hints,
     kinds::ADDED,
     post::PostToken,
     private::{Standing, Trust},
@@ -173,10 +174,7 @@ impl Intent {
                 if entry.standing() != Some(Standing::Blocked) =>
             {
                 post(room, kind::INVITATION, teams::invitations::body(invitation));
-                let hint = format!(
-                    "I invite you to the team {}. If you see no invitation, update the program.",
-                    invitation.label
-                );
+                let hint = hints::for_team(&invitation.label);
                 post(room, kind::TEXT, hint.into());
             }
             // A removed member must not learn a relay's address. A proposal to use no relay has none, so it is always posted.
@@ -236,9 +234,7 @@ fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String
 fn update_hint(room: &SecretName) -> Option<String> {
     let label = room.expose().label();
     let lifetime = room.expose().lifetime()?;
-    Some(format!(
-        "I invite you to {label}, which keeps lines for {lifetime}. Without an invitation beside this, update the program."
-    ))
+    Some(hints::for_disappearing_room(label, lifetime))
 }
 
 pub(super) fn finish(account: &mut Account, tokens: &[PostToken]) {

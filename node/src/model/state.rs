@@ -10,6 +10,7 @@ use super::{
     event::RoomInfo,
     inbox::{
         NotifyLevel,
+        hints::is_invitation_hint,
         thread_marks::{MarkedThreads, ThreadLevel, ThreadMarks},
     },
     line::Line,
@@ -285,6 +286,9 @@ impl ProfileState {
 
     /// Whether a line after the reading position counts as unread in a front end that folds threads.
     pub(crate) fn counts_when_folding(&self, room: &RoomName, line: &Line) -> bool {
+        if is_invitation_hint(line) {
+            return false;
+        }
         let Some(root) = line.thread else { return true };
         let marks = self.thread_marks(room, root);
         let is_kept_in_thread = line.folded || (marks.level == ThreadLevel::Muted && !is_direct(room));

@@ -119,7 +119,10 @@ pub(crate) struct InboxContent {
 pub(super) async fn fetch_inbox(node: &Client, wanted: usize, mentions_only: bool) -> Result<InboxContent, Problem> {
     let messages = cards(node, wanted, mentions_only).await?;
     let no_items = 0;
-    let unanswered = inbox::list(node, no_items).await?;
+    let mut unanswered = inbox::list(node, no_items).await?;
+    // An invitation stands for its sender's request.
+    let invitations = &unanswered.invitations;
+    unanswered.requests.retain(|request| invitations.iter().all(|invitation| invitation.via != request.room));
     Ok(InboxContent { messages, invitations: unanswered.invitations, requests: unanswered.requests })
 }
 

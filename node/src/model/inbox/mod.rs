@@ -1,6 +1,7 @@
 //! What concerns the user, and what notifies them.
 
 pub(crate) mod cards;
+pub(crate) mod hints;
 pub(crate) mod names;
 pub(crate) mod pages;
 pub(crate) mod thread_marks;

@@ -11,6 +11,7 @@ use crate::{
         error::RoomError,
         inbox::{
             cards::{InboxCard, is_mention},
+            hints::is_invitation_hint,
             thread_marks::ThreadMarks,
         },
         line::Line,
@@ -193,7 +194,7 @@ impl Group {
     fn lists(&self, line: &Line) -> bool {
         let is_marked = self.marks.unread_from == Some(line.key);
         let is_hidden = line.future || line.muted || line.after_removal || line.body.is_deleted();
-        !is_hidden && (is_marked || line.concern.is_some())
+        !is_hidden && !is_invitation_hint(line) && (is_marked || line.concern.is_some())
     }
 
     fn is_marked(&self, reply: Key) -> bool {

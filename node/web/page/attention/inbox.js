@@ -44,7 +44,10 @@ export class Inbox extends EventTarget {
   reload = throttled(PAUSE_MS, () => this.#load().catch(tryLater));
 
   async loadWaiting() {
-    this.waiting = await call("inbox");
+    const all = await call("inbox");
+    const inviters = new Set(all.filter(({ id }) => id).map(({ room }) => room));
+    // An invitation stands for its sender's request, unless that warns of a namesake.
+    this.waiting = all.filter(({ id, room, namesake }) => id !== null || namesake !== null || !inviters.has(room));
     this.#changed();
   }
 
