@@ -46,6 +46,8 @@ async fn folded_replies_stay_on_one_card_until_their_thread_is_read() {
     let last = other.reply(aside, "more chatter").await;
     user.hear(&other).await;
     assert_eq!(cards(&user, false).await, ["3 first"]);
+    let listed = user.node.inbox().cards(1, false).await.unwrap();
+    assert_eq!(listed.cards[0].shown_line().body.to_string(), "@user third");
     assert_eq!(cards(&user, true).await, ["1 @user third"]);
     assert_eq!(room_badge(&user).await, 4);
     user.node.inbox().read_thread(name, root, Some(first)).await.unwrap();

@@ -22,12 +22,21 @@ pub struct InboxCard {
     pub unread: usize,
     /// Whether `line`, or another unread line, has the user's name, `@all` or `@here`.
     pub has_mention: bool,
+    /// The first unread line with such a mention, if it comes after `line`.
+    pub mention: Option<Line>,
+}
+
+impl InboxCard {
+    /// The line to show and to go to. A mention goes before other replies.
+    pub fn shown_line(&self) -> &Line {
+        self.mention.as_ref().unwrap_or(&self.line)
+    }
 }
 
 impl From<InboxItem> for InboxCard {
     fn from(InboxItem { room, line, unread }: InboxItem) -> Self {
         let has_mention = is_mention(&line);
-        Self { room, line, thread: None, root: None, unread: usize::from(unread), has_mention }
+        Self { room, line, thread: None, root: None, unread: usize::from(unread), has_mention, mention: None }
     }
 }
 

@@ -180,6 +180,7 @@ impl Group {
             }
         }
         let line = unread.first().copied().or(newest)?;
+        let mention = unread.iter().copied().find(|reply| is_mention(reply));
         let root = self.thread.and_then(|root| lines.get(&root));
         Some(InboxCard {
             room: self.room.clone(),
@@ -187,7 +188,8 @@ impl Group {
             thread: self.thread,
             root: root.filter(|root| !root.future && !root.muted).cloned(),
             unread: unread.len(),
-            has_mention: is_mention(line) || unread.into_iter().any(is_mention),
+            has_mention: is_mention(line) || mention.is_some(),
+            mention: mention.filter(|mention| mention.key != line.key).cloned(),
         })
     }
 

@@ -130,9 +130,9 @@ impl InboxView {
         self.reload.is_stale |= match update {
             // If a new line concerns the user, `Update::Inbox` says so.
             Update::Line { change: Change::Added(_), .. } => false,
-            Update::Line { change: Change::Changed(line), .. } => {
-                cards.any(|card| card.line.key == line.key || card.thread == Some(line.key))
-            }
+            Update::Line { change: Change::Changed(line), .. } => cards.any(|card| {
+                [card.line.key, card.shown_line().key].contains(&line.key) || card.thread == Some(line.key)
+            }),
             Update::State(StateChange::Read { room, .. }) => cards.any(|card| card.unread > 0 && card.room == *room),
             Update::Line { .. } | Update::State(_) | Update::Event(Event::Room { .. }) => true,
             Update::Inbox { .. } | Update::Invited(_) | Update::Request(_) | Update::Replaced { .. } => true,
@@ -223,7 +223,7 @@ impl App {
     }
 
     fn card_item(&self, card: &InboxCard) -> Item {
-        let mut item = self.line_item(&card.room, &card.line);
+        let mut item = self.line_item(&card.room, card.shown_line());
         item.choice = card_choice(card);
         let (dot, style) = if card.unread > 0 { ('●', self.theme.mention) } else { ('○', self.theme.dim) };
         item.head.insert(0, (format!("{dot} {:7} ", reason(card)), style));

@@ -199,7 +199,7 @@ impl App {
             // The card stays unread until its replies have been on the screen.
             Some(choice @ Choice::ThreadCard(..)) => {
                 if let Some(card) = self.inbox.card(&choice) {
-                    let to = Destination::of(&card.room, &card.line);
+                    let to = Destination::of(&card.room, card.shown_line());
                     self.jump(&to);
                 }
             }

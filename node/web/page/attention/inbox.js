@@ -53,9 +53,9 @@ export class Inbox extends EventTarget {
 
   /** @param {Push} push */
   receive(push) {
-    const isAffected = (/** @type {InboxCard} */ { room, line, thread }) =>
+    const isAffected = (/** @type {InboxCard} */ { room, line, thread, mention }) =>
       push.push === "lines"
-        ? push.changed.some(({ key }) => key === line.key || key === thread)
+        ? push.changed.some(({ key }) => [line.key, thread, mention?.key].includes(key))
         : push.push === "position" && push.room === room;
     // A reply begins to concern the user when the line that it answers arrives.
     const hasNew = push.push === "lines" && push.changed.some((line) => line.concern);

@@ -35,7 +35,8 @@ function renderSubject({ root, unread }) {
 
 /** @type {(chat: Chat, card: InboxCard, back: () => unknown) => HTMLElement} */
 function renderCard(chat, card, back) {
-  const { room, line, thread, unread } = card;
+  const { room, thread, unread } = card;
+  const line = card.mention ?? card.line;
   const toggle = () => call("card-mark", { room, key: line.key, thread, unread: !unread });
   const go = async () => {
     await chat.jump(room, line.key, back);
@@ -44,7 +45,7 @@ function renderCard(chat, card, back) {
   };
   const concern = thread && card.has_mention ? "mention" : line.concern;
   const reason = REASONS[concern ?? (thread ? "thread" : "mention")];
-  const hit = renderHit(card, go, `${reason} · ${roomLabel(room)}`);
+  const hit = renderHit({ room, line }, go, `${reason} · ${roomLabel(room)}`);
   if (thread) hit.append(renderSubject(card));
   const label = unread ? "Mark as read" : "Mark as unread";
   return h(

@@ -24,6 +24,7 @@ struct InboxCard {
     root: Option<Line>,
     unread: usize,
     has_mention: bool,
+    mention: Option<Line>,
 }
 
 /// A [`distchat_node::ThreadStatus`], with its keys in hex.
@@ -49,6 +50,7 @@ operations! {
             root: card.root.map(|root| Line::new(&root, self.user.audience())),
             unread: card.unread,
             has_mention: card.has_mention,
+mention: card.mention.map(|mention| Line::new(&mention, self.user.audience())),
         };
         let cards = found.cards.into_iter().map(shown).collect();
         Ok(InboxCards { cards, more: found.more, unread: found.unread })
