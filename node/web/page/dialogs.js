@@ -16,6 +16,15 @@ let current = new AbortController();
 dialog.addEventListener("close", () => {
   if (!dialog.open) current.abort();
 });
+// An error is about the last attempt. Enter in a form also clicks its button.
+dialog.addEventListener(
+  "click",
+  ({ target }) => {
+    const isNewAttempt = target instanceof Element && target.closest("button");
+    if (isNewAttempt) for (const error of dialog.querySelectorAll(".messages > .error")) error.remove();
+  },
+  { capture: true },
+);
 closeOnBack(() => {
   if (!dialog.open) return false;
   dialog.close();

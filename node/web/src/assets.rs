@@ -50,6 +50,7 @@ pub(super) const SOURCES: Sources = sources![
     "composer/commands.js",
     "composer/composer.js",
     "composer/drafts.js",
+    "composer/html-styles.js",
     "composer/html-text.js",
     "composer/outbox.js",
     "composer/paste.js",

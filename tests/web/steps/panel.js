@@ -95,6 +95,9 @@ export async function openReplyFromSearch() {
   await say("/search needle");
   await at(".hit mark", "needle").click();
   await waitForFound("needle 21");
+  await page.evaluate(() => history.back());
+  await at(".hit mark", "needle").click();
+  await waitForFound("needle 21");
   await see("#thread .rule", "replies");
 }
 

@@ -1,8 +1,11 @@
-// Turns a pasted part of a document into text that keeps its addresses, lists and columns.
+// Turns a pasted part of a document into text that keeps its addresses, lists, columns and styles.
 //
 // The HTML is parsed into a document without a window, which runs and fetches nothing. Only strings leave that document.
 
 import { sleep } from "../dom.js";
+import { PLAIN, changesMeaning, checkboxOf, shifted, styleOf, withMarkers } from "./html-styles.js";
+
+/** @import { Run, Style } from "./html-styles.js" */
 
 /** A longer text fits into no message. */
 const MAX_TEXT = 16_384;
@@ -20,22 +23,30 @@ const WIDE = /[\p{Emoji_Presentation}\p{Script=Han}\u3000-\u30ff\uac00-\ud7a3\uf
 
 /** Collects text in lines, and collapses white space as a browser does. */
 class Lines {
-  #text = "";
+  /** @type {Run[]} */
+  #runs = [];
 
-  /** @param {string} text */
-  addExact(text) {
-    this.#text += text;
+  get #lastCharacter() {
+    return this.#runs.at(-1)?.text.at(-1) ?? "\n";
   }
 
-  /** @param {string} text */
-  addWords(text) {
+  /** @type {(text: string, style?: Style) => void} */
+  addExact(text, style = PLAIN) {
+    if (!text) return;
+    const last = this.#runs.at(-1);
+    if (last && JSON.stringify(last.style) === JSON.stringify(style)) last.text += text;
+    else this.#runs.push({ text, style });
+  }
+
+  /** @type {(text: string, style?: Style) => void} */
+  addWords(text, style) {
     const words = text.replace(/[ \t\r\n]+/g, " ");
-    const isAfterSpace = this.#text.slice(-1).trim() === "";
-    this.#text += isAfterSpace ? words.replace(/^ /, "") : words;
+    const isAfterSpace = this.#lastCharacter.trim() === "";
+    this.addExact(isAfterSpace ? words.replace(/^ /, "") : words, style);
   }
 
   endLine() {
-    if (this.#text && !this.#text.endsWith("\n")) this.#text += "\n";
+    if (this.#lastCharacter !== "\n") this.addExact("\n");
   }
 
   /** @param {string} text */
@@ -46,7 +57,7 @@ class Lines {
   }
 
   toString() {
-    const lines = this.#text.replaceAll("\u00a0", " ").split("\n");
+    const lines = withMarkers(this.#runs).replaceAll("\u00a0", " ").split("\n");
     return lines
       .map((line) => line.trimEnd())
       .join("\n")
@@ -54,7 +65,7 @@ class Lines {
   }
 }
 
-/** @typedef {{keepsSpaces?: boolean, isInCell?: boolean}} Place */
+/** @typedef {{keepsSpaces?: boolean, isInCode?: boolean, style?: Style}} Place */
 
 /** @type {(text: string) => string} */
 const inOneLine = (text) => text.replace(/\s+/g, " ").trim();
@@ -66,13 +77,36 @@ function textIn(element, place) {
   return lines.toString();
 }
 
+/** @type {(node: Text, lines: Lines, place: Place) => void} */
+function writeText(node, lines, { keepsSpaces, isInCode, style = PLAIN }) {
+  const text = shifted(node);
+  // Code shows its markers, so it gets only the one that changes the meaning.
+  const shown = isInCode ? { ...PLAIN, isStruck: style.isStruck } : style;
+  if (keepsSpaces) lines.addExact(text, shown);
+  else lines.addWords(text, shown);
+}
+
+/**
+ * Returns nothing if a block of code would lose a link, or end early.
+ * @type {(element: Element) => string}
+ */
+function codeText(element) {
+  const code = element.textContent ?? "";
+  if (!code.trim() || code.includes(FENCE) || [...element.querySelectorAll("a")].some(addressOf)) return "";
+  const lines = new Lines();
+  lines.addBlock(FENCE);
+  for (const child of element.childNodes) write(child, lines, { keepsSpaces: true, isInCode: true });
+  lines.addBlock(FENCE);
+  return lines.toString();
+}
+
 /** @type {(node: Node, lines: Lines, outer: Place) => void} */
 function write(node, lines, outer) {
-  if (node instanceof Text) return outer.keepsSpaces ? lines.addExact(node.data) : lines.addWords(node.data);
+  if (node instanceof Text) return writeText(node, lines, outer);
   if (!(node instanceof Element)) return;
   const style = node.getAttribute("style") ?? "";
   const keepsSpaces = outer.keepsSpaces || node.matches("pre") || /white-space(-collapse)?:\s*pre/.test(style);
-  const place = { ...outer, keepsSpaces };
+  const place = { ...outer, keepsSpaces, style: styleOf(node, outer.style) };
 
   if (node.matches("br")) return lines.addExact("\n");
   // Many sites draw an emoji as a picture.
@@ -80,11 +114,14 @@ function write(node, lines, outer) {
   if (node instanceof HTMLLIElement) return lines.addBlock(itemText(node, place));
   const table = node instanceof HTMLTableElement && tableText(node);
   if (table) return lines.addBlock(table);
+  const code = node.matches("pre") && !place.isInCode && codeText(node);
+  if (code) return lines.addBlock(code);
+  lines.addWords(checkboxOf(node));
 
   const isBlock = node.matches(BLOCKS);
   if (isBlock) lines.endLine();
   for (const child of node.childNodes) write(child, lines, place);
-  const address = place.isInCell ? "" : addressOf(node);
+  const address = place.isInCode ? "" : addressOf(node);
   if (address && !showsAddress(node, address)) lines.addWords(` (${address})`);
   if (isBlock) lines.endLine();
 }
@@ -107,7 +144,7 @@ function showsAddress(link, address) {
 
 /** @type {(item: HTMLLIElement, place: Place) => string} */
 function itemText(item, place) {
-  const text = textIn(item, place);
+  const text = checkboxOf(item) + textIn(item, place);
   const hasMarker = /^([•◦]|\d+[.)]) /.test(text);
   if (!text || hasMarker) return text;
   const list = item.parentElement;
@@ -135,7 +172,7 @@ function gridOf(table) {
     for (const cell of row.cells) {
       while ((freeFrom[texts.length] ?? 0) > y) texts.push("");
       const start = texts.length;
-      const text = inOneLine(textIn(cell, { isInCell: true }));
+      const text = inOneLine(textIn(cell, { isInCode: true, style: styleOf(cell, styleOf(row)) }));
       // Three backticks would end the block.
       texts.push(text.replace(/``(?=`)/g, "`` "));
       const end = Math.min(start + cell.colSpan, MAX_SPANNED_COLUMNS);
@@ -171,7 +208,7 @@ function tableText(table) {
     return text + " ".repeat(Math.max(0, width - widthOf(text)));
   };
   const aligned = rows.map((texts) => texts.map(padded).join(" | "));
-  const caption = table.caption ? textIn(table.caption, { isInCell: true }) : "";
+  const caption = table.caption ? textIn(table.caption, { isInCode: true }) : "";
   const links = new Lines();
   for (const link of [...table.querySelectorAll("a")].filter(addressOf)) {
     write(link, links, {});
@@ -194,7 +231,8 @@ function documentText(html) {
   const hasLink = [...body.querySelectorAll("a")].some(hidesAddress);
   const hasList = body.querySelectorAll("li").length > 1;
   const hasTable = [...body.querySelectorAll("table")].some(tableText);
-  return hasLink || hasList || hasTable ? textIn(body, {}) : "";
+  const hasMeaningfulStyle = [...body.querySelectorAll("*")].some(changesMeaning);
+  return hasLink || hasList || hasTable || hasMeaningfulStyle ? textIn(body, {}) : "";
 }
 
 /**

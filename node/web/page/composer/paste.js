@@ -6,7 +6,7 @@ export function acceptDocuments() {
   document.addEventListener("paste", ({ target, clipboardData }) => {
     if (!clipboardData || !(target instanceof HTMLTextAreaElement) || !target.closest(".composer")) return;
     const html = clipboardData.getData("text/html");
-    if (!/<(a|li|table)\b/i.test(html)) return;
+    if (!html) return;
     const paste = { start: target.selectionStart, plain: clipboardData.getData("text/plain"), html };
     void attempt(async () => (await import("./html-text.js")).enrichPaste(target, paste));
   });

@@ -1,9 +1,9 @@
 // The panel beside the chat, which shows one list or thread. On a narrow screen it covers the chat.
 
-import { catchBack, closeOnBack } from "../back.js";
+import { catchBack, catchInnerBack, closeOnBack } from "../back.js";
 import { tryLater } from "../connection.js";
 import { isGlimpse } from "../cover.js";
-import { button, byId, focusInput, h, isAttended, throttled } from "../dom.js";
+import { attempt, button, byId, focusInput, h, isAttended, throttled } from "../dom.js";
 import { roomLabel } from "../words.js";
 
 /** @import { Child } from "../dom.js" */
@@ -71,7 +71,8 @@ export function openPanel(view, ...content) {
   panel.hidden = false;
   byId("app").classList.add("has-panel");
   panel.focus();
-  catchBack();
+  if (view.back) catchInnerBack();
+  else catchBack();
   return current.closing.signal;
 }
 
@@ -112,7 +113,12 @@ export function updatePanel(push) {
   if (push.push === "reload" || [...push.added, ...push.changed].some((line) => view.shows?.(line))) reload();
 }
 
-closeOnBack(closePanel);
+closeOnBack(() => {
+  const back = current?.view.back;
+  if (!back) return closePanel();
+  void attempt(back);
+  return true;
+});
 panel.addEventListener("keydown", ({ key, isComposing, defaultPrevented }) => {
   if (key === "Escape" && !isComposing && !defaultPrevented) closePanel();
 });

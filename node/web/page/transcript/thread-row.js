@@ -2,6 +2,7 @@
 
 import { button, h } from "../dom.js";
 import { senderOf, textOf } from "../sender.js";
+import { symbol } from "../symbols.js";
 import { shortKey } from "../words.js";
 import { isFor } from "./line.js";
 
@@ -100,7 +101,12 @@ export class ThreadRows {
   /** @type {(line: Line, thread: string) => Row} */
   #emptyRow(line, thread) {
     const open = button(null, () => this.#reader.openThread({ key: thread }));
-    const element = h("article", { class: "line thread-row", tabindex: -1, "data-thread": thread }, open);
+    const element = h(
+      "article",
+      { class: "line thread-row", tabindex: -1, "data-thread": thread },
+      symbol("thread"),
+      open,
+    );
     return { line, json: "", element };
   }
 }

@@ -36,6 +36,7 @@ fn thread_is_one_row_that_follows_its_newest_reply_without_moving_the_reader() {
     }
     ann.expect("fold.rows", json!([["40 replies to bob: <b>plan</b>", "bob: answer 40"]]));
     ann.expect_count("#log .quote", 0);
+    ann.wait_hidden(".thread-row .symbol");
 
     say_forty("later");
     ann.wait_line("later 40");
@@ -48,6 +49,7 @@ fn thread_is_one_row_that_follows_its_newest_reply_without_moving_the_reader() {
     ann.expect("fold.rows", json!([["150 replies to bob: <b>plan</b>", "1 new · bob: answer 150"]]));
     ann.expect_with("fold.hasKeptPlace", json!([place]), true);
     ann.expect_count("#log .thread-row:last-child button:focus", 1);
+    ann.wait_visible(".thread-row .symbol");
     assert_accessible(&mut ann);
 
     let mut cem = Browser::open_on_phone(&machine, &server.guest_url);

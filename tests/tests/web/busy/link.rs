@@ -18,6 +18,7 @@ fn enter_code(old: &mut Browser, new: &mut Browser) {
     new.fill_labelled(CODE_FIELD, &code);
     new.press("Enter");
     new.wait_text("Now confirm on your other computer");
+    assert_eq!(new.run_with("common.count", json!(["dialog .error"])), json!(0));
 }
 
 #[test]

@@ -77,6 +77,18 @@ fn paste_document(ann: &mut Browser) {
     ann.run_with("react.paste", json!(["#text", "a b", "<table><tr><td>a</td><td>b</td></tr></table>"]));
     ann.wait_draft("```table\na | b\n```\n");
 
+    let styled = [
+        ("<s>Monday </s>Friday, 10<sup>3</sup> H<sub>2</sub>O", "~~Monday~~ Friday, 10³ H₂O"),
+        (
+            "<ul><li><input type=checkbox checked> <b>pack</b><li><input type=checkbox><b>g</b>o</ul><pre>  a\nb</pre>",
+            "- [x] *pack*\n- [ ] go\n```\n  a\nb\n```\n",
+        ),
+    ];
+    for (html, text) in styled {
+        ann.run_with("react.paste", json!(["#text", "plain", html]));
+        ann.expect_with("common.inputValue", json!(["#text"]), text);
+    }
+
     ann.run("react.watchRequests");
     ann.run_with("react.paste", json!(["#text", "See the plan", DOCUMENT]));
     ann.expect_with("common.inputValue", json!(["#text"]), DOCUMENT_AS_TEXT);
