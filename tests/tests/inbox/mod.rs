@@ -132,7 +132,7 @@ fn devices_share_the_level_and_what_is_unread() {
     wait_thread(&desk, "first_unread", last);
 
     // A mention in the user's own thread outlasts reading the room on the other device.
-    let root = ask(desk.launch(), "send", json!({"room": "general", "text": "second topic"}))["message"]["key"].clone();
+    let root = ask(desk.launch(), "say", json!({"room": "general", "text": "second topic"}))["message"]["key"].clone();
     bob.wait_text("second topic");
     let [_, mention, newest] = ["one", "@ann please sign", "three"].map(|text| {
         ask(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}))["message"]["key"].clone()

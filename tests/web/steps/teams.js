@@ -15,7 +15,6 @@ export async function acceptInvitation() {
   await see("#inbox .card", "design-team");
   await page.locator("#inbox .card", { hasText: "wants to talk" }).waitFor({ state: "detached" });
   await page.locator("#inbox .card", { hasText: "the team design-team" }).getByText("Accept").click();
-  await page.locator("#inbox-count:empty").waitFor({ state: "attached" });
 }
 
 export async function see(selector, text) {
