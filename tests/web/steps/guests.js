@@ -13,7 +13,10 @@ export async function waitForBothPictures() {
 }
 
 export async function waitForGuestOnline() {
-  await page.getByRole("dialog").getByText(/online$/).waitFor();
+  await page
+    .getByRole("dialog")
+    .getByText(/online$/)
+    .waitFor();
 }
 
 export async function renewCode() {

@@ -19,4 +19,3 @@ pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
     });
     names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
 }
-
