@@ -1,4 +1,4 @@
-//! Many hosts of one LAN start together, each with the real program, have nothing to say for a minute, and then a little.
+//! Many hosts of one LAN start together, each with the real program, have nothing to say for a while, and then a little.
 
 use std::{
     thread::sleep,
@@ -10,8 +10,10 @@ use distchat_tests::{Chat, Lan, binary, gauge, is, is_message, skip};
 
 /// For how long no connection may have been opened before the hosts count as idle.
 const SETTLE: Duration = Duration::from_secs(20);
-const MEASURE: Duration = Duration::from_secs(60);
-/// How many messages are posted in the second minute, each by another host.
+/// The length of a measured period: the node's ping interval. Pings cost more than the messages, so each period must have
+/// equally many.
+const MEASURE: Duration = Duration::from_secs(90);
+/// How many messages are posted in the second period, each by another host.
 const MESSAGES: u32 = 6;
 /// Each author is this many hosts after the previous one, so that the authors are spread over the crowd.
 const AUTHOR_STRIDE: usize = 7;
@@ -72,8 +74,8 @@ pub(crate) fn run(hosts: usize) -> Result<()> {
     Ok(())
 }
 
-/// Measures what a message costs: the traffic of a minute with messages, less that of the idle minute after it. Both
-/// minutes include one ping on each connection.
+/// Measures what a message costs: the traffic of a period with messages, less that of the idle period after it. Both
+/// periods include one ping on each connection.
 fn talk(chats: &[Chat]) -> Result<()> {
     let began = Instant::now();
     let before = unicast_bytes(chats)?;
@@ -87,14 +89,14 @@ fn talk(chats: &[Chat]) -> Result<()> {
             chat.wait_from(mark, &text, PATIENCE, |event| is_message(event, &text));
         }
         times.push(start.elapsed());
-        // Spread the messages evenly over the minute.
+        // Spread the messages evenly over the period.
         sleep((MEASURE * n / MESSAGES).saturating_sub(began.elapsed()));
     }
     let between = unicast_bytes(chats)?;
     sleep((2 * MEASURE).saturating_sub(began.elapsed()));
-    let busy_minute = between - before;
-    let idle_minute = unicast_bytes(chats)? - between;
-    let bytes = busy_minute as f64 - idle_minute as f64;
+    let busy_period = between - before;
+    let idle_period = unicast_bytes(chats)? - between;
+    let bytes = busy_period as f64 - idle_period as f64;
     times.sort();
     println!(
         "  one message: {:.0} B received by each; everywhere after {:.0?} (median of {times:.0?})",
