@@ -1,11 +1,12 @@
-//! The least that some work can cost: only the operations that cannot be left out, one after the other on one core.
+//! The least that some work can cost: only the operations that cannot be left out. They run on one core, except for a burst.
 
 use std::{
     path::Path,
+    thread,
     time::{Duration, Instant},
 };
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, ensure};
 use distchat_crdt::{Draft, Keypair, Message};
 use rusqlite::{Connection, params};
 
@@ -28,7 +29,9 @@ pub(crate) struct Joining {
 pub(crate) fn of_joining(history: &Path) -> Result<Joining> {
     let blobs = encoded_messages(history, usize::MAX)?;
     let (decoding, messages) = decode(&blobs)?;
-    Ok(Joining { bytes: blobs.iter().map(Vec::len).sum(), decoding, inserting: insert(history, &messages)? })
+    // A joiner gets the newest messages first.
+    let inserting = insert(history, messages.rchunks(GROUP))?;
+    Ok(Joining { bytes: blobs.iter().map(Vec::len).sum(), decoding, inserting })
 }
 
 /// Returns the size of all messages of a history.
@@ -40,10 +43,40 @@ pub(crate) fn bytes(history: &Path) -> Result<u64> {
 /// inserting on all.
 pub(crate) fn of_broadcasts(history: &Path, nodes: usize) -> Result<Duration> {
     let (decoding, messages) = decode(&encoded_messages(history, SAMPLE)?)?;
-    let inserting = insert(history, &messages)?;
+    let inserting = insert(history, messages.rchunks(GROUP))?;
+    let signing = sign(&messages)?;
+    let nodes = u32::try_from(nodes)?;
+    Ok((signing + decoding * (nodes - 1) + inserting * nodes) / u32::try_from(messages.len().max(1))?)
+}
+
+/// Measures the floor of a burst, on all cores: each message of a history is signed once, and inserted into `hosts` databases.
+pub(crate) fn of_burst(history: &Path, hosts: usize) -> Result<Duration> {
+    let (_, messages) = decode(&encoded_messages(history, usize::MAX)?)?;
+    let work = |host: usize| -> Result<Duration> {
+        // Each thread signs an equal share, so that no core is idle at the end.
+        let first = messages.len() * host / hosts;
+        let end = messages.len() * (host + 1) / hosts;
+        let signing = sign(&messages[first..end])?;
+        let database = history.with_file_name(format!("host{host}"));
+        let inserting = insert(&database, messages.chunks(GROUP))?;
+        Ok(signing + inserting)
+    };
+    thread::scope(|scope| -> Result<Duration> {
+        let workers: Vec<_> = (0..hosts).map(|host| scope.spawn(move || work(host))).collect();
+        let mut slowest = Duration::ZERO;
+        for worker in workers {
+            let took = worker.join().map_err(|_| anyhow!("a thread of the floor has panicked"))??;
+            slowest = slowest.max(took);
+        }
+        Ok(slowest)
+    })
+}
+
+/// Signs a copy of each message.
+fn sign(messages: &[Message]) -> Result<Duration> {
     let keypair = Keypair::from_seed([7; 32]);
     let start = Instant::now();
-    for message in &messages {
+    for message in messages {
         let draft = Draft {
             room: message.room(),
             seq: message.seq(),
@@ -55,9 +88,7 @@ pub(crate) fn of_broadcasts(history: &Path, nodes: usize) -> Result<Duration> {
         };
         draft.sign(&keypair)?;
     }
-    let signing = start.elapsed();
-    let nodes = u32::try_from(nodes)?;
-    Ok((signing + decoding * (nodes - 1) + inserting * nodes) / u32::try_from(messages.len().max(1))?)
+    Ok(start.elapsed())
 }
 
 fn encoded_messages(history: &Path, limit: usize) -> Result<Vec<Vec<u8>>> {
@@ -80,8 +111,8 @@ fn decode(blobs: &[Vec<u8>]) -> Result<(Duration, Vec<Message>)> {
     Ok((took, messages))
 }
 
-/// Inserts messages into a table with nothing but the key and the bytes, newest first, as they arrive.
-fn insert(beside: &Path, messages: &[Message]) -> Result<Duration> {
+/// Inserts messages into a table with nothing but the key and the bytes, each group in one durable transaction.
+fn insert<'a>(beside: &Path, groups: impl Iterator<Item = &'a [Message]>) -> Result<Duration> {
     let path = beside.with_extension("least");
     let mut conn = Connection::open(&path)?;
     conn.execute_batch(
@@ -92,7 +123,7 @@ fn insert(beside: &Path, messages: &[Message]) -> Result<Duration> {
          CREATE TABLE message (time INTEGER, id BLOB, bytes BLOB, PRIMARY KEY (time, id)) WITHOUT ROWID;",
     )?;
     let start = Instant::now();
-    for group in messages.rchunks(GROUP) {
+    for group in groups {
         let tx = conn.transaction()?;
         let mut insert = tx.prepare_cached("INSERT INTO message VALUES (?, ?, ?)")?;
         for message in group {

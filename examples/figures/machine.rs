@@ -62,6 +62,13 @@ pub(crate) fn resident() -> u64 {
     kib.unwrap_or_default() * 1024
 }
 
+/// The bytes that a process has sent towards the disk, in whole pages.
+pub(crate) fn written_by(process: u32) -> Result<u64> {
+    let counts = fs::read_to_string(format!("/proc/{process}/io"))?;
+    let count = counts.lines().find_map(|line| line.strip_prefix("write_bytes:"));
+    Ok(count.context("the kernel counts no writes")?.trim().parse()?)
+}
+
 /// The time that `percent` percent of these times do not exceed.
 pub(crate) fn percentile(times: &mut [Duration], percent: usize) -> Duration {
     times.sort_unstable();

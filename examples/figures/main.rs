@@ -28,7 +28,7 @@
 //! | `page` | the web page in Chromium, on `--messages`: first screen, typing in a busy room, scrolling |
 //! | `guests` | 100 guests of the web page send 50 messages a second |
 //! | `delivery` | the time from one program's input to another one's output, on a LAN |
-//! | `writer` | one of five programs on a LAN writes `--lines`: in line mode, with `send --lines`, and in Elixir |
+//! | `writer` | one of five programs on a LAN writes `--lines`: in line mode and with `send --lines`, beside Elixir and the floor |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
 //! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
 //! | `file` | a host fetches `--megabytes` from another, over a link of `--kbit` (0: no limit); so does `scp` or raw TCP |

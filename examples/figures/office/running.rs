@@ -1,17 +1,17 @@
 //! A node among many hosts in many rooms: how often it wakes, and what it writes for a line.
 
 use std::{
-    fs,
     thread::sleep,
     time::{Duration, Instant},
 };
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use distchat_tests::{Chat, gauge};
 
 use super::median;
 use crate::{
     idle::WakeUps,
+    machine,
     private::teams::{Group, ROOMS},
 };
 
@@ -85,9 +85,6 @@ fn of_all<T>(groups: &[(&str, Group)], value: impl Fn(&Chat) -> Result<T>) -> Re
     groups.iter().map(|(_, group)| group.chats.iter().map(&value).collect()).collect()
 }
 
-/// The bytes that a process has sent towards the disk, in whole pages.
 fn written(chat: &Chat) -> Result<u64> {
-    let counts = fs::read_to_string(format!("/proc/{}/io", chat.pid()))?;
-    let count = counts.lines().find_map(|line| line.strip_prefix("write_bytes:"));
-    Ok(count.context("the kernel counts no writes")?.trim().parse()?)
+    machine::written_by(chat.pid())
 }

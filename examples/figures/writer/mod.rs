@@ -15,6 +15,8 @@ use std::{
 use anyhow::{Context, Error, Result, ensure};
 use distchat_tests::{Lan, Launch, binary, gauge, skip};
 
+use crate::{least, machine};
+
 const HOSTS: usize = 5;
 const PATIENCE: Duration = Duration::from_secs(300);
 /// What every measured line contains.
@@ -22,7 +24,8 @@ const WORDS: &str = "with some words in it to be a chat line";
 /// Longer than gossip needs to form its mesh, and the indexer to come to rest.
 const SETTLE: Duration = Duration::from_secs(2);
 
-/// Measures the Elixir design, line mode, and then `send --lines` through a daemon.
+/// Measures the Elixir design, line mode, and then `send --lines` through a daemon. After each mode, it measures the
+/// [floor](least::of_burst) with the same messages on the same disk.
 pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     // This may build the program, which must not be timed.
@@ -30,9 +33,10 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
     let text: String = (0..lines).map(|number| format!("message number {number} {WORDS}\n")).collect();
     let file = scratch.join("lines");
     std::fs::write(&file, &text)?;
-    let mut previous_time = original::run(&file)?;
-    match previous_time {
-        Some(took) => println!("  Elixir: {:.0} lines/s in all memories", lines as f64 / took.as_secs_f64()),
+    let rate = |took: Duration| lines as f64 / took.as_secs_f64();
+    let elixir = original::run(&file)?;
+    match elixir {
+        Some(took) => println!("  Elixir: {:.0} lines/s in all memories", rate(took)),
         None => println!("  Elixir is not installed"),
     }
     for through_daemon in [false, true] {
@@ -50,6 +54,8 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
         wait_for_peers(launch(0))?;
 
         let cpu = || pids.iter().map(|pid| gauge::cpu(*pid)).sum::<Duration>();
+        let receivers = if through_daemon { &pids[..HOSTS - 1] } else { &pids[1..] };
+        let written_before = mean_written(receivers)?;
         let before = cpu();
         let start = Instant::now();
         if through_daemon {
@@ -66,19 +72,39 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
         }
         let took = start.elapsed();
         let cpu = cpu() - before;
+        let written = mean_written(receivers)? - written_before;
+        let memory = pids.iter().map(|pid| gauge::peak(*pid)).max().unwrap_or(0);
 
-        let ratio = previous_time.map(|above| format!(", {:.2} of the above", above.div_duration_f64(took)));
-        previous_time = Some(took);
+        // The nodes would now build their search indexes, and take the cores from the floor.
+        drop(programs);
+        drop(daemon);
+        let history = launch(1).profile_dir().join("history.sqlite3");
+        let floor = least::of_burst(&history, HOSTS)?;
+
         println!(
-            "  {}: {:.0} lines/s on all disks{}; {:.1} us of the nodes' CPU for each; at most {} MB in a node",
+            "  {}: {:.0} lines/s on all disks; {:.1} us of the nodes' CPU for each; at most {} MB in a node",
             if through_daemon { "send --lines" } else { "line mode" },
-            lines as f64 / took.as_secs_f64(),
-            ratio.unwrap_or_default(),
+            rate(took),
             cpu.as_secs_f64() * 1e6 / lines as f64,
-            pids.iter().map(|pid| gauge::peak(*pid)).max().unwrap_or(0) / 1_000_000,
+            memory / 1_000_000,
+        );
+        println!("    {:.2} of the floor, which is {:.0} lines/s", floor.div_duration_f64(took), rate(floor));
+        if let Some(elixir) = elixir {
+            println!("    {:.2} of Elixir", elixir.div_duration_f64(took));
+        }
+        println!(
+            "    a receiver writes {:.1} MB to disk on average, for {:.1} MB of messages",
+            written as f64 / 1e6,
+            least::bytes(&history)? as f64 / 1e6,
         );
     }
     Ok(())
+}
+
+/// The mean of the bytes that these processes have written to disk so far.
+fn mean_written(pids: &[u32]) -> Result<u64> {
+    let total = pids.iter().map(|pid| machine::written_by(*pid)).sum::<Result<u64>>()?;
+    Ok(total / pids.len() as u64)
 }
 
 /// Waits until the host's node has all others in its room.
