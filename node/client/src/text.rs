@@ -556,7 +556,7 @@ fn author_and_text(line: &Line, wording: Wording) -> String {
     }
     let who = if line.body.is_action() { ["* ", &nick].concat() } else { ["<", &nick, ">"].concat() };
     let said = attributed(line, who, &visible(&line.display_text()), wording);
-    said + marks(line, wording).as_str()
+    [said, marks(line, wording)].concat()
 }
 
 /// Puts the sender before a text.
@@ -565,7 +565,7 @@ fn author_and_text(line: &Line, wording: Wording) -> String {
 /// There, `text` must have passed [`visible`] already: dropping an invisible character later could join the two.
 pub(crate) fn attributed(line: &Line, author: String, text: &str, wording: Wording) -> String {
     if line.bot.is_none() {
-        return [author.as_str(), " ", text].concat();
+        return format!("{author} {text}");
     }
     let sender = with_bot(line, author);
     let said = format!("{sender}: {text}");

@@ -21,18 +21,13 @@ pub(super) fn is_invisible(c: char) -> bool {
     !c.is_ascii() && c.general_category() == GeneralCategory::Format
 }
 
-/// Whether a percent-encoded character or [`MARKUP`] may begin with this one.
-pub(super) fn may_begin_escape(c: char) -> bool {
-    matches!(c, '%' | '&' | '=' | '<')
-}
-
 /// Returns the visible characters of a text with their places. Percent-encoded ones and [`MARKUP`] are decoded.
 pub(super) fn decoded(text: &str) -> impl Iterator<Item = (char, Range<usize>)> {
     let mut at = 0;
     let all = std::iter::from_fn(move || {
         let rest = text.get(at..)?;
         let first = rest.chars().next()?;
-        let escaped = if may_begin_escape(first) { escaped_char(rest).or_else(|| markup(rest)) } else { None };
+        let escaped = if first.is_ascii_punctuation() { escaped_char(rest).or_else(|| markup(rest)) } else { None };
         let (c, length) = escaped.unwrap_or((first, first.len_utf8()));
         at += length;
         Some((c, at - length..at))

@@ -62,8 +62,9 @@ pub fn has_relay_address(text: &str) -> bool {
 }
 
 fn all(text: &str) -> impl Iterator<Item = InvitationMatch> {
-    let mut all = with_separator(text);
-    all.extend(without_tilde(text));
+    let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
+    let separated = separators.filter_map(|(separator, at)| around_separator(text, separator, at));
+    let mut all: Vec<InvitationMatch> = separated.chain(without_tilde(text)).collect();
     for to_team in team_digits::find(text) {
         // The invitation to a room called `team` has that shape, too, if long words follow it.
         let is_to_room = all.iter().any(|found| found.room.is_some() && found.digits.contains(&to_team.digits.start));
@@ -73,21 +74,6 @@ fn all(text: &str) -> impl Iterator<Item = InvitationMatch> {
     }
     all.sort_by_key(|found| found.digits.start);
     all.into_iter()
-}
-
-/// Finds the invitations that have a `~`, or another character in its place.
-fn with_separator(text: &str) -> Vec<InvitationMatch> {
-    // A shortcut, because this runs for every line that is sent, and decoding is slow.
-    let may_have_separator = text.chars().any(|c| is_separator(c) || mail::may_begin_escape(c));
-    if !may_have_separator {
-        return Vec::new();
-    }
-    let separators = mail::decoded(text).filter(|(c, _)| is_separator(*c));
-    separators.filter_map(|(separator, at)| around_separator(text, separator, at)).collect()
-}
-
-fn is_separator(c: char) -> bool {
-    is_tilde(c) || is_dash(c) || matches!(c, '_' | '`' | '^')
 }
 
 /// Reads the invitation whose label ends, and whose digits begin, at this separator.
