@@ -249,7 +249,7 @@ pub const COMMANDS: &[Slash] = &[
     slash("/quit", "leave the chat", |arg| arg.none(Command::Quit)),
 ];
 
-/// The commands for finding faults. The help lists them, but completion does not offer them.
+/// The commands for finding faults. The help lists them, but the page does not suggest them.
 const DIAGNOSTICS: &[&str] = &["/counters", "/crash", "/fingerprint", "/peers", "/restart"];
 
 /// The names that people know from other chats.

@@ -34,8 +34,7 @@ impl Completion {
         };
         let wants_room = command.and_then(Slash::named).is_some_and(Slash::takes_room);
         let candidates = if command.is_none() && word.starts_with('/') {
-            let suggested = COMMANDS.iter().filter(|slash| slash.is_suggested());
-            fitting(suggested.map(|slash| format!("{} ", slash.name())).collect())
+            fitting(COMMANDS.iter().map(|slash| format!("{} ", slash.name())).collect())
         } else if wants_room {
             fitting(known.rooms.iter().map(|room| format!("{room} ")).collect())
         } else if word.is_empty() {
@@ -119,7 +118,7 @@ mod tests {
         check("", &[]);
         check("hello ", &[]);
         check("/jo", &["/join "]);
-        check("/re", &["/reply ", "/react ", "/remove ", "/rebind ", "/retire "]);
+        check("/re", &["/reply ", "/react ", "/remove ", "/rebind ", "/retire ", "/restart "]);
         check("/join ", &["/join general ", "/join rust "]);
         check("/join r", &["/join rust "]);
         check("/mute an", &["/mute Ana ", "/mute andrea "]);
