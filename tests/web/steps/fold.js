@@ -15,6 +15,8 @@ export async function rows() {
 }
 
 export async function focusRowAtTop() {
+  // After a burst, the page draws its last screen first. The room has 80 texts, the thread's first line and its row.
+  await page.locator("#log .line").nth(81).waitFor();
   await threadRows().evaluate(async (row) => {
     const log = row.parentElement;
     const scrolled = new Promise((resolve) => log.addEventListener("scroll", resolve, { once: true }));

@@ -18,6 +18,8 @@ export async function openOnBadNetwork(url) {
   await page.routeWebSocket(/socket/, (socket) => (failsNow("socket") ? socket.close() : socket.connectToServer()));
   await page.goto(url, { waitUntil: "commit" });
   await page.locator("#text").waitFor();
+  // Only the socket brings the rooms, and it is the last thing to fail.
+  await page.locator("#rooms [aria-current]").waitFor();
   return failures;
 }
 

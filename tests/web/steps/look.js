@@ -74,9 +74,16 @@ export async function markDraft() {
 export async function keepNewestMessageClearOfToast() {
   await line("half a thought").waitFor();
   await page.keyboard.press("Alt+Shift+ArrowDown");
-  const toast = await at("#toasts p", "No other room").boundingBox();
-  const newest = await line("half a thought").boundingBox();
-  assert(toast.y + toast.height < newest.y);
+  // A receipt replaces the line's element, so it is found and measured in one go.
+  const measured = await page.waitForFunction(() => {
+    const find = (selector, text) =>
+      [...document.querySelectorAll(selector)].find((element) => element.textContent.includes(text));
+    const toast = find("#toasts p", "No other room")?.getBoundingClientRect();
+    const newest = find("#log .line", "half a thought")?.getBoundingClientRect();
+    return toast?.height && newest && { toastBottom: toast.bottom, newestTop: newest.top };
+  });
+  const { toastBottom, newestTop } = await measured.jsonValue();
+  assert(toastBottom < newestTop);
 }
 
 export async function countColours() {

@@ -6,6 +6,12 @@ import { act, press, typeText } from "./common.js";
 
 const reply = (text) => page.locator("#thread .line", { has: page.locator(".text", { hasText: text }) });
 
+/** When the note "Sending" goes, the replies move, and the one under the pointer would lose its toolbar. */
+async function actOnReply(text, name) {
+  await waitForCount("#pending p", 0);
+  await act(reply(text), name);
+}
+
 async function waitForCount(selector, count) {
   await page.waitForFunction(
     ([selector, count]) => document.querySelectorAll(selector).length === count,
@@ -124,7 +130,7 @@ export async function answerAndEditByKeys() {
 export async function editAndMarkOnNarrowScreen() {
   await page.setViewportSize({ width: 390, height: 700 });
   await page.fill("#thread-text", "a draft");
-  await act(reply("agreed twice"), "Edit");
+  await actOnReply("agreed twice", "Edit");
   await see("#panel .context", "Editing");
   await audit();
   await page.fill("#thread-text", "settled");
@@ -134,7 +140,7 @@ export async function editAndMarkOnNarrowScreen() {
 
   await click("Unmute");
   await see("#panel header button", /^Mute$/);
-  await act(reply("point 149"), "Mark as unread");
+  await actOnReply("point 149", "Mark as unread");
   await see("#thread [data-rule=New]", "point 149");
   await page.reload();
   await see("#log .thread-row");
