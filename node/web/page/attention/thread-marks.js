@@ -25,6 +25,7 @@ export class ThreadMarks {
   #read = "";
   /** @type {Promise<unknown>} */
   #lastReport = Promise.resolve();
+  #lastRefresh = Promise.resolve();
   /** An unread reply that a jump has passed over. Nothing becomes read until the user is back there. */
   #skipped = "";
 
@@ -43,7 +44,12 @@ export class ThreadMarks {
     return this.#isMarkedHere || this.#hasNewMark;
   }
 
-  async refresh() {
+  refresh() {
+    this.#lastRefresh = this.#loadStatus();
+    return this.#lastRefresh;
+  }
+
+  async #loadStatus() {
     const status = await call("thread-status", this.#thread);
     if (!status) return;
     if (status.marked !== this.#status.marked) this.#hasNewMark = status.marked !== null;
@@ -73,10 +79,18 @@ export class ThreadMarks {
     if (first <= this.#skipped) this.#skipped = "";
     if (this.isMarked || this.#skipped || last <= this.#read) return;
     this.#read = last;
-    this.#lastReport = call("thread-read", { ...this.#thread, up_to: last }).catch((error) => {
+    this.#lastReport = this.#reportRead(last).catch((error) => {
       this.#read = "";
       tryLater(error);
     });
+  }
+
+  /** @param {string} last */
+  async #reportRead(last) {
+    // A status on its way may have another window's mark, which this report would take back.
+    await this.#lastRefresh.catch(tryLater);
+    if (this.#hasNewMark) this.#read = "";
+    else await call("thread-read", { ...this.#thread, up_to: last });
   }
 
   /** @param {string} key */

@@ -194,7 +194,7 @@ export class Composer {
   }
 
   async #complete() {
-    // A browser may not try a module again that it has failed to load.
+    // The suggestions come from the program.
     const shouldLoad = /[@＠:/]/.test(this.#input.value) && isConnected();
     if (!this.#completion && !shouldLoad) return;
     const { Completion } = await import("./completion.js");
