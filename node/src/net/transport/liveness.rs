@@ -11,7 +11,7 @@ use futures::{AsyncRead, AsyncWrite};
 use libp2p::tcp;
 #[cfg(target_os = "linux")]
 use socket2::{SockRef, TcpKeepalive};
-use tokio::time::{Instant, Sleep, sleep};
+use tokio::time::{Instant, Sleep, sleep, sleep_until};
 
 use super::teardown::Lifeline;
 
@@ -20,6 +20,8 @@ use super::teardown::Lifeline;
 const CONGESTED_AFTER: Duration = Duration::from_millis(1500);
 const FIRST_BYTES: usize = 512;
 const CONGESTION_FACTOR: u32 = 6;
+/// How much too early the timer for silence may be, before it is replaced.
+const TIMER_SLACK: Duration = Duration::from_secs(1);
 /// Where the system watches TCP connections: after how much silence it sends probes, how many, and how far apart. Together
 /// that takes no longer than [`super::UNRESPONSIVE_LIMIT`]. Probes are cheaper than pings (132 bytes instead of 350),
 /// which matters because a quiet room has hardly any other traffic.
@@ -129,10 +131,14 @@ impl<S: AsyncRead + Socket + Unpin> AsyncRead for SocketTimeout<S> {
         if self.is_cut(cx) {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
-        // Resetting the timer at every read would be expensive. Instead, the last read is checked when the timer expires.
+        // A new timer for every read would be expensive, but an old one would wake an idle node for nothing. So would one that is
+        // merely reset to a later time.
+        let due = self.last_read + self.silence_limit;
+        if due > self.silence.deadline() + TIMER_SLACK {
+            self.silence.set(sleep_until(due));
+        }
         loop {
             ready!(self.silence.as_mut().poll(cx));
-            let due = self.last_read + self.silence_limit;
             if due <= Instant::now() {
                 return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
             }
