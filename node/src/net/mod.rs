@@ -83,7 +83,7 @@ pub(crate) use swarm::{behaviour::IDLE, listeners::listen_on, start::start};
 #[cfg(test)]
 pub(crate) use sync::codec::encode as encode_frame;
 pub(crate) use sync::inbox::{Inbox, InputSender, Inputs, RoomWaker, inputs};
-pub(crate) use transport::{for_relay as relay_transport, pings, teardown::Teardown, throttle::Bandwidth};
+pub(crate) use transport::{for_relay as relay_transport, ping::Pings, teardown::Teardown, throttle::Bandwidth};
 
 use counters::LiveCounters;
 use discovery::dial::Reason;

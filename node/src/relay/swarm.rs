@@ -6,7 +6,6 @@ use libp2p::{
     Multiaddr, PeerId, Swarm,
     identity::Keypair,
     multiaddr::Protocol,
-    ping,
     relay::{self as circuits, RateLimiter},
     request_response::ProtocolSupport,
     swarm::NetworkBehaviour,
@@ -15,7 +14,7 @@ use tokio::sync::watch;
 
 use super::{RelayError, Shared};
 use crate::net::{
-    self, Teardown,
+    self, Pings, Teardown,
     relay::{Requests, multiaddr, requests, scoped::Scoped, wire::MAX_PEERS},
 };
 
@@ -28,7 +27,7 @@ const RESERVATION_DURATION: Duration = Duration::from_secs(100 * 365 * 24 * 3600
 pub(super) struct Protocols {
     circuits: circuits::Behaviour,
     pub(super) requests: Requests,
-    ping: ping::Behaviour,
+    ping: Pings,
 }
 
 pub(super) type RelaySwarm = Swarm<Scoped<Protocols>>;
@@ -60,7 +59,7 @@ pub(super) fn build(
         ..circuits::Config::default()
     };
     let circuits = circuits::Behaviour::new(me, config);
-    let protocols = Protocols { circuits, requests: requests(ProtocolSupport::Inbound), ping: net::pings() };
+    let protocols = Protocols { circuits, requests: requests(ProtocolSupport::Inbound), ping: Pings::default() };
     let transport = net::relay_transport(&keypair, teardown, shared.bandwidth.clone()).map_err(RelayError::listen)?;
     // Do not add libp2p's lazy negotiation to these settings. It opens a stream without waiting for the other end, so
     // circuits to a suspended node would pile up instead of being refused.

@@ -8,7 +8,6 @@ use libp2p::{
     allow_block_list::{self, BlockedPeers},
     identify,
     identity::Keypair,
-    ping,
     relay::client,
     request_response::{self, ProtocolSupport},
     swarm::NetworkBehaviour,
@@ -38,7 +37,7 @@ use crate::net::{
     },
     sync::codec::{self, Codec},
     teams::{self, TeamCodec},
-    transport,
+    transport::{self, ping::Pings},
 };
 
 /// The protocol version in identify.
@@ -69,7 +68,7 @@ pub(super) struct Behaviour {
     pub(super) chat: Scoped<Chat>,
     pub(super) link: Scoped<RelayClient>,
     pub(super) punch: Punch,
-    ping: ping::Behaviour,
+    ping: Pings,
 }
 
 /// What a node speaks with a relay.
@@ -115,7 +114,7 @@ impl Behaviour {
             // The QUIC connection to a relay carries nothing. It only shows the relay this node's UDP port.
             link: Scoped::new(link, move |peer, address| relays.has(peer) && tcp(address).is_some()),
             punch: Punch::new(keypair.public().to_peer_id()),
-            ping: transport::pings(),
+            ping: Pings::default(),
         })
     }
 }

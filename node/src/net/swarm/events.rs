@@ -10,7 +10,6 @@ use libp2p::{
     core::ConnectedPoint,
     gossipsub, identify,
     multiaddr::Protocol,
-    ping,
     swarm::{ConnectionId, SwarmEvent},
 };
 use tracing::debug;
@@ -81,13 +80,7 @@ impl NetworkTask {
             BehaviourEvent::Link(RelayClientEvent::Requests(event)) => self.on_link(event),
             BehaviourEvent::Link(RelayClientEvent::Circuits(_)) => {}
             BehaviourEvent::Punch(event) => debug!(peer = %event.remote_peer_id, result = ?event.result, "punching"),
-            // Pings only provoke signs of life; the transport ends silent connections. A late reply is no reason to end one,
-            // because on a slow network a lot of data may be queued in front of it.
-            BehaviourEvent::Ping(ping::Event { peer, result, .. }) => {
-                if let Err(error) = result {
-                    debug!(%peer, %error, "no answer to a ping");
-                }
-            }
+            BehaviourEvent::Ping(never) => match never {},
         }
     }
 

@@ -12,6 +12,7 @@ mod link_local;
 mod liveness;
 pub(super) mod muxer;
 mod packing;
+pub(super) mod ping;
 mod stall;
 pub(super) mod teardown;
 pub(super) mod throttle;
@@ -28,7 +29,7 @@ use libp2p::{
         upgrade,
     },
     identity::Keypair,
-    noise, ping, quic, relay, tcp,
+    noise, quic, relay, tcp,
 };
 use tokio::net::TcpStream;
 
@@ -49,10 +50,7 @@ const UNRESPONSIVE_LIMIT: Duration = Duration::from_secs(9);
 /// How often a connection is pinged. On Linux, TCP keepalive notices a host that is gone, so pings need only detect a
 /// program that hangs.
 const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 90 } else { 3 });
-/// How long a ping may take. It only provokes a sign of life.
-const PING_TIMEOUT: Duration = Duration::from_secs(6);
-/// For how long a connection may be silent, although both sides send pings. On an idle connection the timer counts from a
-/// ping. As a multiple of their interval, it expires when another ping wakes the task anyway.
+/// For how long a connection may be silent, although it is pinged.
 const SILENCE_LIMIT: Duration = Duration::from_secs(SILENT_PING_INTERVALS * PING_INTERVAL.as_secs());
 const SILENT_PING_INTERVALS: u64 = if cfg!(target_os = "linux") { 2 } else { 3 };
 /// How many unread bytes a stream and a connection may hold over QUIC. Over TCP, a stream may hold 256 KiB (see
@@ -67,10 +65,6 @@ pub(super) const MAX_SYNC_REQUESTS: usize = 64;
 pub(super) const MAX_STREAMS: usize = 2 * MAX_SYNC_REQUESTS;
 
 type Transports = Boxed<(PeerId, StreamMuxerBox)>;
-
-pub(crate) fn pings() -> ping::Behaviour {
-    ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT))
-}
 
 /// Returns the transports of a swarm that has nothing to do with relays.
 pub(super) fn build(keypair: &Keypair, teardown: Teardown, counting: Arc<LiveCounters>) -> Result<Transports, String> {
