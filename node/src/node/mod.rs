@@ -34,7 +34,7 @@ use std::{
     collections::BTreeMap,
     panic::AssertUnwindSafe,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
 };
 
 use distchat_crdt::{AuthorId, RoomName, Signer, Topic};
@@ -277,6 +277,12 @@ impl Node {
     /// The open rooms, in the order in which they were opened. A failed room is still open.
     pub fn rooms(&self) -> Vec<RoomInfo> {
         self.inner.rooms.infos()
+    }
+
+    /// Makes all rooms ask their peers for receipts of the messages that are written here from now on, for as long as the node
+    /// runs. [`crate::Event::Receipt`] reports the answers. Unlike repeated calls of [`Room::delivered`], this wakes no idle room.
+    pub fn watch_receipts(&self) {
+        self.inner.shared.watches_receipts.store(true, Ordering::Relaxed);
     }
 
     /// Leaves a room, and removes it from the [joined rooms](crate::ProfileState::joined). The node does not open it by

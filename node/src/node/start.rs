@@ -208,6 +208,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         mail: Arc::default(),
         relay_work: Arc::default(),
         gap_work: Default::default(),
+        watches_receipts: Default::default(),
         arrived: Arc::default(),
         changed_people: Arc::default(),
         changed_files: ChangedRooms::default(),

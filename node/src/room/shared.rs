@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, OnceLock, PoisonError, Weak},
+    sync::{Arc, Mutex, OnceLock, PoisonError, Weak, atomic::AtomicBool},
     time::Duration,
 };
 
@@ -70,6 +70,8 @@ pub(crate) struct RoomContext {
     /// The unlisted rooms whose members or their names have changed since front ends were last told.
     pub(crate) changed_people: Arc<ChangedRooms<()>>,
     pub(crate) presence: Presence,
+    /// See [`crate::Node::watch_receipts`].
+    pub(crate) watches_receipts: AtomicBool,
     /// Set once the node has started.
     pub(crate) overlay: OnceLock<Weak<dyn Overlay>>,
 }

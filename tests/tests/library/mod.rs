@@ -132,6 +132,24 @@ async fn late_messages_stay_marked_and_caught_up_ones_are_not() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn watched_receipts_come_from_a_peer_that_arrives_later() {
+    let alice = start("alice").await;
+    let bob = start("bob").await;
+    alice.watch_receipts();
+    let name = "general".parse().unwrap();
+    let at_alice = alice.open_room(&name).await.unwrap();
+    let at_bob = bob.open_room(&name).await.unwrap();
+    let first = at_alice.broadcast("first").await.unwrap().key;
+
+    let mut events = alice.events();
+    meet((&alice, &at_alice), (&bob, &at_bob)).await;
+    let of_bob = |event: &Event| *event == Event::Receipt { room: name.clone(), author: bob.author(), through: first };
+    until(&mut events, of_bob).await;
+    alice.shutdown().await;
+    bob.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn receipts_show_which_disks_hold_a_message() {
     let alice = start("alice").await;
     let bob = start("bob").await;

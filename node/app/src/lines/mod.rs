@@ -48,7 +48,7 @@ use self::requests::ContactRequests;
 
 /// How many events are formatted before anything else gets its turn.
 const EVENT_BATCH: usize = 256;
-/// How often the rooms are told to request receipts. Once told, a room keeps requesting them for longer than this.
+/// How often the rooms of another process are told to request receipts. Once told, a room keeps requesting them for longer.
 const RECEIPTS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A running chat.
@@ -104,8 +104,9 @@ async fn await_if_some<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
 }
 
 /// Makes the rooms request receipts from their peers, until this is dropped. The receipts arrive as events.
+/// Only a node behind the socket needs this.
 async fn request_receipts(node: Client) -> Infallible {
-    // A spawned task runs on the runtime's workers, as the rooms do. So their answers need not wake the main thread.
+    // A spawned task runs on the runtime's workers, as the connection does. So the answers need not wake the main thread.
     let requesting = AbortOnDropHandle::<Infallible>::new(tokio::spawn(async move {
         loop {
             // The answer does not matter. Asking is what makes a room request receipts.
@@ -166,7 +167,13 @@ impl Session {
         let requests = ContactRequests::new(&node, &options.rooms, holds_requests).await;
         let events = node.events().await;
         let team_watcher = TeamWatcher::new(node.clone());
-        let receipts = if printer.is_text() { None } else { Some(request_receipts(node.clone()).boxed()) };
+        let mut receipts = None;
+        if !printer.is_text() {
+            let is_watching = node.watch_receipts();
+            if !is_watching {
+                receipts = Some(request_receipts(node.clone()).boxed());
+            }
+        }
         Self {
             node,
             options,

@@ -193,6 +193,14 @@ impl Client {
         }
     }
 
+    /// See [`Node::watch_receipts`]. Returns `false` if the node is behind the socket, which has no such operation.
+    pub fn watch_receipts(&self) -> bool {
+        let location = self.0.location.borrow();
+        let NodeLocation::Here(session) = &*location else { return false };
+        session.node.watch_receipts();
+        true
+    }
+
     pub fn peer_id(&self) -> String {
         self.read_state(|node| node.peer_id().to_string(), |state| state.peer_id.clone())
     }

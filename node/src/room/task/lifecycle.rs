@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeSet, VecDeque},
     sync::Arc,
+    time::Duration,
 };
 
 use distchat_crdt::{
@@ -68,6 +69,7 @@ impl RoomTask {
             introduction: Introduction::default(),
             pause,
             activity: Activity::new(),
+            receipt_watch_due: Duration::ZERO,
         }
     }
 
@@ -107,6 +109,10 @@ impl RoomTask {
             && self.posts.is_empty();
         let may_sleep = nobody_waits && self.shared.wakes.are_many_awake() && self.replica.is_settled();
         if !may_sleep {
+            return None;
+        }
+        let awaits_receipt = self.watches_receipts() && !self.is_delivered();
+        if awaits_receipt {
             return None;
         }
         Some(self.activity.sleeps_at(self.shared.wakes.are_too_many_awake(), self.is_delivered()))

@@ -23,10 +23,11 @@ mod pausing;
 mod peers;
 mod posters;
 mod posts;
+mod receipts;
 mod status;
 mod tickets;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     Fingerprint,
@@ -89,6 +90,8 @@ pub(super) struct RoomTask {
     pause: Pause,
     /// Decides when an idle room falls asleep.
     activity: Activity,
+    /// From when on the replica is to be told again to ask for receipts, in its monotonic time.
+    receipt_watch_due: Duration,
 }
 
 /// Runs the room until it is stopped, or falls asleep because nothing happens in it.
@@ -108,6 +111,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
     let damaged = slot.store.wait_for_damage(slot.number, task.shared.signer.author());
     tokio::pin!(damaged);
     loop {
+        task.renew_receipt_watch().await?;
         let next_tick = task.replica.next_deadline().map(|deadline| task.shared.instant(deadline));
         let sleeps_at = task.sleeps_at();
         tokio::select! {
