@@ -148,6 +148,9 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
         task.drain(mailbox).await?;
         task.post_queued().await?;
         task.show_status();
+        // In a burst, nothing above ever has to wait. Tokio runs a woken task on the thread that woke it, so without this
+        // the network task would stand still.
+        tokio::task::yield_now().await;
     }
     // Boxed, because this future is large and would otherwise be part of every running task.
     Box::pin(task.finish(mailbox, &mut store_progress)).await
