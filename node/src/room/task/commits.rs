@@ -158,6 +158,11 @@ impl Commits {
         self.last
     }
 
+    /// How many commits the store has yet to write.
+    pub(super) fn unwritten(&self) -> u64 {
+        self.last.saturating_sub(self.written.borrow().through)
+    }
+
     pub(super) fn written(&self) -> Written {
         self.written.borrow().clone()
     }

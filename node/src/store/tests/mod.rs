@@ -27,15 +27,15 @@ use super::*;
 use crate::model::line::Page;
 
 /// Nothing was shown before.
-const FRONTIER: Frontier = Frontier { key: Key::MIN, is_catching_up: false };
+pub(super) const FRONTIER: Frontier = Frontier { key: Key::MIN, is_catching_up: false };
 
 /// The key pair of a numbered author.
-fn keypair(author: u8) -> Keypair {
+pub(super) fn keypair(author: u8) -> Keypair {
     Keypair::from_seed([author; 32])
 }
 
 /// A message that refers to nothing held.
-fn message(author: u8, seq: u64, time: u64, kind: u32, body: &[u8]) -> Message {
+pub(super) fn message(author: u8, seq: u64, time: u64, kind: u32, body: &[u8]) -> Message {
     let prev = (seq > 0).then(|| Key { time: Timestamp(time - 1), id: MessageId([7; 32]) });
     let room = RoomId::of(&name("general"));
     let draft = Draft { room, seq, time: Timestamp(time), prev, seen: Vec::new(), kind, body: body.to_vec() };
@@ -46,7 +46,7 @@ fn name(text: &str) -> RoomName {
     RoomName::parse(text).unwrap()
 }
 
-fn commit_of(messages: Vec<Message>) -> Commit {
+pub(super) fn commit_of(messages: Vec<Message>) -> Commit {
     let author = messages[0].author();
     let log = AuthorLog::from_parts(vec![(0, messages.len() as u64)], false, messages.len() as u64).unwrap();
     Commit { messages, authors: vec![(author, log)], ..Commit::default() }

@@ -1,16 +1,19 @@
 //! The writer's thread. It commits everything that is waiting in one transaction, so that one fsync serves many
 //! commits.
 
+mod group;
+
 use std::{
     collections::HashMap,
-    mem,
     path::{Path, PathBuf},
     sync::Arc,
+    time::{Duration, Instant},
 };
 
 use rusqlite::{Connection, Transaction, TransactionBehavior};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
+use self::group::Group;
 use super::{
     CommitJob, Job, RoomNo, apply,
     disk::{self, Disk},
@@ -23,11 +26,8 @@ use super::{
 /// A transaction takes no more commits once it has this many bytes of messages. Larger ones gain nothing, and make the
 /// first caller wait longer.
 pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
-/// A commit of this many messages is part of a burst. The writer waits for more, because each transaction
-/// rewrites the same few pages. During a catch-up, or after a larger commit, waiting gains nothing.
-const BURST: std::ops::Range<usize> = 48..512;
-/// How long the writer waits for more commits of a burst.
-const GATHER: std::time::Duration = std::time::Duration::from_millis(12);
+/// How often the writer looks at its queue while it gathers a burst.
+const GATHER_POLL: Duration = Duration::from_millis(5);
 
 /// A task for the writer. Tasks are done in order.
 pub(super) enum WriterTask {
@@ -90,33 +90,11 @@ impl StoreWriter {
     /// Works until the queue is closed and empty.
     pub(super) fn run(mut self, mut queue: mpsc::Receiver<WriterTask>) {
         while let Some(first) = queue.blocking_recv() {
-            if let WriterTask::Commit(Queued { job, .. }) = &first
-                && BURST.contains(&job.commit.messages.len())
-                && !job.frontier.is_catching_up
-            {
-                std::thread::sleep(GATHER);
+            let (commits, other_task) = gather(first, &mut queue);
+            self.commit(commits);
+            if let Some(task) = other_task {
+                self.run_task(task, &mut queue);
             }
-            let mut group = Vec::new();
-            let mut weight = 0;
-            let mut next = Some(first);
-            while let Some(task) = next {
-                match task {
-                    WriterTask::Commit(queued) => {
-                        weight += queued.weight;
-                        group.push(queued);
-                        if weight >= MAX_GROUP_BYTES {
-                            break;
-                        }
-                    }
-                    other => {
-                        self.commit(mem::take(&mut group));
-                        weight = 0;
-                        self.run_task(other, &mut queue);
-                    }
-                }
-                next = queue.try_recv().ok();
-            }
-            self.commit(group);
         }
         self.finish();
     }
@@ -134,7 +112,7 @@ impl StoreWriter {
             }
             WriterTask::Run(job) | WriterTask::Change(job) => self.run_job(job),
             WriterTask::Close => queue.close(),
-            // `run` gathers these itself.
+            // `gather` takes these.
             WriterTask::Commit(_) => {}
         }
     }
@@ -247,4 +225,23 @@ impl StoreWriter {
             tracing::warn!(%error, "the history was not closed cleanly; nothing is lost");
         }
     }
+}
+
+/// Takes the commits of one transaction from the queue. Also returns the task of another kind that has ended them, if any.
+fn gather(first: WriterTask, queue: &mut mpsc::Receiver<WriterTask>) -> (Vec<Queued>, Option<WriterTask>) {
+    let mut group = Group::new(Instant::now());
+    let mut next = Some(first);
+    loop {
+        match next {
+            Some(WriterTask::Commit(queued)) => group.push(queued),
+            Some(other) => return (group.into_commits(), Some(other)),
+            None if group.awaits_more(Instant::now()) => std::thread::sleep(GATHER_POLL),
+            None => break,
+        }
+        if group.is_full() {
+            break;
+        }
+        next = queue.try_recv().ok();
+    }
+    (group.into_commits(), None)
 }
