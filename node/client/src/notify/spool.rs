@@ -114,7 +114,10 @@ mod tests {
         let held = spool.add(Key::MIN).await.unwrap();
         assert!(spool.take_over(Key::MIN).await.is_none());
 
+        // On Unix, the child of another test may share the file for a moment. Under Wine, `unlock` reports an error.
+        #[cfg(unix)]
         held.unlock().unwrap();
+        drop(held);
         assert!(spool.take_over(Key::MIN).await.is_some());
         spool.remove(Key::MIN).await;
         assert!(spool.take_over(Key::MIN).await.is_none());
