@@ -106,6 +106,8 @@ pub(crate) struct CommitJob {
     pub(crate) frontier: Frontier,
     /// Whether the messages go into the outbox, because they were written here in a conversation.
     pub(crate) is_outgoing: bool,
+    /// Whether the messages came by gossip, whose sender does not wait for this commit.
+    pub(crate) is_gossip: bool,
     /// The tokens with which messages were posted.
     pub(crate) tokens: Vec<(PostToken, Key)>,
     /// Called once the commit is durable or has failed. It runs on the writer's thread, so it must neither block nor

@@ -13,12 +13,15 @@ use distchat_crdt::{
 };
 use tokio::sync::watch;
 
-use super::{RoomTask, posters::Posters, tickets::Waiter};
+use super::{RoomTask, posters::Posters, status::InputOrigin, tickets::Waiter};
 use crate::{
     model::{error::RoomError, kinds::KindRole},
     room::{RoomFailure, slot::Reply},
     store::{CommitJob, StoreError},
 };
+
+/// How many frames of gossip may wait for the disk in any case. Each is one commit, of at most 64 KiB.
+const MAX_UNWRITTEN_FRAMES: u64 = 16;
 
 impl RoomTask {
     /// Hands a commit to the store, which answers the waiting callers itself. So a message on disk is acknowledged even
@@ -71,7 +74,9 @@ impl RoomTask {
         let is_outgoing = is_own
             && self.slot.access.partner().is_some_and(|partner| partner != own)
             && commit.messages.iter().any(|message| !matches!(KindRole::of(message.kind()), KindRole::Name));
-        let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, tokens, done: Box::new(done) };
+        let is_gossip = !is_posted_here && self.commits.last_arrival_is_gossip;
+        let done = Box::new(done);
+        let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, is_gossip, tokens, done };
         self.slot.store.submit(job).await.map_err(|closed| RoomFailure::WhileRunning(closed.into()))
     }
 
@@ -128,6 +133,8 @@ pub(super) struct Commits {
     /// The number of the last commit handed to the store.
     last: u64,
     written: watch::Sender<Written>,
+    /// Whether gossip has brought the last messages that were not posted here.
+    last_arrival_is_gossip: bool,
     /// Answers that are given once the commit with this number is on disk.
     deferred: VecDeque<(u64, DeferredReply)>,
     /// The caller of an import whose new messages are in the next commit.
@@ -158,9 +165,15 @@ impl Commits {
         self.last
     }
 
-    /// How many commits the store has yet to write.
-    pub(super) fn unwritten(&self) -> u64 {
-        self.last.saturating_sub(self.written.borrow().through)
+    pub(super) fn note_origin(&mut self, origin: &InputOrigin) {
+        self.last_arrival_is_gossip = matches!(origin, InputOrigin::Gossip);
+    }
+
+    /// Whether peers may go on although the replica is behind. Its limit keeps fetched history from delaying new messages.
+    /// Gossip has a limit of its own, so a few more frames may wait, and share a transaction.
+    pub(super) fn takes_more_gossip(&self) -> bool {
+        let unwritten = self.last.saturating_sub(self.written.borrow().through);
+        self.last_arrival_is_gossip && unwritten < MAX_UNWRITTEN_FRAMES
     }
 
     pub(super) fn written(&self) -> Written {

@@ -56,8 +56,6 @@ use crate::store::Frontier;
 
 /// How many waiting inputs or posts are handled in one go, before users and peers hear of the results.
 const BATCH: usize = 256;
-/// How many frames of gossip may wait for the disk in any case. Each is one commit, of at most 64 KiB.
-const MAX_UNWRITTEN_FRAMES: u64 = 16;
 
 pub(super) struct RoomTask {
     /// The part of the room that survives a crash, above all its mailbox and its store.
@@ -184,7 +182,7 @@ impl RoomTask {
         let origin = InputOrigin::of(&input);
         let held_before = self.replica.room().index().len();
         let outputs = self.replica.handle(self.shared.now(), input);
-        self.count_arrivals(origin, held_before);
+        self.note_arrivals(origin, held_before);
         self.perform(outputs, None).await
     }
 
@@ -242,10 +240,7 @@ impl RoomTask {
 
     /// Whether so much waits to be written that the room takes no input from peers.
     fn has_disk_backlog(&self) -> bool {
-        // The replica's limit keeps fetched history from delaying new messages. Gossip has a limit for each author, so a
-        // few more of its frames may wait, and share a transaction.
-        let takes_more_gossip = !self.frontier.is_catching_up && self.commits.unwritten() < MAX_UNWRITTEN_FRAMES;
-        self.replica.is_behind() && !takes_more_gossip
+        self.replica.is_behind() && !self.commits.takes_more_gossip()
     }
 
     /// Handles what else is in the mailbox, so that the store and the users get the results in one batch.

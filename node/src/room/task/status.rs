@@ -98,12 +98,13 @@ impl RoomTask {
         }
     }
 
-    /// Adds to the statistics the messages that the room has gained since it held `held_before`.
-    pub(super) fn count_arrivals(&self, origin: InputOrigin, held_before: u64) {
+    /// Notes how the messages have come that the room has gained since it held `held_before`, and counts them.
+    pub(super) fn note_arrivals(&mut self, origin: InputOrigin, held_before: u64) {
         let new = self.replica.room().index().len() - held_before;
         if new == 0 {
             return;
         }
+        self.commits.note_origin(&origin);
         match origin {
             InputOrigin::Gossip => self.slot.statistics.send_modify(|counts| counts.by_gossip += new),
             InputOrigin::AntiEntropy => self.slot.statistics.send_modify(|counts| counts.by_anti_entropy += new),

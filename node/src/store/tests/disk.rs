@@ -100,6 +100,7 @@ async fn panicking_job_fails_alone() {
     store
         .submit(CommitJob {
             is_outgoing: false,
+            is_gossip: false,
             tokens: Vec::new(),
             room,
             own,

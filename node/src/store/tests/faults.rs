@@ -83,6 +83,7 @@ fn writer_to_be_killed() {
             store
                 .submit(CommitJob {
                     is_outgoing: false,
+                    is_gossip: false,
                     tokens: Vec::new(),
                     room,
                     own: keypair(0).author(),

@@ -63,6 +63,7 @@ async fn submit(
     let done_fn = Box::new(move |result| drop(sender.send(result)));
     let job = CommitJob {
         is_outgoing: false,
+        is_gossip: false,
         tokens: Vec::new(),
         room,
         own,

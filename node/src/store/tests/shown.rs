@@ -145,6 +145,7 @@ async fn late_flag_is_stored() {
         store
             .submit(CommitJob {
                 is_outgoing: false,
+                is_gossip: false,
                 tokens: Vec::new(),
                 room,
                 own,

@@ -1,7 +1,7 @@
 //! Decides which commits share a transaction.
 //!
 //! Each transaction rewrites the same few pages, and syncs the disk. So a *burst*, which is a stream of gossip from one
-//! other author, is gathered for a moment. Anything else is written at once, because somebody may be waiting for it.
+//! author, is gathered for a moment. Anything else is written at once, because somebody may be waiting for it.
 
 use std::time::{Duration, Instant};
 
@@ -44,13 +44,9 @@ impl Group {
 
     fn is_burst(&self) -> bool {
         let Some(author) = self.messages().next().map(Message::author) else { return false };
-        let is_own = self.commits.iter().any(|queued| queued.job.own == author);
-        // A catch-up fetches its next page only when the earlier ones are on disk.
-        let is_catch_up = self.commits.iter().any(|queued| queued.job.frontier.is_catching_up);
-        if is_own || is_catch_up || self.messages().count() < MIN_BURST_MESSAGES {
-            return false;
-        }
-        self.messages().all(|message| message.author() == author)
+        let is_gossip = self.commits.iter().all(|queued| queued.job.is_gossip);
+        let is_long = self.messages().count() >= MIN_BURST_MESSAGES;
+        is_gossip && is_long && self.messages().all(|message| message.author() == author)
     }
 
     fn messages(&self) -> impl Iterator<Item = &Message> {
@@ -88,6 +84,7 @@ mod tests {
             arrived_ms: 0,
             frontier: FRONTIER,
             is_outgoing: false,
+            is_gossip: author != USER,
             tokens: Vec::new(),
             done: Box::new(drop),
         };
@@ -118,7 +115,7 @@ mod tests {
         assert!(!waits_after(Duration::ZERO, [commit(BOT, 250), commit(COLLEAGUE, 1)]));
         assert!(!waits_after(Duration::ZERO, [commit(BOT, 250), commit(USER, 1)]));
         let mut page = commit(BOT, 250);
-        page.job.frontier.is_catching_up = true;
+        page.job.is_gossip = false;
         assert!(!waits_after(Duration::ZERO, [page]));
     }
 }
