@@ -138,6 +138,9 @@ fn unreachable(peer: &ObservedPeer, observed: &Observed) -> Option<Finding> {
         }
     }
     Some(match most_telling {
+        Unmet::Other(_) if is_announced => Finding::warning("peer-other", format!("the node at {ip} is not the one that was found there"))
+            .cause("a node has a new peer id after every start")
+            .fix("run `distchat doctor` again"),
         Unmet::Other(_) => Finding::warning("peer-other", format!("the node at {ip} is not the one in the address"))
             .cause("a node has a new peer id after every start")
             .fix("leave out the end of the address, from /p2p/ on"),

@@ -72,8 +72,11 @@ fn unreachable_peers_are_diagnosed() {
     }
     observed.peers[0].on_link = false;
     assert!(only(judge(&observed)).cause.contains("or there is no such machine"));
-    let other = dialled([Unmet::Other(distchat_node::PeerId::random()), Unmet::Silence]);
+    let mut other = dialled([Unmet::Other(distchat_node::PeerId::random()), Unmet::Silence]);
     assert_eq!(only(judge(&other)).code, "peer-other");
+    assert_eq!(only(judge(&other)).fix, "run `distchat doctor` again");
+    other.peers[0].found_on = None;
+    assert!(only(judge(&other)).fix.contains("/p2p/"));
     assert_eq!(only(judge(&dialled([Unmet::Mute, Unmet::Silence]))).code, "peer-mute");
 }
 
