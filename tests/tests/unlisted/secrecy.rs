@@ -10,7 +10,7 @@ use crate::{
     devices::link,
     private::{texts, wait_event},
     team::{GENERAL, invite},
-    via::{Relay, remote},
+    via::{Relay, assert_has, remote, run_plain},
 };
 
 /// Returns a text that is posted in this room alone.
@@ -119,6 +119,38 @@ fn wait_retired(device: &Chat) {
         let is_warned = device.events().iter().any(|event| event["code"] == "key-retired");
         is_warned || list["teams"][0]["role"].is_null()
     });
+}
+
+#[test]
+#[ignore = "slow"]
+fn restored_creator_gets_rooms_back_and_a_new_key_gets_a_new_group() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, mut cy] = team_on(&machine, ["ann", "bob", "cy"]);
+    // So Bob's first key never enters the group.
+    run(bob.launch(), &["block", &cy.author()]);
+    run(cy.launch(), &["backup", &backup_path(cy.launch())]);
+    let room = create_room(cy.launch(), "acme/deal", &["ann"]);
+    let wait_texts = |reader: &Chat, group: &str| {
+        wait_line(reader.launch(), &room, "in the room");
+        wait_line(reader.launch(), group, "in the group");
+    };
+    post(cy.launch(), &room, "in the room");
+    run(cy.launch(), &["send", "dm/ann,bob", "in the group", "--linger=0"]);
+    wait_texts(&ann, "dm/bob,cy");
+    cy.stop();
+    lose_and_restore(cy.launch());
+    cy.restart();
+    wait_texts(&cy, "dm/ann,bob");
+
+    bob.stop();
+    run(bob.launch(), &["retire", "--yes"]);
+    wait_team_size(&ann, 2);
+    bob.restart();
+    bob.ask(&format!("/accept {}", invite(&ann)), "joined");
+    ask_until(&ann, "/team", "teams", |list| list.to_string().contains("bob (former), cy"));
+    let send = || run_plain(ann.launch(), &["send", "dm/bob,cy", "hello", "--linger=0"], "", 0);
+    assert_has(&send(), "lacks the new key of bob");
+    assert!(!send().contains("lacks the new key"));
 }
 
 #[test]

@@ -243,6 +243,7 @@ pub(super) async fn open_group(run: &mut Run, with: Vec<String>) -> Result<(), P
     let room = groups::open(&run.node(), &with).await?;
     let nick = run.context.nick.clone();
     run.enter(&room, nick.as_deref()).await?;
+    explain_new_group(run, &room).await;
     // The other front ends show which room is the current one.
     if !run.policy().has_dialogs()
         && let Some(info) = run.node().room_info(&room)
@@ -250,6 +251,13 @@ pub(super) async fn open_group(run: &mut Run, with: Vec<String>) -> Result<(), P
         run.tell(Report::Switched(info)).await;
     }
     Ok(())
+}
+
+async fn explain_new_group(run: &mut Run, group: &RoomName) {
+    let node = run.node();
+    if let Some(why) = Box::pin(groups::explain_new(&node, group)).await {
+        run.notice(why).await;
+    }
 }
 
 pub(super) async fn message_group(run: &mut Run, with: Vec<String>, text: String) -> Result<(), Problem> {
@@ -261,6 +269,7 @@ pub(super) async fn message_group(run: &mut Run, with: Vec<String>, text: String
         profile::take_login_name(&room).await?;
     }
     room.post(Post::text(text)).await?;
+    explain_new_group(run, &group).await;
     run.outcome.written_to = Some(group);
     deliver(run, &target, &target.others(node.author())).await
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{AuthorId, Person, RoomName, Team};
 
-use super::private::require_capability;
+use super::private::{PrivateRoom, require_capability};
 use crate::private::{people, secret};
 use crate::rpc::{Client, Problem};
 
@@ -144,6 +144,29 @@ pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Pr
             format!("one of you is no longer in the team: `distchat history dm/{list}` shows your messages");
     }
     Err(problem)
+}
+
+/// Explains why a group message has just begun, if there is an earlier one with the same names.
+pub(crate) async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
+    let group = PrivateRoom::find(node, room).await.ok()??;
+    if !group.details.is_group {
+        return None;
+    }
+    let members = &group.details.members;
+    let nicks: BTreeSet<_> = members.iter().map(|person| &person.nick).collect();
+    let earlier = group.team.private_rooms.iter().find(|other| {
+        let other_nicks: BTreeSet<_> = other.members.iter().chain(&other.former).map(|person| &person.nick).collect();
+        other.is_group && other_nicks == nicks && other.members.len() < members.len()
+    })?;
+    let counts = node.line_counts(Some(room.clone())).await.ok()?;
+    let lines: u64 = counts.iter().map(|count| count.lines).sum();
+    if lines > 1 {
+        return None;
+    }
+    let mut missing = members.clone();
+    missing.retain(|person| earlier.members.iter().all(|member| member.author != person.author));
+    let who = super::report::names(&missing);
+    Some(format!("this is a new group message: the earlier one, {}, lacks the new key of {who}", earlier.room))
 }
 
 /// Like [`open`], but creates nothing.

@@ -214,7 +214,22 @@ pub(in crate::account) fn judge(
     }
 }
 
-/// Enters the rooms to which colleagues have added the user, the oldest first.
+/// Whether the user has sent this invitation, to a room that the account lacks: it was restored from an older backup.
+/// A room that was left or forgotten keeps its entry, and so does not come back.
+fn is_to_lost_room(account: &Account, invitation: &ObservedMessage<Invite>) -> bool {
+    let room = &invitation.content.room;
+    let is_lost = invitation.author == account.me && account.rooms.get(room.topic).is_none();
+    // Another device shares the room itself, and also whether the user has left it.
+    if !is_lost || account.devices.has_others() {
+        return false;
+    }
+    let Ok(record) = team_of(account, room) else { return false };
+    let is_member = record.check_member(account.me).is_ok();
+    let has_space = unlisted::check_space(account, record, room).is_ok();
+    is_member && has_space && !unlisted::is_in_roster(record.team(), room)
+}
+
+/// Enters the rooms to which colleagues have added the user, and those that a restore has lost, the oldest first.
 pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -> Result<(), TeamError> {
     let has_conversations = step.context.keys.is_some();
     if !has_conversations {
@@ -229,6 +244,8 @@ pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -
             enter(step, room)?;
             // A later invitation stays unspent: it may follow a leave on another device, of which this one has yet to hear.
             step.edit(room.topic, |entry| entry.spend(invitation.key.id.0));
+        } else if is_to_lost_room(&step.account, invitation) {
+            enter(step, &invitation.content.room)?;
         }
     }
     Ok(())

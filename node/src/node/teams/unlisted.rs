@@ -58,7 +58,7 @@ impl UnlistedRoom {
         } else if facts.lacks_members {
             UNKNOWN_GROUP.to_owned()
         } else if described.is_group {
-            group_title(&described, me)
+            group_title(&described, report)
         } else {
             described.label.clone()
         };
@@ -102,11 +102,13 @@ async fn describe(
 }
 
 /// Names the others. Former members stay in the title, or a group would look like a smaller one.
-fn group_title(group: &PrivateTeamRoom, me: AuthorId) -> String {
+fn group_title(group: &PrivateTeamRoom, report: &Report<'_>) -> String {
+    let me = report.account.me;
     let others = group.members.iter().filter(|person| person.author != me);
     // Somebody who has replaced their key is in both lists.
     let gone = group.former.iter().filter(|former| group.members.iter().all(|member| member.nick != former.nick));
-    let mut names: Vec<String> = others.chain(gone).map(Person::nick_or_digits).collect();
+    let mut names: Vec<String> = others.map(Person::nick_or_digits).collect();
+    names.extend(gone.map(|former| former_name(former, report)));
     if names.is_empty() {
         return UNKNOWN_GROUP.to_owned();
     }
@@ -115,6 +117,14 @@ fn group_title(group: &PrivateTeamRoom, me: AuthorId) -> String {
     names.truncate(MAX_NAMED);
     let named = names.join(", ");
     if unnamed == 0 { named } else { format!("{named} and {unnamed} more") }
+}
+
+/// Marks a name that a colleague has now, perhaps with a new key. They would seem to read along.
+fn former_name(former: &Person, report: &Report<'_>) -> String {
+    let name = former.nick_or_digits();
+    let colleagues = &report.record.team().members;
+    let has_namesake = colleagues.keys().any(|author| report.person(*author).nick_or_digits() == name);
+    if has_namesake { format!("{name} (former)") } else { name }
 }
 
 /// Gives each room a title that reads like no other one, and like none of the names of the `listed` rooms.

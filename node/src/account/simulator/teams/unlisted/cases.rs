@@ -334,6 +334,22 @@ fn restored_backup_does_not_list_the_user_again() {
 }
 
 #[test]
+fn own_invitation_brings_back_a_lost_room_but_no_left_one() {
+    let [mut ana, mut bo, _] = three_colleagues();
+    let mut restored = ana.clone();
+    restored.device.now_ms += DAY_MS;
+    let room = create(&mut ana, "deal", &[bo.me()]).unwrap();
+    meet(&mut ana, &mut bo);
+    meet(&mut bo, &mut restored);
+    assert!(restored.is_in(room));
+    assert_eq!(additions_by(&restored, room, ana.me()), [vec![ana.me(), bo.me()]]);
+
+    restored.leave(room).unwrap();
+    meet(&mut bo, &mut restored);
+    assert!(!restored.is_in(room));
+}
+
+#[test]
 fn invitation_is_renewed_until_its_addressee_enters_or_is_removed() {
     for label in ["deal", GROUP_LABEL] {
         let [mut ana, bo, cy] = three_colleagues();
