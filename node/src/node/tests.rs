@@ -42,6 +42,28 @@ pub(super) async fn until(condition: impl Fn() -> bool) {
     }
 }
 
+/// The runtime has one thread, so this test runs only when the room's task lets it.
+#[tokio::test]
+async fn room_lets_other_tasks_run_during_a_burst() {
+    const BATCHES: usize = 16;
+    let (node, room) = start("alice").await;
+    room.broadcast("first").await.unwrap();
+    room.fingerprint().await.unwrap();
+    let before = room.info().messages;
+    let texts = ["a line"; 256];
+    let burst = futures::future::try_join_all((0..BATCHES).map(|_| room.post_texts(&texts, None)));
+    let first_look = async {
+        while room.info().messages == before {
+            tokio::task::yield_now().await;
+        }
+        room.info().messages - before
+    };
+    let (posted, merged_at_first_look) = tokio::join!(burst, first_look);
+    posted.unwrap();
+    assert!(merged_at_first_look <= 4 * texts.len() as u64, "{merged_at_first_look}");
+    node.shutdown().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn post_at_the_final_crash_reports_its_true_result() {
     let (node, room) = start("alice").await;
