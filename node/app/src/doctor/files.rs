@@ -184,10 +184,12 @@ mod tests {
         let moved = dir.join("history-damaged-20260102T030405Z.sqlite3");
         fs::write(&moved, "").unwrap();
         assert_eq!(observe(&config(temp.path())).unwrap().unwrap().aside, [moved]);
-        let lock = File::create(dir.join("lock")).unwrap();
-        lock.lock().unwrap();
         fs::write(dir.join("lock"), "77\n").unwrap();
-        assert_eq!(examine_lock(&dir.join("lock")), ProfileLock::Held { pid: Some(77) });
+        let lock = File::open(dir.join("lock")).unwrap();
+        lock.lock().unwrap();
+        // Windows lets nobody else read a locked file.
+        let is_readable = cfg!(unix) || fs::read(dir.join("lock")).is_ok();
+        assert_eq!(examine_lock(&dir.join("lock")), ProfileLock::Held { pid: is_readable.then_some(77) });
     }
 
     #[cfg(unix)]
