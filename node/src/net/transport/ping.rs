@@ -1,7 +1,7 @@
 //! libp2p's ping protocol, with few wake-ups.
 //!
 //! libp2p's implementation pings each connection at its own time, from both ends, with timers on a thread of their own. Here a
-//! connection is pinged when it is new, and then in *rounds* that all connections of the process share.
+//! connection is pinged when it is new, and then in *rounds* that all connections of a swarm share.
 //!
 //! Pings only provoke signs of life; the transport ends silent connections. A late answer is no reason to end one, because on
 //! a slow network a lot of data may be queued in front of it.
@@ -9,15 +9,11 @@
 use std::{
     convert::Infallible,
     io,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
     task::{Context, Poll, ready},
     time::Duration,
 };
 
-use futures::{AsyncReadExt, AsyncWriteExt, FutureExt, future::BoxFuture};
+use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, FutureExt, future::BoxFuture};
 use libp2p::{
     Multiaddr, PeerId, Stream, StreamProtocol,
     core::{Endpoint, transport::PortUse, upgrade::ReadyUpgrade},
@@ -28,7 +24,10 @@ use libp2p::{
         handler::{ConnectionEvent, DialUpgradeError, FullyNegotiatedInbound, FullyNegotiatedOutbound},
     },
 };
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep_until, timeout},
+};
 use tracing::debug;
 
 use super::PING_INTERVAL;
@@ -57,7 +56,7 @@ impl Pings {
             interval: self.interval,
             // Without keepalive, the limit on silence is too short to leave out a round.
             may_skip_rounds: cfg!(target_os = "linux") && end.is_listener(),
-            was_pinged: Arc::default(),
+            last_pinged: watch::Sender::default(),
         };
         PingHandler { pinger, outbound: Outbound::Due, answering: None }
     }
@@ -107,8 +106,8 @@ struct Pinger {
     interval: Duration,
     /// A ping and its answer are a sign of life for both ends. So one end need not ping while the other does.
     may_skip_rounds: bool,
-    /// Whether the peer has sent a ping since the last round.
-    was_pinged: Arc<AtomicBool>,
+    /// When the peer has last sent a ping.
+    last_pinged: watch::Sender<Option<Instant>>,
 }
 
 impl Pinger {
@@ -117,15 +116,21 @@ impl Pinger {
         loop {
             let past_rounds = self.first_round.elapsed().div_duration_f64(self.interval).floor();
             sleep_until(self.first_round + self.interval.mul_f64(past_rounds + 1.0)).await;
-            let is_skipped = self.may_skip_rounds && self.was_pinged.swap(false, Ordering::Relaxed);
-            if !is_skipped {
+            if !self.skips_round(Instant::now()) {
                 return;
             }
         }
     }
 
+    /// Whether a ping in the next round would still be answered within two intervals of the peer's last one. The
+    /// transport allows no longer silence.
+    fn skips_round(&self, now: Instant) -> bool {
+        let Some(last_pinged) = *self.last_pinged.borrow() else { return false };
+        self.may_skip_rounds && now + PING_TIMEOUT < last_pinged + self.interval
+    }
+
     /// Pings until that fails. Ends when it is time for a new stream.
-    async fn send(self, mut stream: Stream) {
+    async fn send(self, mut stream: impl AsyncRead + AsyncWrite + Unpin) {
         let error = loop {
             match timeout(PING_TIMEOUT, ping(&mut stream)).await {
                 Ok(Ok(())) => self.due().await,
@@ -145,7 +150,7 @@ impl Pinger {
     /// Answers pings until the stream ends.
     async fn answer(self, mut stream: Stream) {
         while echo(&mut stream).await.is_ok() {
-            self.was_pinged.store(true, Ordering::Relaxed);
+            self.last_pinged.send_replace(Some(Instant::now()));
             // A flood of pings must not keep other tasks waiting.
             tokio::task::coop::consume_budget().await;
         }
@@ -153,7 +158,7 @@ impl Pinger {
 }
 
 /// Sends a ping, and waits for the answer. Any answer is a sign of life, so its bytes are not compared.
-async fn ping(stream: &mut Stream) -> io::Result<()> {
+async fn ping(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> io::Result<()> {
     let mut payload: [u8; PING_BYTES] = rand::random();
     stream.write_all(&payload).await?;
     stream.flush().await?;
@@ -161,7 +166,7 @@ async fn ping(stream: &mut Stream) -> io::Result<()> {
 }
 
 /// Waits for a ping, and answers it.
-async fn echo(stream: &mut Stream) -> io::Result<()> {
+async fn echo(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> io::Result<()> {
     let mut payload = [0; PING_BYTES];
     stream.read_exact(&mut payload).await?;
     stream.write_all(&payload).await?;
@@ -239,8 +244,11 @@ impl ConnectionHandler for PingHandler {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use futures::StreamExt;
-    use libp2p::{Swarm, identity::Keypair, swarm::SwarmEvent};
+    use libp2p::{Swarm, identity::Keypair, swarm::SwarmEvent, tcp};
+    use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
     use crate::net::{IDLE, Teardown, transport};
@@ -278,10 +286,32 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn listener_pings_once_the_dialler_has_stopped() {
+    async fn pings_go_on_until_the_stream_ends() {
         let pings = Pings { interval: INTERVAL, ..Pings::default() };
-        let pinger = pings.handler(PeerId::random(), Endpoint::Listener).pinger;
-        pinger.was_pinged.store(true, Ordering::Relaxed);
-        timeout(PATIENCE, pinger.due()).await.expect("a ping is due");
+        let pinger = pings.handler(PeerId::random(), Endpoint::Dialer).pinger;
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let near = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (far, _) = listener.accept().await.unwrap();
+        let answering = async move {
+            let mut far = tcp::tokio::TcpStream(far);
+            for _ in 0..5 {
+                echo(&mut far).await.expect("another ping");
+            }
+        };
+        let both = futures::future::join(pinger.send(tcp::tokio::TcpStream(near)), answering);
+        timeout(PATIENCE, both).await.expect("the pinger asks for a new stream");
+    }
+
+    #[test]
+    fn only_a_listener_that_was_pinged_lately_skips_a_round() {
+        let skips = |end, silence| {
+            let pinger = Pings::default().handler(PeerId::random(), end).pinger;
+            let pinged = Instant::now();
+            pinger.last_pinged.send_replace(Some(pinged));
+            pinger.skips_round(pinged + silence)
+        };
+        assert_eq!(skips(Endpoint::Listener, PING_INTERVAL / 2), cfg!(target_os = "linux"));
+        assert!(!skips(Endpoint::Listener, PING_INTERVAL - Duration::from_secs(1)));
+        assert!(!skips(Endpoint::Dialer, PING_INTERVAL / 2));
     }
 }
