@@ -149,8 +149,8 @@ fn restored_creator_gets_rooms_back_and_a_new_key_gets_a_new_group() {
     bob.ask(&format!("/accept {}", invite(&ann)), "joined");
     ask_until(&ann, "/team", "teams", |list| list.to_string().contains("bob (former), cy"));
     let send = || run_plain(ann.launch(), &["send", "dm/bob,cy", "hello", "--linger=0"], "", 0);
-    assert_has(&send(), "lacks the new key of bob");
-    assert!(!send().contains("lacks the new key"));
+    assert_has(&send(), "was with another key named bob");
+    assert!(!send().contains("another key"));
 }
 
 #[test]

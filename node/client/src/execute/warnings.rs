@@ -141,7 +141,6 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
     if let Some(twins) = titles::twins_of(node, room).await {
         warnings.push(twins.to_string());
     }
-    warnings.extend(Box::pin(groups::explain_new(node, room)).await);
     if room.is_alias() {
         for news in undecided_in(node, room).await {
             let (_rows, notice) = news.text(SHELL_PREFIX);

@@ -147,7 +147,7 @@ pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Pr
 }
 
 /// Explains why a group message has just begun, if there is an earlier one with the same names.
-pub(crate) async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
+pub async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
     let group = PrivateRoom::find(node, room).await.ok()??;
     if !group.details.is_group {
         return None;
@@ -156,7 +156,8 @@ pub(crate) async fn explain_new(node: &Client, room: &RoomName) -> Option<String
     let nicks: BTreeSet<_> = members.iter().map(|person| &person.nick).collect();
     let earlier = group.team.private_rooms.iter().find(|other| {
         let other_nicks: BTreeSet<_> = other.members.iter().chain(&other.former).map(|person| &person.nick).collect();
-        other.is_group && other_nicks == nicks && other.members.len() < members.len()
+        let has_lost_somebody = !other.former.is_empty() && other.members.len() < members.len();
+        other.is_group && has_lost_somebody && other_nicks == nicks
     })?;
     let counts = node.line_counts(Some(room.clone())).await.ok()?;
     let lines: u64 = counts.iter().map(|count| count.lines).sum();
@@ -166,7 +167,8 @@ pub(crate) async fn explain_new(node: &Client, room: &RoomName) -> Option<String
     let mut missing = members.clone();
     missing.retain(|person| earlier.members.iter().all(|member| member.author != person.author));
     let who = super::report::names(&missing);
-    Some(format!("this is a new group message: the earlier one, {}, lacks the new key of {who}", earlier.room))
+    // Anybody can take a name, so this must not say that they are the same person.
+    Some(format!("this is a new group message: the earlier one, {}, was with another key named {who}", earlier.room))
 }
 
 /// Like [`open`], but creates nothing.

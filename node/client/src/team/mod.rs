@@ -2,7 +2,7 @@
 
 mod action;
 pub mod files;
-pub(crate) mod groups;
+pub mod groups;
 pub(crate) mod hiding;
 pub(crate) mod joining;
 pub mod lookup;

@@ -36,6 +36,7 @@ use distchat_client::devices::old_key;
 use distchat_client::execute::warnings;
 use distchat_client::exit::Failure;
 use distchat_client::rpc::FrontEnd;
+use distchat_client::team::groups;
 use distchat_node::RoomName;
 
 use self::context::IfNewRoom;
@@ -244,6 +245,9 @@ impl Verb {
         };
         if let Some(room) = posted_in {
             context.warn_of_readers(room).await?;
+            if let Some(why) = Box::pin(groups::explain_new(&context.client, room)).await {
+                context.notice(why).await?;
+            }
         }
         let linger = context.args.linger;
         let time_for_files = match self {
