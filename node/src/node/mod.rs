@@ -279,8 +279,9 @@ impl Node {
         self.inner.rooms.infos()
     }
 
-    /// Makes all rooms ask their peers for receipts of the messages that are written here from now on, for as long as the node
+    /// Makes all rooms ask their peers for receipts of the messages written here since the node started, for as long as it
     /// runs. [`crate::Event::Receipt`] reports the answers. Unlike repeated calls of [`Room::delivered`], this wakes no idle room.
+    /// A room stays awake until its messages are delivered.
     pub fn watch_receipts(&self) {
         self.inner.shared.watches_receipts.store(true, Ordering::Relaxed);
     }

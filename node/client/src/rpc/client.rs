@@ -193,7 +193,7 @@ impl Client {
         }
     }
 
-    /// See [`Node::watch_receipts`]. Returns `false` if the node is behind the socket, which has no such operation.
+    /// See [`Node::watch_receipts`]. Returns `false` unless the node is in this process: the socket has no such operation.
     pub fn watch_receipts(&self) -> bool {
         let location = self.0.location.borrow();
         let NodeLocation::Here(session) = &*location else { return false };

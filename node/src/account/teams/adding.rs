@@ -215,7 +215,7 @@ pub(in crate::account) fn judge(
 }
 
 /// Whether the user has sent this invitation, to a room that the account lacks: it was restored from an older backup.
-/// A room that was left or forgotten keeps its entry, and so does not come back.
+/// A room that was left or forgotten does not come back: it keeps its entry until the whole team is forgotten.
 fn is_to_lost_room(account: &Account, invitation: &ObservedMessage<Invite>) -> bool {
     let room = &invitation.content.room;
     let is_lost = invitation.author == account.me && account.rooms.get(room.topic).is_none();

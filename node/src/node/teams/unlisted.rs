@@ -119,7 +119,7 @@ fn group_title(group: &PrivateTeamRoom, report: &Report<'_>) -> String {
     if unnamed == 0 { named } else { format!("{named} and {unnamed} more") }
 }
 
-/// Marks a name that a colleague has now, perhaps with a new key. They would seem to read along.
+/// Adds "(former)" if a current colleague has the same name. Otherwise the title would say that this colleague is in the group.
 fn former_name(former: &Person, report: &Report<'_>) -> String {
     let name = former.nick_or_digits();
     let colleagues = &report.record.team().members;

@@ -169,9 +169,9 @@ impl Commits {
         self.last_arrival_is_gossip = matches!(origin, InputOrigin::Gossip);
     }
 
-    /// Whether peers may go on although the replica is behind. Its limit keeps fetched history from delaying new messages.
-    /// Gossip has a limit of its own, so a few more frames may wait, and share a transaction.
-    pub(super) fn takes_more_gossip(&self) -> bool {
+    /// Whether only a few frames of gossip wait for the disk. The room then goes on taking input, so that the frames of
+    /// a burst can share a transaction.
+    pub(super) fn are_few_frames(&self) -> bool {
         let unwritten = self.last.saturating_sub(self.written.borrow().through);
         self.last_arrival_is_gossip && unwritten < MAX_UNWRITTEN_FRAMES
     }

@@ -240,7 +240,7 @@ impl RoomTask {
 
     /// Whether so much waits to be written that the room takes no input from peers.
     fn has_disk_backlog(&self) -> bool {
-        self.replica.is_behind() && !self.commits.takes_more_gossip()
+        self.replica.is_behind() && !self.commits.are_few_frames()
     }
 
     /// Handles what else is in the mailbox, so that the store and the users get the results in one batch.
