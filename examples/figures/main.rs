@@ -85,6 +85,7 @@ mod slow_link;
 mod talk;
 #[cfg(unix)]
 mod typist;
+#[cfg(unix)]
 mod web;
 mod writer;
 
@@ -236,11 +237,13 @@ async fn main() -> Result<()> {
                 "team-export" => println!("  skipped: needs /proc of Linux"),
                 #[cfg(target_os = "linux")]
                 "team-export" => Box::pin(private::export::run(&scratch, options.lines)).await?,
+                #[cfg(unix)]
                 "page" => {
                     let short = history::of(kept, 1000).await?;
                     let long = history::of(kept, options.messages).await?;
                     block_in_place(|| web::page(&short, &long, &scratch))?;
                 }
+                #[cfg(unix)]
                 "guests" => block_in_place(|| web::guests(&scratch))?,
                 "delivery" => block_in_place(delivery::run)?,
                 "writer" => block_in_place(|| writer::run(&scratch, options.lines))?,
@@ -252,7 +255,9 @@ async fn main() -> Result<()> {
                 "file-class" => block_in_place(|| files::class(&scratch, options.megabytes * 1_000_000, options.link))?,
                 "get" => block_in_place(|| files::get(&scratch, options.megabytes * 1_000_000))?,
                 #[cfg(not(unix))]
-                "idle" | "inbox" | "hooks" => println!("  skipped: needs the pseudo-terminals or sockets of Unix"),
+                "idle" | "inbox" | "hooks" | "page" | "guests" => {
+                    println!("  skipped: needs the pseudo-terminals or sockets of Unix")
+                }
                 #[cfg(unix)]
                 "inbox" => block_in_place(|| inbox::run(options.messages))?,
                 #[cfg(unix)]
