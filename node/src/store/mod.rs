@@ -29,6 +29,7 @@ mod layout;
 mod mail;
 mod periods;
 mod query;
+mod queue;
 mod reader;
 mod repair;
 mod revisions;
@@ -61,6 +62,7 @@ use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 pub(crate) use self::files::{Selection, StoredFile};
+use self::queue::{Queued, WriterTask};
 use self::repair::{file_watch::FileWatch, scrub::Step, suspects::SuspectRooms};
 use self::rows::RoomReader;
 use crate::model::{error::SearchError, post::PostToken};
@@ -172,7 +174,7 @@ pub(crate) struct Store {
 }
 
 struct SharedStore {
-    writer: mpsc::Sender<writer::WriterTask>,
+    writer: mpsc::Sender<WriterTask>,
     /// `None` for a period, and for a store in memory. These are read through the writer's connection.
     readers: Option<mpsc::Sender<reader::ReaderTask>>,
     /// Only the history of a period has a cache.
@@ -264,7 +266,7 @@ impl Store {
         if self.shared.has_reports.swap(false, Ordering::Relaxed) {
             let forget = Box::new(move |_: &Connection| repair::salvage::clear_reports(&path));
             // If the writer's queue is full, the next call removes them, or the next start repeats them.
-            let is_queued = self.shared.writer.try_send(writer::WriterTask::Run(forget)).is_ok();
+            let is_queued = self.shared.writer.try_send(WriterTask::Run(forget)).is_ok();
             self.shared.has_reports.store(!is_queued, Ordering::Relaxed);
         }
     }
@@ -278,7 +280,7 @@ impl Store {
     /// Waits until every commit submitted before is done, and its `done` has been called.
     pub(crate) async fn settle(&self) -> Result<(), StoreError> {
         let (sender, done) = oneshot::channel();
-        self.shared.writer.send(writer::WriterTask::Settle(sender)).await.map_err(|_| Closed)?;
+        self.shared.writer.send(WriterTask::Settle(sender)).await.map_err(|_| Closed)?;
         Ok(done.await.map_err(|_| Closed)?)
     }
 
@@ -286,7 +288,7 @@ impl Store {
     /// room again, so that its next commits build on what is on disk.
     pub(crate) async fn reload(&self, room: RoomNo) -> Result<(), StoreError> {
         let (sender, done) = oneshot::channel();
-        self.shared.writer.send(writer::WriterTask::Reload(room, sender)).await.map_err(|_| Closed)?;
+        self.shared.writer.send(WriterTask::Reload(room, sender)).await.map_err(|_| Closed)?;
         Ok(done.await.map_err(|_| Closed)?)
     }
 
@@ -454,8 +456,8 @@ impl Store {
         let weight = weight(&job.commit);
         let kib = u32::try_from(weight.div_ceil(1024).clamp(1, QUEUE_KIB)).unwrap_or(1);
         let space = Arc::clone(&self.shared.queue_space).acquire_many_owned(kib).await.map_err(|_| Closed)?;
-        let queued = writer::Queued { job, weight, _queue_space: space };
-        self.shared.writer.send(writer::WriterTask::Commit(queued)).await.map_err(|_| Closed)
+        let queued = Queued { job, weight, _queue_space: space };
+        self.shared.writer.send(WriterTask::Commit(queued)).await.map_err(|_| Closed)
     }
 
     /// Finds the newest lines with these words in all rooms, newest first.
@@ -530,7 +532,7 @@ impl Store {
         }
         self.shared.search.close().await;
         join(others).await;
-        let _ = self.shared.writer.send(writer::WriterTask::Close).await;
+        let _ = self.shared.writer.send(WriterTask::Close).await;
         join(std::mem::take(&mut *threads)).await;
     }
 
@@ -538,7 +540,7 @@ impl Store {
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        self.in_order(writer::WriterTask::Change, self.with_retry(work)).await
+        self.in_order(WriterTask::Change, self.with_retry(work)).await
     }
 
     /// Like [`Self::on_writer`], for work that cannot be repeated.
@@ -546,7 +548,7 @@ impl Store {
         &self,
         work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        self.in_order(writer::WriterTask::Change, Box::new(work)).await
+        self.in_order(WriterTask::Change, Box::new(work)).await
     }
 
     /// Runs a query that sees all commits which were submitted before.
@@ -554,7 +556,7 @@ impl Store {
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        self.in_order(writer::WriterTask::Run, self.with_retry(work)).await
+        self.in_order(WriterTask::Run, self.with_retry(work)).await
     }
 
     /// Wraps work so that it runs a second time if the history looks damaged.
@@ -564,11 +566,7 @@ impl Store {
     }
 
     /// Runs work on the writer's connection, after everything that is queued there.
-    async fn in_order<T: Send + 'static>(
-        &self,
-        task: fn(Job) -> writer::WriterTask,
-        work: Work<T>,
-    ) -> Result<T, StoreError> {
+    async fn in_order<T: Send + 'static>(&self, task: fn(Job) -> WriterTask, work: Work<T>) -> Result<T, StoreError> {
         let (job, answer) = self.job(work);
         self.shared.writer.send(task(job)).await.map_err(|_| Closed)?;
         match answer.await {
@@ -601,7 +599,7 @@ impl Store {
 
     async fn give_to_reader<T: Send + 'static>(&self, work: Work<T>) -> Result<T, StoreError> {
         let Some(readers) = &self.shared.readers else {
-            return self.in_order(writer::WriterTask::Run, work).await;
+            return self.in_order(WriterTask::Run, work).await;
         };
         let (job, answer) = self.job(work);
         readers.send(reader::ReaderTask::Run(job)).await.map_err(|_| Closed)?;
@@ -639,7 +637,7 @@ impl Store {
 /// Starts the indexer, which maintains the search index beside the history.
 fn start_search(
     path: Option<&Path>,
-    writer: &mpsc::Sender<writer::WriterTask>,
+    writer: &mpsc::Sender<WriterTask>,
     pace: search::Pace,
     suspects: SuspectRooms,
     filters: teams::Filters,

@@ -22,10 +22,11 @@ use crate::{
         disk::{self, Disk},
         guard::DamageRetry,
         query,
+        queue::{Queued, WriterTask},
         repair::{file_watch::FileWatch, salvage, suspects::SuspectRooms},
         schema,
         search::Search,
-        writer::{MAX_GROUP_BYTES, Queued, StoreWriter, WriterTask},
+        writer::{MAX_GROUP_BYTES, StoreWriter},
     },
     util::{durable, private},
 };

@@ -31,10 +31,10 @@ use crate::store::{
     keys,
     layout::{AUTHOR, body_start},
     query,
+    queue::WriterTask,
     repair::{salvage, suspects::SuspectRooms},
     revisions,
     rows::{RoomReader, at, collect},
-    writer,
 };
 use crate::util::time::now_ms;
 
@@ -89,7 +89,7 @@ pub(in crate::store) enum HistoryConnection {
     Own(Connection),
     /// The writer's connection, which is the only one in memory and in a period. The handle is weak, because the
     /// writer runs as long as there is a strong one.
-    Writer(mpsc::WeakSender<writer::WriterTask>),
+    Writer(mpsc::WeakSender<WriterTask>),
 }
 
 impl History {
@@ -108,7 +108,7 @@ impl History {
                     let _ = sender.send(work(conn));
                 });
                 let writer = writer.upgrade().ok_or(Closed)?;
-                writer.blocking_send(writer::WriterTask::Run(job)).map_err(|_| Closed)?;
+                writer.blocking_send(WriterTask::Run(job)).map_err(|_| Closed)?;
                 drop(writer);
                 answer.blocking_recv().map_err(|_| Closed)?
             }

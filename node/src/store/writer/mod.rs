@@ -11,14 +11,15 @@ use std::{
 };
 
 use rusqlite::{Connection, Transaction, TransactionBehavior};
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use self::group::Group;
 use super::{
-    CommitJob, Job, RoomNo, apply,
+    Job, RoomNo, apply,
     disk::{self, Disk},
     error::StoreError,
     guard::{DamageRetry, catch_panic, roll_back_on_panic},
+    queue::{Queued, WriterTask},
     repair::{file_watch::FileWatch, salvage},
     search::Search,
 };
@@ -28,37 +29,6 @@ use super::{
 pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
 /// How often the writer looks at its queue while it gathers a burst.
 const GATHER_POLL: Duration = Duration::from_millis(5);
-
-/// A task for the writer. Tasks are done in order.
-pub(super) enum WriterTask {
-    /// Writes a commit, in one transaction with its neighbours in the queue.
-    Commit(Queued),
-    /// Reports when everything before it is done, and lets a room commit again after a failure.
-    Reload(RoomNo, oneshot::Sender<()>),
-    /// Reports when everything before it is done.
-    Settle(oneshot::Sender<()>),
-    /// Runs a query, once everything before it is committed.
-    Run(Job),
-    /// Likewise, for a job that may write. Only a period tells the two apart: it creates its file, and clears its cache.
-    Change(Job),
-    /// Closes the queue. The thread ends when everything queued is done.
-    Close,
-}
-
-/// A commit with its share of the queue's capacity.
-pub(super) struct Queued {
-    pub(super) job: CommitJob,
-    /// The commit's approximate size in bytes.
-    pub(super) weight: usize,
-    /// Released when the commit is done.
-    pub(super) _queue_space: OwnedSemaphorePermit,
-}
-
-impl Queued {
-    pub(super) fn finish(self, result: Result<(), StoreError>) {
-        catch_panic(move || (self.job.done)(result));
-    }
-}
 
 /// The writing connection, on its thread.
 pub(super) struct StoreWriter {
