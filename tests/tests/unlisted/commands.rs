@@ -122,6 +122,25 @@ fn group_message_is_used_again_and_keeps_its_members() {
 
 #[test]
 #[ignore = "slow"]
+fn groups_begun_apart_name_each_other() {
+    let [mut ann, mut bob, mut cyd] = team_on(&Machine::loopback(), ["ann", "bob", "cyd"]);
+    let begin = |writer: &Chat, names: &str| room_in(&run(writer.launch(), &["send", names, "lunch?", "--linger=0"]));
+    bob.stop();
+    cyd.stop();
+    let first = begin(&ann, "dm/bob,cyd");
+    ann.stop();
+    cyd.restart();
+    let second = begin(&cyd, "dm/ann,bob");
+    ann.restart();
+    wait_members(&ann, &second, &[&ann, &bob, &cyd]);
+
+    let history = |room: &str| run_plain(ann.launch(), &["history", room], "", 0);
+    assert_has(&history("dm/bob,cyd"), &format!("`distchat history {second}`"));
+    assert_has(&history(&second), &format!("`distchat history {first}`"));
+}
+
+#[test]
+#[ignore = "slow"]
 fn new_room_without_a_member_begins_empty_and_the_old_one_stays() {
     let [ann, bob, cyd] = team_on(&Machine::loopback(), ["ann", "bob", "cyd"]);
     let old = room_in(&run(ann.launch(), &["team", "room", "acme/deal", "--private", "--keep", "30d"]));

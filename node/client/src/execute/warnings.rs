@@ -141,6 +141,7 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
     if let Some(twins) = titles::twins_of(node, room).await {
         warnings.push(twins.to_string());
     }
+    warnings.extend(Box::pin(groups::twin_notices(node, room)).await);
     if room.is_alias() {
         for news in undecided_in(node, room).await {
             let (_rows, notice) = news.text(SHELL_PREFIX);

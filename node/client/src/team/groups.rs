@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{AuthorId, Person, RoomName, Team};
+use distchat_node::{AuthorId, Person, PrivateTeamRoom, RoomName, Team};
 
 use super::private::{PrivateRoom, require_capability};
 use crate::private::{people, secret};
@@ -169,6 +169,29 @@ pub async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
     let who = super::report::names(&missing);
     // Anybody can take a name, so this must not say that they are the same person.
     Some(format!("this is a new group message: the earlier one, {}, was with another key named {who}", earlier.room))
+}
+
+/// Returns a notice for each other group message with the same people, since their names lead only to the oldest.
+pub(crate) async fn twin_notices(node: &Client, room: &RoomName) -> Vec<String> {
+    let Ok(Some(group)) = PrivateRoom::find(node, room).await else { return Vec::new() };
+    let everybody = everybody_in(&group.details);
+    let knows_others = everybody.len() > 1;
+    if !group.details.is_group || !knows_others {
+        return Vec::new();
+    }
+    let mut notices = Vec::new();
+    for other in &group.team.private_rooms {
+        let name = &other.room;
+        let is_twin = other.is_group && name != room && everybody_in(other) == everybody;
+        if is_twin {
+            notices.push(format!("another group message has the same people: `distchat history {name}` shows it"));
+        }
+    }
+    notices
+}
+
+fn everybody_in(group: &PrivateTeamRoom) -> BTreeSet<AuthorId> {
+    group.members.iter().chain(&group.former).map(|person| person.author).collect()
 }
 
 /// Like [`open`], but creates nothing.
