@@ -148,7 +148,7 @@ pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Pr
 
 /// Explains why a group message has just begun, if there is an earlier one with the same names.
 pub async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
-    let group = PrivateRoom::find(node, room).await.ok()??;
+    let Ok(Some(group)) = PrivateRoom::find(node, room).await else { return None };
     if !group.details.is_group {
         return None;
     }
@@ -161,7 +161,8 @@ pub async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
     })?;
     let counts = node.line_counts(Some(room.clone())).await.ok()?;
     let lines: u64 = counts.iter().map(|count| count.lines).sum();
-    if lines > 1 {
+    let has_just_begun = lines <= 1;
+    if !has_just_begun {
         return None;
     }
     let mut missing = members.clone();

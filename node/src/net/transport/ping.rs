@@ -268,7 +268,8 @@ mod tests {
     async fn pings_of_libp2p_are_answered_again_and_again() {
         let mut current = swarm(Pings { interval: INTERVAL, ..Pings::default() });
         let mut released = swarm(libp2p::ping::Behaviour::new(libp2p::ping::Config::new().with_interval(INTERVAL)));
-        current.listen_on("/ip4/127.0.0.1/tcp/0".parse().unwrap()).unwrap();
+        let loopback = "/ip4/127.0.0.1/tcp/0".parse().unwrap();
+        current.listen_on(loopback).unwrap();
         let mut answers = 0;
         let deadline = Instant::now() + PATIENCE;
         while answers < 5 {
@@ -290,7 +291,8 @@ mod tests {
         let pings = Pings { interval: INTERVAL, ..Pings::default() };
         let pinger = pings.handler(PeerId::random(), Endpoint::Dialer).pinger;
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let near = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let near = TcpStream::connect(address).await.unwrap();
         let (far, _) = listener.accept().await.unwrap();
         let answering = async move {
             let mut far = tcp::tokio::TcpStream(far);
