@@ -154,6 +154,42 @@ fn restored_creator_gets_rooms_back_and_a_new_key_gets_a_new_group() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn member_gets_rooms_back_after_both_ends_of_the_invitation_restore() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, mut cy] = team_on(&machine, ["ann", "bob", "cy"]);
+    for chat in [&bob, &cy] {
+        run(chat.launch(), &["backup", &backup_path(chat.launch())]);
+    }
+    let room = create_room(bob.launch(), "acme/deal", &["ann", "cy"]);
+    let group = room_in(&run(bob.launch(), &["send", "dm/ann,cy", "hello"]));
+    wait_line(cy.launch(), &group, "hello");
+    post(cy.launch(), &group, "before");
+    post(bob.launch(), &room, "before");
+    let wait_texts = |reader: &Chat| {
+        wait_line(reader.launch(), &group, "hello");
+        wait_line(reader.launch(), &group, "before");
+        wait_line(reader.launch(), &room, "before");
+    };
+    wait_texts(&ann);
+
+    for chat in [&mut bob, &mut cy] {
+        chat.stop();
+        lose_and_restore(chat.launch());
+    }
+    bob.restart();
+    wait_texts(&bob);
+    cy.restart();
+    ask_until(&bob, "/team members acme", "team_members", |list| {
+        list["members"].as_array().unwrap().iter().all(|member| member["online"] == true)
+    });
+    post(bob.launch(), "dm/ann,cy", "after");
+    wait_line(cy.launch(), &group, "after");
+    run(bob.launch(), &["invite", &room, "cy"]);
+    wait_texts(&cy);
+}
+
+#[test]
 fn owner_is_kept_out_and_former_members_messages_stay_ordinary() {
     let [ann, bob, eve] = team_on(&Machine::loopback(), ["ann", "bob", "eve"]);
     let room = create_room(eve.launch(), "acme/deal", &["bob"]);

@@ -3,7 +3,7 @@
 //! The invariant: an invitation lets the user in once. It is *spent* when it is accepted or they leave its room, so that only a
 //! new one brings a left room back. The user's devices share which are spent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{AuthorId, Key, RoomName, Topic, private::Lifetime, team::TeamId};
 
@@ -78,16 +78,18 @@ pub(in crate::account) fn add(
     Ok(())
 }
 
-/// Invites those members of a group message who have not been seen there, and have no recent invitation from the user. An
-/// earlier one may have expired at the relay, or have been lost with a retired key.
+/// Invites those members of a group message who have not been seen there or are `absent`, and have no recent invitation from
+/// the user. An earlier one may have expired at the relay, or have been lost with a retired key or in a restore.
 pub(super) fn repeat_invitations(
     step: &mut Step<'_>,
     group: &RoomName,
     members: Vec<AuthorId>,
+    absent: &BTreeSet<AuthorId>,
     observed: &Observed,
 ) -> Result<(), PrivateError> {
     let entry = step.account.rooms.find(group).cloned().ok_or(PrivateError::NoInvitation)?;
     let entered = observed.people.in_room(entry.topic());
+    let still_inside = &entered - absent;
     let recent_since_ms = step.context.now_ms.saturating_sub(REPEAT_AFTER_MS);
     let mut recent: Vec<_> =
         observed.invitations.iter().filter(|invitation| invitation.content.room == entry.name).collect();
@@ -96,7 +98,7 @@ pub(super) fn repeat_invitations(
     for &member in &members {
         let conversation = step.account.rooms.conversation_with(member).map(RoomEntry::topic);
         let is_invited = recent.iter().any(|invitation| Some(invitation.room) == conversation);
-        let has_room = member == step.account.me || entered.contains(&member);
+        let has_room = member == step.account.me || still_inside.contains(&member);
         if !has_room && !is_invited && may_be_added(&step.account, observed, &entry, member) {
             open_conversation(step, &entry.name, member, observed)?;
             uninvited.push(member);
@@ -153,6 +155,20 @@ pub(in crate::account) fn may_be_added(
 }
 
 impl Account {
+    /// The colleagues who have entered a room, and whose conversation with the user has no invitation to it. So meeting the
+    /// user would not give them the room back after a restore.
+    pub(crate) fn entered_without_invitation(&self, room: Topic, observed: &Observed) -> BTreeSet<AuthorId> {
+        let Some(entry) = self.rooms.get(room) else { return BTreeSet::new() };
+        let mut entered = observed.people.in_room(room);
+        entered.retain(|author| *author != self.me && may_be_added(self, observed, entry, *author));
+        for invitation in observed.invitations.iter().filter(|invitation| invitation.content.room.topic == room) {
+            let Some(conversation) = self.rooms.get(invitation.room) else { continue };
+            let Some(partner) = &conversation.partner else { continue };
+            entered.remove(&partner.author);
+        }
+        entered
+    }
+
     /// The user's invitations to unlisted rooms whose addressees have not been seen there, each with its addressee.
     pub(crate) fn unanswered_invitations(&self, observed: &Observed) -> BTreeMap<Key, AuthorId> {
         let mut unanswered = BTreeMap::new();

@@ -2,7 +2,7 @@
 //!
 //! The invariant: this node signs no entry that does not count in its own roster.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use distchat_crdt::{
     AuthorId, RoomName,
@@ -44,6 +44,8 @@ pub(crate) enum TeamCommand {
     Regroup {
         group: RoomName,
         members: Vec<AuthorId>,
+        /// Those who have entered it once, but are online without it now.
+        absent: BTreeSet<AuthorId>,
         observed: Arc<Observed>,
     },
     Invite {
@@ -93,8 +95,8 @@ pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: TeamCommand) -> Resu
         TeamCommand::Unlisted { label, lifetime, with, observed } => {
             adding::create(step, id, &label, lifetime, &with, &observed)
         }
-        TeamCommand::Regroup { group, members, observed } => {
-            adding::repeat_invitations(step, &group, members, &observed)
+        TeamCommand::Regroup { group, members, absent, observed } => {
+            adding::repeat_invitations(step, &group, members, &absent, &observed)
         }
         TeamCommand::Invite { invitation, to, observed } => invitations::invite(step, invitation, to, &observed),
         TeamCommand::Retire { heir, nick, tips } => retire(step, id, heir, nick, tips),

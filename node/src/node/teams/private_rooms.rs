@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use distchat_crdt::{AuthorId, RoomName, private::Lifetime};
+use distchat_crdt::{AuthorId, RoomName, private::Lifetime, sync::SyncState, team::TeamId};
 use tokio::sync::Mutex;
 
-use super::{commander::Commander, unlisted};
+use super::{commander::Commander, reach::Reach, unlisted};
 use crate::{
     account::{
         Account,
+        observed::Observed,
         teams::{TeamRecord, commands::TeamCommand, has_admin_rights, report::Report},
     },
     model::{
@@ -18,8 +19,8 @@ use crate::{
         team::{GROUP_LABEL, PrivateTeamRoom, TeamError},
     },
     node::{
-        account::AccountDriver, account_file::AccountFile, observer::Observer, opening::Periods, state::UserState,
-        wiring::Wiring,
+        account::AccountDriver, account_file::AccountFile, observer::Observer, opening::Periods, registry::OpenRooms,
+        state::UserState, wiring::Wiring,
     },
     room::{Room, RoomContext},
     util::time::now_ms,
@@ -33,6 +34,8 @@ pub(super) struct PrivateTeamRooms {
     /// Held while a group message is looked for and created, so that two calls give the same one.
     grouping: Mutex<()>,
     commander: Commander,
+    reach: Reach,
+    rooms: OpenRooms,
     account: Arc<AccountFile>,
     driver: Arc<AccountDriver>,
     observer: Arc<Observer>,
@@ -46,6 +49,8 @@ impl PrivateTeamRooms {
         Self {
             grouping: Mutex::default(),
             commander: Commander::new(wiring, driver),
+            reach: Reach::new(wiring),
+            rooms: wiring.rooms.clone(),
             account: wiring.account.clone(),
             driver: driver.clone(),
             observer: wiring.observer.clone(),
@@ -95,14 +100,38 @@ impl PrivateTeamRooms {
             let full_name = room.slot().access.lineage.full_name.expose().clone();
             let has_own_log = self.shared.store.has_own_addition(&full_name).await.map_err(RoomError::from)?;
             if has_own_log && self.account.has_conversations() {
+                let absent = Box::pin(self.absent_members(record.id(), &room, &observed)).await?;
                 let members = everybody.into_iter().collect();
-                let command = TeamCommand::Regroup { group: group.room, members, observed: observed.clone() };
+                let command = TeamCommand::Regroup { group: group.room, members, absent, observed: observed.clone() };
                 self.commander.command(record, command).await?;
             }
             return Ok(room);
         }
         let record = common.first().ok_or(TeamError::NoCommonTeam)?;
         Box::pin(self.create_unlisted(record, GROUP_LABEL, None, with)).await
+    }
+
+    /// Returns those who have lost a group message, as by a restore, and can be invited again now.
+    async fn absent_members(
+        &self,
+        team: TeamId,
+        group: &Room,
+        observed: &Observed,
+    ) -> Result<BTreeSet<AuthorId>, RoomError> {
+        let uninvited = self.account.read().entered_without_invitation(group.slot().id.topic(), observed);
+        let absent_at_first = self.reach.absent(team, group, uninvited).await?;
+        let mut absent = self.reach.still_absent(team, group, absent_at_first).await?;
+        // They have been online for seconds, so a conversation of which they hold anything has begun to sync. An invitation
+        // before the end of that could fork the user's log.
+        absent.retain(|member| !self.is_conversation_syncing(*member));
+        Ok(absent)
+    }
+
+    fn is_conversation_syncing(&self, with: AuthorId) -> bool {
+        let account = self.account.read();
+        let Some(entry) = account.rooms.conversation_with(with) else { return false };
+        let sync = self.rooms.get(entry.name.expose()).map(|room| room.info().sync);
+        matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }))
     }
 
     pub(super) async fn existing_group(&self, with: &[AuthorId]) -> Result<Option<RoomName>, PrivateError> {

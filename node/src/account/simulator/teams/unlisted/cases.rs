@@ -1,6 +1,6 @@
 //! Single cases that random runs do not reach or judge: limits, aliases, refusals, and invitations that wait.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use distchat_crdt::{AuthorId, DeviceId, Topic, team::Action};
 
@@ -48,6 +48,16 @@ fn create(profile: &mut SimProfile, label: &str, with: &[AuthorId]) -> Result<To
 fn add(profile: &mut SimProfile, room: Topic, who: AuthorId) -> Result<(), PrivateError> {
     let input = profile.adding(room, who);
     profile.device.try_commit(input).unwrap().map(drop)
+}
+
+fn regroup(profile: &mut SimProfile, group: Topic, members: &[AuthorId], absent: &[AuthorId]) {
+    let command = TeamCommand::Regroup {
+        group: profile.account().rooms.get(group).unwrap().alias.name(),
+        members: members.to_vec(),
+        absent: absent.iter().copied().collect(),
+        observed: profile.observed.clone(),
+    };
+    run(profile, command).unwrap();
 }
 
 fn remove(owner: &mut SimProfile, who: AuthorId) {
@@ -243,20 +253,14 @@ fn invitation_of_a_retired_key_waits_and_another_member_can_repeat_it() {
     assert_eq!([cy.is_in(room), cy.is_in(group)], [false, false]);
     assert_eq!(obstacles(&cy), vec![TeamError::RetiredSender.to_string(); 2]);
 
-    let name = ana.account().rooms.get(group).unwrap().alias.name();
-    let members = vec![ana.me(), cy.me()];
-    let regroup = |profile: &mut SimProfile| {
-        let command =
-            TeamCommand::Regroup { group: name.clone(), members: members.clone(), observed: profile.observed.clone() };
-        run(profile, command).unwrap();
-    };
+    let members = [ana.me(), cy.me()];
     add(&mut ana, room, cy.me()).unwrap();
-    regroup(&mut ana);
+    regroup(&mut ana, group, &members, &[]);
     meet(&mut ana, &mut cy);
     assert_eq!([cy.is_in(room), cy.is_in(group)], [true, true]);
     assert!(obstacles(&cy).is_empty());
 
-    regroup(&mut ana);
+    regroup(&mut ana, group, &members, &[]);
     assert!(ana.account().intents.is_empty());
 }
 
@@ -350,6 +354,30 @@ fn own_invitation_brings_back_a_lost_room_but_no_left_one() {
 }
 
 #[test]
+fn any_member_invites_somebody_who_has_lost_a_group_once() {
+    let [mut ana, mut bo, mut cy] = three_colleagues();
+    let members = [ana.me(), bo.me(), cy.me()];
+    let mut restored = bo.clone();
+    restored.device.now_ms += DAY_MS;
+    let group = create(&mut ana, GROUP_LABEL, &members).unwrap();
+    meet(&mut ana, &mut bo);
+    meet(&mut ana, &mut cy);
+    let name = cy.account().rooms.get(group).unwrap().name.clone();
+    Arc::make_mut(&mut cy.observed).people.add(&name, members.map(|member| (member, b"".as_slice())));
+    assert_eq!(cy.account().entered_without_invitation(group, &cy.observed), BTreeSet::from([bo.me()]));
+
+    // Ana is gone, and with her Bo's invitation. Cy sends none until Bo is found absent.
+    regroup(&mut cy, group, &members, &[]);
+    meet(&mut cy, &mut restored);
+    assert!(!restored.is_in(group));
+
+    regroup(&mut cy, group, &members, &[bo.me()]);
+    meet(&mut cy, &mut restored);
+    assert!(restored.is_in(group));
+    assert!(cy.account().entered_without_invitation(group, &cy.observed).is_empty());
+}
+
+#[test]
 fn invitation_is_renewed_until_its_addressee_enters_or_is_removed() {
     for label in ["deal", GROUP_LABEL] {
         let [mut ana, bo, cy] = three_colleagues();
@@ -373,10 +401,8 @@ fn old_group_invitation_is_repeated_and_names_blocked_members() {
     ana.device.commit(AccountInput::Contact(block)).unwrap();
 
     ana.device.now_ms += 8 * DAY_MS;
-    let name = ana.account().rooms.get(group).unwrap().alias.name();
     let members = vec![ana.me(), bo.me(), cy.me()];
-    let command = TeamCommand::Regroup { group: name, members: members.clone(), observed: ana.observed.clone() };
-    run(&mut ana, command).unwrap();
+    regroup(&mut ana, group, &members, &[]);
     assert_eq!(ana.account().intents[0].invitees(group), [bo.me()]);
     ana.upkeep().unwrap();
     assert_eq!(additions_by(&ana, group, ana.me()), vec![members; 2]);
