@@ -20,7 +20,7 @@ fn leave(chat: &Chat, room: &str) {
 }
 
 /// Starts a command as a person does in a shell.
-fn type_command(launch: &Launch, command: &[&str]) -> Terminal {
+pub(super) fn type_command(launch: &Launch, command: &[&str]) -> Terminal {
     Terminal::start_typed(launch.clone().plain().options(command), (300, 40))
 }
 

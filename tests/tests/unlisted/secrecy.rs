@@ -183,7 +183,7 @@ fn member_gets_rooms_back_after_both_ends_of_the_invitation_restore() {
     ask_until(&bob, "/team members acme", "team_members", |list| {
         list["members"].as_array().unwrap().iter().all(|member| member["online"] == true)
     });
-    post(bob.launch(), "dm/ann,cy", "after");
+    let _terminal = commands::type_command(bob.launch(), &["send", &group, "after"]);
     wait_line(cy.launch(), &group, "after");
     run(bob.launch(), &["invite", &room, "cy"]);
     wait_texts(&cy);

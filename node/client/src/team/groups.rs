@@ -146,6 +146,18 @@ pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Pr
     Err(problem)
 }
 
+/// If the room is a group message, lets the node invite the members who lack it. Returns whether the node has looked for any.
+pub(super) async fn invite_again(node: &Client, room: &RoomName) -> bool {
+    let Ok(Some(group)) = PrivateRoom::find(node, room).await else { return false };
+    let members: Vec<AuthorId> = group.details.members.iter().map(|person| person.author).collect();
+    let Ok(Some(found)) = node.existing_group(members.clone()).await else { return false };
+    // Otherwise the members lead to another group, which must not be opened.
+    if found != *room {
+        return false;
+    }
+    node.open_group(members).await.is_ok()
+}
+
 /// Explains why a group message has just begun, if there is an earlier one with the same names.
 pub async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
     let Ok(Some(group)) = PrivateRoom::find(node, room).await else { return None };

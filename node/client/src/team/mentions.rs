@@ -2,28 +2,40 @@
 
 use std::collections::BTreeMap;
 
-use distchat_node::{Key, RoomName};
+use distchat_node::{Key, Person, RoomName};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
+use super::groups;
 use super::report::name;
 use crate::rpc::Client;
 
-/// Returns a notice for each colleague who misses a mention in the user's lines from `first` to `last`.
+/// Returns a notice for each colleague who misses a mention in the user's lines from `first` to `last`. Somebody who has
+/// lost a group message is invited again instead, if possible.
 pub async fn check(node: Client, room: RoomName, first: Key, last: Key) -> Vec<String> {
     if room.team().is_none() {
         return Vec::new();
     }
-    let unreached = match node.unreached_members(room.clone(), first, last).await {
+    let mut unreached = find_unreached(&node, &room, first, last).await;
+    if !unreached.is_empty() {
+        let has_invited = Box::pin(groups::invite_again(&node, &room)).await;
+        if has_invited {
+            unreached = find_unreached(&node, &room, first, last).await;
+        }
+    }
+    let names = unreached.iter().map(name);
+    names.map(|name| format!("{name} does not receive {room}, and was not notified; send a direct message")).collect()
+}
+
+async fn find_unreached(node: &Client, room: &RoomName, first: Key, last: Key) -> Vec<Person> {
+    match node.unreached_members(room.clone(), first, last).await {
         Ok(unreached) => unreached,
         // The node is of an older release, or the user has left the room. The lines are stored all the same.
         Err(problem) => {
             tracing::debug!(%room, %problem, "it is not known whether the mentions arrive");
-            return Vec::new();
+            Vec::new()
         }
-    };
-    let names = unreached.iter().map(name);
-    names.map(|name| format!("{name} does not receive {room}, and was not notified; send a direct message")).collect()
+    }
 }
 
 /// Checks the posts of a chat, one room at a time.

@@ -200,6 +200,7 @@ impl Teams {
     /// Of the members whom the user's lines with these keys name or answer, returns those who are online, but do not
     /// receive the room. If there seem to be any, this takes up to 5 s, in which they may yet open it.
     /// In a private room, it also returns the colleagues who are called with an `@`, but are not in the room.
+    /// In a group message, it also returns the members who have lost it, whom [`Teams::group`] would invite again.
     ///
     /// # Errors
     /// If the room is not open, the history cannot be read or the node has shut down.
@@ -210,7 +211,8 @@ impl Teams {
         let Some(record) = record else { return Ok(Vec::new()) };
         let mut inside: BTreeSet<AuthorId> = record.team().members.keys().copied().collect();
         let mut outside = BTreeSet::new();
-        if account.is_unlisted(room.slot().access.lineage.topic) {
+        let topic = room.slot().access.lineage.topic;
+        if account.is_unlisted(topic) {
             let members = Box::pin(room.members(usize::MAX)).await?;
             let in_room: BTreeSet<AuthorId> = members.iter().map(|member| member.author).collect();
             outside = &inside - &in_room;
@@ -228,7 +230,12 @@ impl Teams {
             authors.iter().map(|author| report.person(*author)).collect()
         };
         let audience = Audience::new(persons(&absent), &persons(&inside), &persons(&outside));
-        let addressees = Box::pin(audience.addressees(&room, keys)).await?;
+        let mut addressees = Box::pin(audience.addressees(&room, keys)).await?;
+        if account.is_group(topic) && !absent.is_empty() {
+            let observed = self.observer.all().await?;
+            let uninvited = account.entered_without_invitation(topic, &observed);
+            addressees.extend(absent.intersection(&uninvited));
+        }
         let mut unreached = self.reach.still_absent(record.id(), &room, &addressees - &outside).await?;
         unreached.extend(addressees.intersection(&outside));
         Ok(persons(&unreached))
@@ -302,7 +309,8 @@ impl Teams {
     }
 
     /// Opens the oldest group message of the user with exactly these people. If there is none, creates one in a team
-    /// that has them all, and prefers a team with a relay.
+    /// that has them all, and prefers a team with a relay. A member who is online but has lost it, as by a restore, is
+    /// invited again, which takes 5 s.
     ///
     /// # Errors
     /// If there are fewer than two others, or no team has them all. For a new one, also as for [`Teams::create_private_room`].
