@@ -146,9 +146,15 @@ pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Pr
     Err(problem)
 }
 
-/// If the room is a group message, lets the node invite the members who lack it. Returns whether the node has looked for any.
+/// If the room is a group message, lets the node invite the members who lack it. Returns whether it has tried.
 pub(super) async fn invite_again(node: &Client, room: &RoomName) -> bool {
     let Ok(Some(group)) = PrivateRoom::find(node, room).await else { return false };
+    let Ok(state) = node.profile_state().await else { return false };
+    // Inviting opens the group, which the user may have closed since their post.
+    let is_open = !group.details.is_left && !state.is_closed(room);
+    if !group.details.is_group || !is_open {
+        return false;
+    }
     let members: Vec<AuthorId> = group.details.members.iter().map(|person| person.author).collect();
     let Ok(Some(found)) = node.existing_group(members.clone()).await else { return false };
     // Otherwise the members lead to another group, which must not be opened.

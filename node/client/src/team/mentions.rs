@@ -18,8 +18,8 @@ pub async fn check(node: Client, room: RoomName, first: Key, last: Key) -> Vec<S
     }
     let mut unreached = find_unreached(&node, &room, first, last).await;
     if !unreached.is_empty() {
-        let has_invited = Box::pin(groups::invite_again(&node, &room)).await;
-        if has_invited {
+        let has_tried = Box::pin(groups::invite_again(&node, &room)).await;
+        if has_tried {
             unreached = find_unreached(&node, &room, first, last).await;
         }
     }

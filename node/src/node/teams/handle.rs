@@ -200,7 +200,7 @@ impl Teams {
     /// Of the members whom the user's lines with these keys name or answer, returns those who are online, but do not
     /// receive the room. If there seem to be any, this takes up to 5 s, in which they may yet open it.
     /// In a private room, it also returns the colleagues who are called with an `@`, but are not in the room.
-    /// In a group message, it also returns the members who have lost it, whom [`Teams::group`] would invite again.
+    /// In a group message, it also returns the members who are online, but have lost it.
     ///
     /// # Errors
     /// If the room is not open, the history cannot be read or the node has shut down.

@@ -31,7 +31,7 @@ const MIN_GROUP: usize = 3;
 
 /// The part of [`super::Teams`] for unlisted rooms. The methods are documented there.
 pub(super) struct PrivateTeamRooms {
-    /// Held while a group message is looked for and created, so that two calls give the same one.
+    /// Held while a group message is created or its invitations are repeated, so that two calls do that once.
     grouping: Mutex<()>,
     commander: Commander,
     reach: Reach,
@@ -85,7 +85,7 @@ impl PrivateTeamRooms {
             return Err(TeamError::SmallGroup.into());
         }
 
-        let _turn = self.grouping.lock().await;
+        let turn = self.grouping.lock().await;
         // An invitation that has just come may be to this group.
         self.driver.upkeep.refresh().await?;
         let observed = self.observer.all().await?;
@@ -96,15 +96,9 @@ impl PrivateTeamRooms {
             let Some(group) = self.find_group(&report, &everybody).await? else { continue };
             let room = Box::pin(self.driver.join(&group.room)).await?;
             self.state.change_for_user(StateChange::Closed { room: group.room.clone(), closed: false })?;
-            // Until the history is back after `forget`, everybody seems absent, and a post would fork the user's log.
-            let full_name = room.slot().access.lineage.full_name.expose().clone();
-            let has_own_log = self.shared.store.has_own_addition(&full_name).await.map_err(RoomError::from)?;
-            if has_own_log && self.account.has_conversations() {
-                let absent = Box::pin(self.absent_members(record.id(), &room, &observed)).await?;
-                let members = everybody.into_iter().collect();
-                let command = TeamCommand::Regroup { group: group.room, members, absent, observed: observed.clone() };
-                self.commander.command(record, command).await?;
-            }
+            drop(turn);
+            let absent = Box::pin(self.absent_members(record.id(), &room, &observed)).await?;
+            Box::pin(self.repeat_invitations(record, &room, everybody, absent)).await?;
             return Ok(room);
         }
         let record = common.first().ok_or(TeamError::NoCommonTeam)?;
@@ -119,19 +113,42 @@ impl PrivateTeamRooms {
         observed: &Observed,
     ) -> Result<BTreeSet<AuthorId>, RoomError> {
         let uninvited = self.account.read().entered_without_invitation(group.slot().id.topic(), observed);
-        let absent_at_first = self.reach.absent(team, group, uninvited).await?;
+        let online = self.reach.online(team);
+        let absent_at_first = self.reach.absent(team, group, &uninvited & &online).await?;
         let mut absent = self.reach.still_absent(team, group, absent_at_first).await?;
-        // They have been online for seconds, so a conversation of which they hold anything has begun to sync. An invitation
-        // before the end of that could fork the user's log.
-        absent.retain(|member| !self.is_conversation_syncing(*member));
+        absent.retain(|member| !self.may_fork_conversation(*member));
         Ok(absent)
     }
 
-    fn is_conversation_syncing(&self, with: AuthorId) -> bool {
+    /// Whether the user's log in a conversation may be incomplete here. The other has been online for seconds, so a joined
+    /// conversation of which they hold anything has begun to sync.
+    fn may_fork_conversation(&self, with: AuthorId) -> bool {
         let account = self.account.read();
         let Some(entry) = account.rooms.conversation_with(with) else { return false };
         let sync = self.rooms.get(entry.name.expose()).map(|room| room.info().sync);
-        matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }))
+        let is_syncing = matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }));
+        is_syncing || !entry.is_joined()
+    }
+
+    async fn repeat_invitations(
+        &self,
+        record: &TeamRecord,
+        group: &Room,
+        everybody: BTreeSet<AuthorId>,
+        absent: BTreeSet<AuthorId>,
+    ) -> Result<(), PrivateError> {
+        let _turn = self.grouping.lock().await;
+        // Until the history is back after `forget`, nobody seems to have entered, and a post would fork the user's log.
+        let full_name = group.slot().access.lineage.full_name.expose().clone();
+        let has_own_log = self.shared.store.has_own_addition(&full_name).await.map_err(RoomError::from)?;
+        if !has_own_log || !self.account.has_conversations() {
+            return Ok(());
+        }
+        let observed = self.observer.all().await?;
+        let members = everybody.into_iter().collect();
+        let command = TeamCommand::Regroup { group: group.name().clone(), members, absent, observed };
+        self.commander.command(record, command).await?;
+        Ok(())
     }
 
     pub(super) async fn existing_group(&self, with: &[AuthorId]) -> Result<Option<RoomName>, PrivateError> {

@@ -43,6 +43,10 @@ impl Reach {
         Self { network, clearances, started: Instant::now() }
     }
 
+    pub(super) fn online(&self, team: TeamId) -> BTreeSet<AuthorId> {
+        self.clearances.authors_inside(team)
+    }
+
     /// Returns those of the members who are online, and receive the room on none of their connected devices. For
     /// [`MEETING_TIME`] after the start, all members count as online.
     pub(super) async fn absent(
@@ -52,7 +56,7 @@ impl Reach {
         mut members: BTreeSet<AuthorId>,
     ) -> Result<BTreeSet<AuthorId>, RoomError> {
         if self.started.elapsed() >= MEETING_TIME {
-            let online = self.clearances.authors_inside(team);
+            let online = self.online(team);
             members.retain(|member| online.contains(member));
         }
         let subscribers = self.network.subscribers().await.map_err(|_| RoomError::Closed)?;
