@@ -179,6 +179,9 @@ fn member_gets_rooms_back_after_both_ends_of_the_invitation_restore() {
     }
     bob.restart();
     wait_texts(&bob);
+    // This leaves the conversation that has to carry the new invitation.
+    run(bob.launch(), &["block", "cy"]);
+    run(bob.launch(), &["unblock", "cy"]);
     cy.restart();
     ask_until(&bob, "/team members acme", "team_members", |list| {
         list["members"].as_array().unwrap().iter().all(|member| member["online"] == true)

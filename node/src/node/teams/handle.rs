@@ -310,7 +310,7 @@ impl Teams {
 
     /// Opens the oldest group message of the user with exactly these people. If there is none, creates one in a team
     /// that has them all, and prefers a team with a relay. A member who is online but has lost it, as by a restore, is
-    /// invited again, which takes 5 s.
+    /// invited again, which takes 5 to 10 s.
     ///
     /// # Errors
     /// If there are fewer than two others, or no team has them all. For a new one, also as for [`Teams::create_private_room`].

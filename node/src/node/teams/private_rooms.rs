@@ -105,29 +105,43 @@ impl PrivateTeamRooms {
         Box::pin(self.create_unlisted(record, GROUP_LABEL, None, with)).await
     }
 
-    /// Returns those who have lost a group message, as by a restore, and can be invited again now.
+    /// Returns those who have lost a group message, as by a restore, and opens the conversations that will invite them.
     async fn absent_members(
         &self,
         team: TeamId,
         group: &Room,
         observed: &Observed,
-    ) -> Result<BTreeSet<AuthorId>, RoomError> {
+    ) -> Result<BTreeSet<AuthorId>, PrivateError> {
         let uninvited = self.account.read().entered_without_invitation(group.slot().id.topic(), observed);
         let online = self.reach.online(team);
         let absent_at_first = self.reach.absent(team, group, &uninvited & &online).await?;
         let mut absent = self.reach.still_absent(team, group, absent_at_first).await?;
-        absent.retain(|member| !self.may_fork_conversation(*member));
+
+        // An invitation would fork the user's log in a conversation that is incomplete here. One that was open during such a
+        // wait has begun to sync, if the other holds anything of it.
+        let left = self.left_conversations(&absent);
+        for conversation in &left {
+            Box::pin(self.driver.join(conversation)).await?;
+        }
+        if !left.is_empty() {
+            absent = self.reach.still_absent(team, group, absent).await?;
+        }
+        absent.retain(|member| !self.is_conversation_syncing(*member));
         Ok(absent)
     }
 
-    /// Whether the user's log in a conversation may be incomplete here. The other has been online for seconds, so a joined
-    /// conversation of which they hold anything has begun to sync.
-    fn may_fork_conversation(&self, with: AuthorId) -> bool {
+    fn left_conversations(&self, with: &BTreeSet<AuthorId>) -> Vec<RoomName> {
+        let account = self.account.read();
+        let conversations = with.iter().filter_map(|author| account.rooms.conversation_with(*author));
+        let left = conversations.filter(|entry| !entry.is_joined());
+        left.map(|entry| entry.alias.name()).collect()
+    }
+
+    fn is_conversation_syncing(&self, with: AuthorId) -> bool {
         let account = self.account.read();
         let Some(entry) = account.rooms.conversation_with(with) else { return false };
         let sync = self.rooms.get(entry.name.expose()).map(|room| room.info().sync);
-        let is_syncing = matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }));
-        is_syncing || !entry.is_joined()
+        matches!(sync, Some(SyncState::Comparing | SyncState::CatchingUp { .. }))
     }
 
     async fn repeat_invitations(
