@@ -146,11 +146,14 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
         }
         task.update_pause().await?;
         task.drain(mailbox).await?;
+        let has_posts = !task.posts.is_empty();
         task.post_queued().await?;
         task.show_status();
-        // In a burst, nothing above ever has to wait. Tokio runs a woken task on the thread that woke it, so without this
-        // the network task would stand still.
-        tokio::task::yield_now().await;
+        // In a burst of posts, nothing above ever has to wait. Tokio runs a woken task on the thread that woke it, so the
+        // network task would stand still. Other turns do not yield: on a flooded node, that delays each message.
+        if has_posts {
+            tokio::task::yield_now().await;
+        }
     }
     // Boxed, because this future is large and would otherwise be part of every running task.
     Box::pin(task.finish(mailbox, &mut store_progress)).await
